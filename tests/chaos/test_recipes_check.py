@@ -649,4 +649,4 @@ def test_a_seed_draws_the_same_faults_again():
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -2,9 +2,11 @@
 
 Everything is waited for with a deadline; nothing sleeps for a fixed time."""
 
+import contextlib
 import json
 import re
-from typing import Any, Callable, Dict, List, Optional, TypeVar
+from typing import (Any, Callable, Dict, Iterator, List, Optional, Tuple,
+                    TypeVar)
 
 from selenium import webdriver
 from selenium.common.exceptions import (ElementClickInterceptedException,
@@ -16,6 +18,10 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.remote.webelement import WebElement
 from selenium.webdriver.support.ui import WebDriverWait
+from harness import named_tests
+from harness.corral_cli import equal
+from harness.corral_server import CorralServer
+from harness.corral_web import Web, server_and_web
 
 T = TypeVar('T')
 DEADLINE_S = 60
@@ -100,6 +106,18 @@ class Browser:
     def go(self, path: str) -> None:
         self.driver.execute_script('location.hash = arguments[0]', path)
 
+    def log_in(self, login: str, button: str = '#login') -> None:
+        user, _, password = login.partition(':')
+        self.click(button)
+        self.type('dialog input[name=user]', user)
+        self.type('dialog input[name=password]', password)
+        self.click('dialog button.primary')
+        self.see(user, '#login')
+
+    def open_node(self, path: str) -> None:
+        self.go(path)
+        self.see('^%s$' % path.rpartition('/')[2], '.node h1')
+
     def complaints(self) -> List[str]:
         """What the browser says of the page: scripts that fail, what the
         content security policy refused. Refused requests are answers."""
@@ -107,3 +125,24 @@ class Browser:
         return [json.dumps(line) for line in lines
                 if line['level'] == 'SEVERE' and
                 'Failed to load resource' not in line['message']]
+
+
+@named_tests.shared
+def shared_browser() -> Iterator[Browser]:
+    with contextlib.closing(Browser('about:blank')) as page:
+        yield page
+
+
+@contextlib.contextmanager
+def console(config: str = '') -> Iterator[Tuple[CorralServer, Web, Browser]]:
+    """Opens the console of a new server. The page must not log any errors.
+    Chromium starts slowly, so all cases of a script use the same browser."""
+    page = shared_browser()
+    with server_and_web(config) as (server, web):
+        page.driver.get(web.url)
+        try:
+            yield server, web, page
+        finally:
+            page.driver.get('about:blank')
+            complaints = page.complaints()
+        equal(complaints, [])

@@ -86,13 +86,14 @@ def each_server(test):
 
 KINDS = [kind for kind in ('corral', 'apache')
          if kind == 'corral' or apache_server.available()]
-RUNNING = {}
 
 
+@named_tests.shared
 def servers(kind):
-    if kind not in RUNNING:
-        RUNNING[kind] = Server(kind).__enter__()
-    return RUNNING[kind]
+    if kind == 'corral' and 'apache' not in KINDS:
+        print('skipped on Apache: no zookeeper.jar and java here')
+    with Server(kind) as server:
+        yield server
 
 
 def expect(what, wanted, got):
@@ -184,14 +185,3 @@ class Contest:
         alone = sum(kind not in ('read', 'semaphore') for kind in kinds)
         value = int(self.s.zk.get(self.counter)[0].split()[0])
         expect('counter', alone * times, value)
-
-
-def main(script):
-    """Runs the tests of a script (globals()); its exit status."""
-    if 'apache' not in KINDS:
-        print('skipped on Apache: no zookeeper.jar and java here')
-    try:
-        return named_tests.main(script)
-    finally:
-        for server in RUNNING.values():
-            server.__exit__(None, None, None)

@@ -1,14 +1,16 @@
 """corral web under test: the HTTP API and the console for some ensemble."""
 
+import contextlib
 import http.client
 import json
 import signal
 import subprocess
 from types import TracebackType
-from typing import (Any, Dict, Generator, NamedTuple, Optional, Tuple, Type,
-                    Union)
+from typing import (Any, Dict, Generator, Iterator, NamedTuple, Optional,
+                    Tuple, Type, Union)
 
-from harness.corral_server import next_line
+from harness.corral_cli import CONFIG, equal
+from harness.corral_server import CorralServer, next_line
 from harness.programs import CORRAL
 
 
@@ -92,3 +94,13 @@ class Web(Api):
             self.process.wait()
         if self.process.stdout is not None:
             self.process.stdout.close()
+
+
+@contextlib.contextmanager
+def server_and_web(config: str = '') -> Iterator[Tuple[CorralServer, Web]]:
+    """Runs a standalone server with these additional zoo.cfg lines, and a
+    corral web for it, which must exit cleanly."""
+    with CorralServer(CONFIG + config) as server, \
+            Web('--servers', server.hosts) as web:
+        yield server, web
+        equal(web.stop(), 0)  # A sanitizer reports leaks at this point.

@@ -7,9 +7,8 @@ SERVERS: "corral", "apache" or both with a comma (the default)."""
 import contextlib
 import os
 import subprocess
-import sys
 import uuid
-from typing import Any, Callable, Dict, Iterator, List, Tuple
+from typing import Callable, Iterator, List, Tuple
 
 import kazoo.exceptions
 from kazoo.client import KazooClient
@@ -126,7 +125,3 @@ def pressed(name: str) -> Callable[[], None]:
     def test(address: Address, zk: KazooClient, path: str) -> None:
         run_program('client-pressed', '%s:%d' % address, name)
     return test
-
-
-def main(script: Dict[str, Any]) -> None:
-    sys.exit(claim_servers.main(script))

@@ -2,9 +2,7 @@
 CuratorAgent.java) on one path, on Corral and on Apache ZooKeeper."""
 
 import os
-import shutil
 import subprocess
-import sys
 import tempfile
 
 from harness import apache_server
@@ -165,18 +163,15 @@ def test_each_is_revoked_by_the_other(s, curators):
         expect('theirs', 'CORRAL_OK', java.wait('released l'))
 
 
-def main():
+def script_fixture():
     if not apache_server.available() or not os.path.exists(JARS[2]):
-        print('needs java, zookeeper.jar and curator-recipes.jar '
-              '(libcurator-recipes-java)')
-        return 77
-    directory = tempfile.mkdtemp(prefix='curator-test-')
-    try:
+        raise named_tests.Skip(
+            'needs java, zookeeper.jar and curator-recipes.jar '
+            '(libcurator-recipes-java)')
+    with tempfile.TemporaryDirectory(prefix='curator-test-') as directory:
         Curators.compile(directory)
-        return named_tests.main(dict(globals()))
-    finally:
-        shutil.rmtree(directory, ignore_errors=True)
+        yield
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

@@ -4,11 +4,9 @@ Each creates, reads, watches and locks (or does what a lock is made of)."""
 
 import os
 import subprocess
-import sys
 import threading
-import time
 
-from harness import apache_server
+from harness import apache_server, named_tests
 from harness.corral_server import CorralServer, wait_for
 
 import kazoo.exceptions
@@ -252,19 +250,14 @@ def c_shell(server):
         reader.join(DEADLINE)
 
 
-def main():
-    for name, test in (('kazoo basics', kazoo_basics),
-                       ('kazoo recipes', kazoo_recipes),
-                       ('kazoo session', kazoo_session),
-                       ('java shell', java_shell),
-                       ('C shell', c_shell)):
-        began = time.monotonic()
-        with CorralServer('tickTime=2000\n4lw.commands.whitelist=*\n') as s:
-            test(s)
-            assert s.stop() == 0
-        print('%s: ok, %.1f s' % (name, time.monotonic() - began))
-    return 0
+def case_fixture():
+    with CorralServer('tickTime=2000\n4lw.commands.whitelist=*\n') as server:
+        yield server
+        assert server.stop() == 0
+
+
+TESTS = (kazoo_basics, kazoo_recipes, kazoo_session, java_shell, c_shell)
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

@@ -7,7 +7,6 @@ function and print what comes of it - against corrald and Apache's server."""
 import os
 import re
 import subprocess
-import sys
 import threading
 
 from harness import apache_server
@@ -379,4 +378,4 @@ def test_load_gen_apache():
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

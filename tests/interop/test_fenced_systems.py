@@ -16,7 +16,6 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import urllib.error
 import urllib.request
@@ -294,8 +293,10 @@ def test_patroni() -> None:
         equal(roles(), [replica, primary])
 
 
+def script_fixture() -> Iterator[None]:
+    named_tests.require_long()
+    yield
+
+
 if __name__ == '__main__':
-    if not os.environ.get('LONG'):
-        print('skipped: only with LONG=yes in the environment')
-        sys.exit(77)
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

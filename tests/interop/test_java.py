@@ -8,7 +8,6 @@ ENSEMBLE_KIND=apache runs what Apache ZooKeeper can do, too."""
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -293,14 +292,14 @@ def test_persistent_watches():
             server.wait_serving()
 
 
-def main():
+def script_fixture():
     if not apache_server.available() or shutil.which('javac') is None:
-        print("skipped: Apache ZooKeeper's jars or javac are not installed")
-        return 77
+        raise named_tests.Skip(
+            "Apache ZooKeeper's jars or javac are not installed")
     with tempfile.TemporaryDirectory(prefix='java-test-') as directory:
         JavaClient.compile(directory)
-        return named_tests.main(globals())
+        yield
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

@@ -10,25 +10,20 @@ LONG or Kafka."""
 
 import glob
 import json
+import logging
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
-from typing import Dict, Set
+from typing import Dict, Iterator, Set
 
-from harness import maven
+from kazoo.client import KazooClient
+from kazoo.exceptions import NoNodeError
+
+from harness import maven, named_tests
 from harness.ensemble import Ensemble, Member, Ports, wait_for
 
-try:
-    import logging
-
-    from kazoo.client import KazooClient
-    from kazoo.exceptions import NoNodeError
-    logging.getLogger('kazoo').setLevel(logging.CRITICAL)
-except ImportError:
-    print('skipped: no kazoo')
-    sys.exit(77)
+logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 VERSION = '3.9.2'
 LOGGING = """log4j.rootLogger=INFO, out
@@ -226,19 +221,19 @@ def run(kafka: Kafka, servers: Ensemble) -> str:
         VERSION, len(kept))
 
 
-def main() -> int:
-    if not os.environ.get('LONG'):
-        print('skipped: only with LONG=yes in the environment')
-        return 77
+def script_fixture() -> Iterator[None]:
+    named_tests.require_long()
+    yield
+
+
+def test_kafka() -> None:
     if not shutil.which('java') or not (
             'KAFKA_JARS' in os.environ or shutil.which('mvn')):
-        print('skipped: java or mvn is not installed')
-        return 77
+        raise named_tests.Skip('java or mvn is not installed')
     with tempfile.TemporaryDirectory(prefix='kafka-') as directory:
         folder = jars(directory)
         if not glob.glob(os.path.join(folder, 'kafka_2.13-*.jar')):
-            print('skipped: Maven does not have Kafka %s' % VERSION)
-            return 77
+            raise named_tests.Skip('Maven does not have Kafka %s' % VERSION)
         with Ensemble(servers=3) as servers:
             servers.start().wait_serving()
             kafka = Kafka(directory, folder, servers.hosts)
@@ -249,8 +244,7 @@ def main() -> int:
                 raise
             finally:
                 kafka.close()
-    return 0
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

@@ -6,7 +6,6 @@ ENSEMBLE_KIND=apache runs them against Apache ZooKeeper."""
 
 import os
 import subprocess
-import sys
 import threading
 
 from kazoo.client import KazooClient, KazooState
@@ -405,4 +404,4 @@ def test_java_client_goes_on():
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

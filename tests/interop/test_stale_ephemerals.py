@@ -12,10 +12,9 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import urllib.request
-from typing import Any, List, Optional
+from typing import Any, Iterator, List, Optional
 
 from harness import named_tests
 from harness.corral_cli import equal
@@ -228,8 +227,10 @@ def test_clickhouse() -> None:
     restarts(ClickHouse)
 
 
+def script_fixture() -> Iterator[None]:
+    named_tests.require_long()
+    yield
+
+
 if __name__ == '__main__':
-    if not os.environ.get('LONG'):
-        print('skipped: only with LONG=yes in the environment')
-        sys.exit(77)
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

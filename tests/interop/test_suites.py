@@ -17,7 +17,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from typing import Callable, Dict, List, Set
+from typing import Callable, Dict, Iterator, List, Set
 from xml.etree import ElementTree
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -172,8 +172,10 @@ def test_node() -> None:
     run_lines('js')
 
 
+def script_fixture() -> Iterator[None]:
+    named_tests.require_long()
+    yield
+
+
 if __name__ == '__main__':
-    if not os.environ.get('LONG'):
-        print('skipped: takes minutes, and only runs with LONG=yes')
-        sys.exit(77)
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -3,7 +3,6 @@
 reads from /commands/monitor and /commands/connections."""
 
 import re
-import sys
 from typing import Any, Dict
 
 from harness import named_tests
@@ -96,4 +95,4 @@ def test_session_that_moves_in_an_ensemble() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -13,7 +13,6 @@ import select
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 import typing
@@ -22,7 +21,8 @@ from harness import SOURCE, named_tests
 from harness.corral_server import CorralServer, next_line
 from harness.programs import BUILD
 
-PLACE = tempfile.mkdtemp(prefix='corral-install-')
+_directory = tempfile.TemporaryDirectory(prefix='corral-install-')
+PLACE = _directory.name
 WARNINGS = '-Wall -Wextra -Wpedantic -Werror'.split()
 
 
@@ -477,8 +477,4 @@ def test_the_group_and_the_queue_of_the_readme():
 
 
 if __name__ == '__main__':
-    try:
-        status = named_tests.main(globals())
-    finally:
-        shutil.rmtree(PLACE, ignore_errors=True)
-    sys.exit(status)
+    named_tests.main(globals())

@@ -165,13 +165,16 @@ def test_start_on_a_full_volume() -> None:
             subprocess.run(['umount', '--lazy', pod.data], check=True)
 
 
-if __name__ == '__main__':
+def script_fixture() -> Iterator[None]:
     if not names.enter():
-        print('skipped: cannot create a network namespace')
-        sys.exit(77)
+        raise named_tests.Skip('cannot create a network namespace')
     subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
     with tempfile.NamedTemporaryFile('w') as hosts:
         print('127.0.0.1 localhost corral-0.headless', file=hosts, flush=True)
         subprocess.run(['mount', '--bind', hosts.name, '/etc/hosts'],
                        check=True)
-        sys.exit(named_tests.main(globals()))
+        yield
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())

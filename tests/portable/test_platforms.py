@@ -151,4 +151,4 @@ def test_a_build_without_sasl_refuses_sasl_settings() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -12,7 +12,6 @@ import glob
 import os
 import re
 import shutil
-import sys
 import tempfile
 import time
 from typing import Any, Callable, Dict, Iterator, List, Tuple
@@ -705,11 +704,15 @@ def test_docker_stop_of_a_wrapped_command() -> None:
                 run('docker', 'rm', '--force', '--volumes', name)
 
 
-if __name__ == '__main__':
+def script_fixture() -> Iterator[None]:
     docker_compose.enter_engine()
     # Java cannot read the limits of a cgroup that has no controllers.
     os.environ['JAVA_TOOL_OPTIONS'] = '-XX:-UseContainerSupport'
     if HAS_RELEASED_IMAGE:
         docker_compose.load_image(os.path.dirname(RELEASED), RELEASED_IMAGE)
     docker_compose.load_image(BUILD, IMAGE)
-    sys.exit(named_tests.main(globals()))
+    yield
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())

@@ -15,9 +15,8 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
-from typing import Any, Callable, List
+from typing import Any, Callable, Iterator, List
 
 import kubernetes_cluster as cluster
 from kubernetes_cluster import CommandFailed, run, wait_for
@@ -500,6 +499,10 @@ def test_released_manifest_with_current_image() -> None:
         corral.settle(3)
 
 
-if __name__ == '__main__':
+def script_fixture() -> Iterator[None]:
     cluster.enter()
-    sys.exit(named_tests.main(globals()))
+    yield
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())

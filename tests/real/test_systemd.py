@@ -7,7 +7,6 @@ import contextlib
 import json
 import os
 import re
-import sys
 import tempfile
 from typing import Any, Dict, Iterator, List
 
@@ -210,9 +209,13 @@ exec sleep 1000
         assert show('worker', 'StatusText') == 'silent'
 
 
-if __name__ == '__main__':
+def script_fixture() -> Iterator[None]:
+    global INSIDE
     real_system.require('apt-get', 'debootstrap')
     with real_system.started('systemd-machine.sh', 'systemd') as INSIDE:
         install()
-        status = named_tests.main(globals())
-    sys.exit(status)
+        yield
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())

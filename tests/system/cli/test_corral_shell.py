@@ -6,7 +6,6 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import tempfile
 
 from harness import SOURCE, named_tests
@@ -302,4 +301,4 @@ def test_a_hostile_name_is_escaped():
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

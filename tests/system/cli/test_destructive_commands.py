@@ -2,14 +2,13 @@
 """Checks that corral does not destroy files, overwrite znodes or lock out
 their owners when a command line is ambiguous."""
 
-import atexit
 import base64
 import hashlib
 import os
 import stat
 import subprocess
-import sys
 import tempfile
+from typing import Iterator
 
 from harness import apache_server
 from harness import named_tests
@@ -17,13 +16,22 @@ from harness.corral_cli import CONFIG, Cli, equal
 from harness.corral_server import CorralServer
 from harness.fenced import SUPER, SUPER_CONFIG, hashed
 
-server = CorralServer(CONFIG + SUPER_CONFIG)
-atexit.register(server.close)
-os.chdir(server.directory)
-cli = Cli(server.hosts)
-root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
-cli('create', '/app', 'data')
-root('backup', 'saved')
+server: CorralServer = named_tests.UNSET
+cli: Cli = named_tests.UNSET
+root: Cli = named_tests.UNSET
+
+
+def case_fixture() -> Iterator[None]:
+    global server, cli, root
+    with CorralServer(CONFIG + SUPER_CONFIG) as server:
+        os.chdir(server.directory)
+        cli = Cli(server.hosts)
+        root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
+        cli('create', '/app', 'data')
+        root('backup', 'saved')
+        yield
+
+
 WRITERS = (('export', '/app'), ('backup',),
            ('backup', 'export', 'saved', '/app'))
 
@@ -185,4 +193,4 @@ def test_passwords_are_hashed() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -4,7 +4,6 @@ out of a copy is what went in."""
 
 import os
 import re
-import sys
 import tempfile
 import time
 from typing import Dict
@@ -303,4 +302,4 @@ def test_a_hundred_thousand_nodes() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -4,7 +4,6 @@ Apache's server, where they read each node. kazoo makes the trees."""
 
 import contextlib
 import json
-import sys
 import time
 from typing import Any, Dict, Generator, List
 
@@ -215,4 +214,4 @@ def test_while_nodes_come_and_go() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -11,7 +11,6 @@ import os
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import time
 from typing import Any, Dict, Iterator, List, Tuple
@@ -481,4 +480,4 @@ def test_http_clients_that_never_read_cost_little_and_delay_nobody() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

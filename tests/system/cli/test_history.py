@@ -6,7 +6,6 @@ import contextlib
 import os
 import re
 import shutil
-import sys
 import time
 from typing import Any, Dict, Generator, List, NamedTuple, Tuple
 
@@ -623,4 +622,4 @@ def test_unknown_says_how_far_the_history_reaches() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

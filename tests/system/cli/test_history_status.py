@@ -5,7 +5,6 @@ status, mntr and /metrics."""
 import json
 import os
 import re
-import sys
 from typing import Any, Dict
 
 from harness import named_tests
@@ -110,4 +109,4 @@ def test_a_new_member_knows_who_has_an_old_session() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -4,8 +4,6 @@ allowed. The names are in tests/released/VERSION/interface.txt."""
 
 import collections
 import glob
-import os
-import sys
 from typing import Dict, Set
 
 from harness import SOURCE
@@ -49,4 +47,4 @@ def test_released_names_still_exist() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -5,7 +5,6 @@ show the same ones, and these are Unicode's."""
 import os
 import re
 import subprocess
-import sys
 import tempfile
 from typing import List, Set
 
@@ -92,4 +91,4 @@ def test_names_look_different() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -8,7 +8,6 @@ import json
 import os
 import shlex
 import shutil
-import sys
 import tempfile
 from typing import Any, List, NamedTuple
 
@@ -220,4 +219,4 @@ def test_notices_and_output_errors_are_json() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -7,8 +7,7 @@ import http.client
 import json
 import os
 import re
-import sys
-from typing import Any, Dict, List
+from typing import Any, Dict, Iterator, List
 
 from kazoo.client import KazooClient, KazooState
 
@@ -22,7 +21,7 @@ from harness.ensemble import Ensemble, Member, NamedPorts, wait_for
 NO_AUTH = -102
 
 # Of all tests.
-ENSEMBLE: Ensemble
+ENSEMBLE: Ensemble = named_tests.UNSET
 ADMIN_PORT = 0  # of its first server
 
 
@@ -323,14 +322,16 @@ def test_apaches_servers() -> None:
         assert b'Apache' in error, error
 
 
-if __name__ == '__main__':
+def script_fixture() -> Iterator[None]:
+    global ENSEMBLE, ADMIN_PORT
     ADMIN_PORT = apache_server.free_port()
     with NamedPorts(servers=3, kind='corral',
                     config='audit.enable=true\n') as ENSEMBLE:
         ENSEMBLE.servers[0].config += 'admin.serverPort=%d\n' % ADMIN_PORT
         ENSEMBLE.start()
         ENSEMBLE.wait_serving()
-        STATUS = named_tests.main(globals())
-        if STATUS != 0:
-            print(ENSEMBLE.log_tails())
-    sys.exit(STATUS)
+        yield
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())

@@ -3,7 +3,6 @@
 
 import json
 import os
-import sys
 
 from harness import apache_server
 from harness import named_tests
@@ -85,4 +84,4 @@ def test_import_does_not_mistake_ids_for_sequence_numbers() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -2,7 +2,6 @@
 """Checks what corral status reports, and what it sends to the servers."""
 
 import socketserver
-import sys
 import threading
 from typing import Any, Dict, List
 
@@ -154,4 +153,4 @@ def test_hlth_is_sent_only_to_releases_that_know_it() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

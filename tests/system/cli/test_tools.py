@@ -8,12 +8,11 @@ import re
 import socket
 import struct
 import subprocess
-import sys
 import tarfile
 import termios
 import threading
 
-from harness import SOURCE, zkwire
+from harness import SOURCE, named_tests, zkwire
 from harness.corral_server import CorralServer, next_line, wait_for
 from harness.programs import CORRAL, CORRAL_BENCH, CORRAL_DUMP
 
@@ -358,13 +357,9 @@ def serves_released_data(server, release):
     run(CORRAL_DUMP, '--verify', server.data_dir)
 
 
-def main():
-    for test in (every_workload, several_servers, gap, gap_finds,
-                 wrong_arguments, dump, released_data):
-        test()
-        print('%s: ok' % test.__name__)
-    return 0
+TESTS = (every_workload, several_servers, gap, gap_finds, wrong_arguments,
+         dump, released_data)
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

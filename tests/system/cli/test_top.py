@@ -2,36 +2,42 @@
 """What the servers do, how long it takes and who asks most: corral top and
 GET /v1/load on an ensemble with a loud client."""
 
-import atexit
 import base64
 import fcntl
 import json
 import socket
 import struct
 import subprocess
-import sys
 import tempfile
 import termios
-from typing import Any
+from typing import Any, Iterator
 
 from harness import apache_server, named_tests, zkwire
 from harness.corral_cli import Cli, Terminal, equal
 from harness.corral_server import wait_for
 from harness.corral_web import Api, Web
 from harness.ensemble import Ensemble
+from harness.fenced import SUPER, SUPER_CONFIG
 from harness.programs import CORRAL
 
-SUPER = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='  # of "super:test"
 LOUD = '127.0.0.7'
 
-servers = Ensemble(servers=3, config='4lw.commands.whitelist=*\n'
-                   'DigestAuthenticationProvider.superDigest=%s\n' % SUPER)
-atexit.register(servers.close)
-PORT = servers.ports.take()
-servers.servers[0].config += 'admin.serverPort=%d\n' % PORT
-servers.start().wait_serving()
-cli = Cli(servers.hosts)
-administrator = Cli(servers.hosts, CORRAL_AUTH='digest:super:test')
+servers: Ensemble = named_tests.UNSET
+cli: Cli = named_tests.UNSET
+administrator: Cli = named_tests.UNSET
+PORT: int = named_tests.UNSET
+
+
+def script_fixture() -> Iterator[None]:
+    global servers, cli, administrator, PORT
+    with Ensemble(servers=3, config=SUPER_CONFIG) as servers:
+        PORT = servers.ports.take()
+        servers.servers[0].config += 'admin.serverPort=%d\n' % PORT
+        servers.start().wait_serving()
+        cli = Cli(servers.hosts)
+        administrator = Cli(servers.hosts, CORRAL_AUTH='digest:' + SUPER)
+        make_noise()
+        yield
 
 
 class From(zkwire.Conn):  # type: ignore[misc]
@@ -61,7 +67,6 @@ def make_noise() -> None:
 
 
 def test_the_loud_client_is_named() -> None:
-    make_noise()
     load = administrator.json('top')[0]
     equal(load['whole'], True)
     equal(sorted(server['server'] for server in load['servers']),
@@ -158,4 +163,4 @@ def test_other_servers_say_that_they_cannot() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

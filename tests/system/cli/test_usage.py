@@ -1,9 +1,7 @@
 #!/usr/bin/python3
 """corral usage on an ensemble with three teams, of which one is fenced."""
 
-import atexit
-import sys
-from typing import Any, Dict, List
+from typing import Any, Dict, Iterator, List
 
 from harness import named_tests
 from harness import zkwire
@@ -14,40 +12,53 @@ from harness.fenced import hashed
 from harness.outsider_worlds import (ADMINISTRATOR, FENCES, SUPER, Client,
                                      create, only)
 
-servers = Ensemble(servers=3, config=(
-    'DigestAuthenticationProvider.superDigest=%s\nadministrators=digest:%s\n'
-    % (hashed(SUPER), hashed(ADMINISTRATOR))))
-atexit.register(servers.close)
-servers.start().wait_serving()
-root = Cli(servers.hosts, CORRAL_AUTH='digest:' + SUPER)
-administrator = Cli(servers.hosts, CORRAL_AUTH='digest:' + ADMINISTRATOR)
+servers: Ensemble = named_tests.UNSET
+root: Cli = named_tests.UNSET
+administrator: Cli = named_tests.UNSET
+shop: List[Client] = named_tests.UNSET
+blog: Client = named_tests.UNSET
+idle: Client = named_tests.UNSET
 
-setup = Client(servers.leader(), SUPER)
-setup.must('create', path=FENCES, acl=[(31, 'super', 'fences')])
-setup.write([
-    create('/teams', ''), create('/teams/shop', 'x' * 10),
-    create('/teams/blog', ''), create('/teams/blog/post', 'x' * 1000),
-    create('/teams/wiki', 'x'), create('/teams/shopping', ''),
-    create(FENCES + '/%2Fteams%2Fshop', '', acl=only('shop:pw')),
-    create(FENCES + '/try:%2Fteams%2Fblog', '', acl=only('blog:pw'))] + [
-    create('/teams/shop/%d' % i, 'x') for i in range(2500)])
-root('quota', 'set', '/teams/blog', '-N', '4')
-root('quota', 'set', '/teams/wiki', '-n', '10')
-setup.close()
 
-# The shop has a client at each server, with more watches than a page has.
-shop = [Client(server, 'shop:pw') for server in servers.servers]
-for number, client in enumerate(shop):
-    client.must('create', path='/teams/shop/up%d' % number, data='12345',
-                flags=1)
-    client.must('setWatches', exist=['/teams/shop/no%d' % i
-                                     for i in range(1500)])
-blog = Client(servers.followers()[0], 'blog:pw')
-blog.must('sync', path='/')
-blog.must('getChildren', path='/teams/blog', watch=True)
-blog.must('addWatch', path='/teams', mode=1)
-blog.ask('exists', path='/teams/none', watch=True)
-idle = Client(servers.leader(), '')
+def script_fixture() -> Iterator[None]:
+    global servers, root, administrator, shop, blog, idle
+    servers = Ensemble(servers=3, config=(
+        'DigestAuthenticationProvider.superDigest=%s\n'
+        'administrators=digest:%s\n' % (hashed(SUPER), hashed(ADMINISTRATOR))))
+    with servers:
+        servers.start().wait_serving()
+        root = Cli(servers.hosts, CORRAL_AUTH='digest:' + SUPER)
+        administrator = Cli(servers.hosts,
+                            CORRAL_AUTH='digest:' + ADMINISTRATOR)
+
+        setup = Client(servers.leader(), SUPER)
+        setup.must('create', path=FENCES, acl=[(31, 'super', 'fences')])
+        setup.write([
+            create('/teams', ''), create('/teams/shop', 'x' * 10),
+            create('/teams/blog', ''), create('/teams/blog/post', 'x' * 1000),
+            create('/teams/wiki', 'x'), create('/teams/shopping', ''),
+            create(FENCES + '/%2Fteams%2Fshop', '', acl=only('shop:pw')),
+            create(FENCES + '/try:%2Fteams%2Fblog', '', acl=only('blog:pw')),
+            *(create('/teams/shop/%d' % i, 'x') for i in range(2500))])
+        root('quota', 'set', '/teams/blog', '-N', '4')
+        root('quota', 'set', '/teams/wiki', '-n', '10')
+        setup.close()
+
+        # The shop has a client at each server, with more than a page of
+        # watches.
+        shop = [Client(server, 'shop:pw') for server in servers.servers]
+        for number, client in enumerate(shop):
+            client.must('create', path='/teams/shop/up%d' % number,
+                        data='12345', flags=1)
+            client.must('setWatches', exist=['/teams/shop/no%d' % i
+                                             for i in range(1500)])
+        blog = Client(servers.followers()[0], 'blog:pw')
+        blog.must('sync', path='/')
+        blog.must('getChildren', path='/teams/blog', watch=True)
+        blog.must('addWatch', path='/teams', mode=1)
+        blog.ask('exists', path='/teams/none', watch=True)
+        idle = Client(servers.leader(), '')
+        yield
 
 
 def rows(cli: Cli, *words: str) -> Dict[str, Any]:
@@ -169,4 +180,4 @@ def test_a_server_that_is_down_is_named() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -9,7 +9,6 @@ import functools
 import os
 import re
 import subprocess
-import sys
 import tempfile
 from typing import Dict, Iterator, List, NamedTuple, Optional, Tuple
 
@@ -296,4 +295,4 @@ def test_dropin_cancellation() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -6,7 +6,6 @@ import contextlib
 import random
 import re
 import subprocess
-import sys
 import tempfile
 import threading
 from typing import Dict, Iterator, List, Tuple
@@ -308,4 +307,4 @@ def test_it_equals_the_tree_under_drawn_faults() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

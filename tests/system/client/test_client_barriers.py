@@ -7,11 +7,12 @@ from typing import Iterable, List
 
 from kazoo.client import KazooClient
 
+from harness import named_tests
 from harness.corral_server import wait_for
 from harness.recipe_agent import Agent, Call
 from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
                                     agent, check, children, cut_everywhere,
-                                    main, on_each, proxied, same)
+                                    on_each, proxied, same)
 
 
 @on_each
@@ -206,4 +207,4 @@ def test_double_barrier_lost(address: Address, zk: KazooClient,
 
 
 if __name__ == '__main__':
-    main(globals())
+    named_tests.main(globals())

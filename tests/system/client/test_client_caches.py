@@ -11,10 +11,11 @@ from typing import Dict, List, Optional
 import kazoo.exceptions
 from kazoo.client import KazooClient
 
+from harness import named_tests
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (TIMEOUT_MS, Address, agent, check,
-                                    children, kazoo_client, main, on_each,
-                                    pressed, proxied, same)
+                                    children, kazoo_client, on_each, pressed,
+                                    proxied, same)
 
 
 def tree(zk: KazooClient, path: str) -> Dict[str, str]:
@@ -228,4 +229,4 @@ test_with_few_requests_at_once = pressed('narrow-cache')
 
 
 if __name__ == '__main__':
-    main(globals())
+    named_tests.main(globals())

@@ -8,10 +8,11 @@ import kazoo.exceptions
 import kazoo.security
 from kazoo.client import KazooClient
 
+from harness import named_tests
 from harness.corral_server import wait_for
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (OK, Address, Arm, agent, check, children,
-                                    cut_everywhere, main, on_each, same)
+                                    cut_everywhere, on_each, same)
 
 
 @on_each
@@ -103,4 +104,4 @@ def test_counter_without_children(address: Address, zk: KazooClient,
 
 
 if __name__ == '__main__':
-    main(globals())
+    named_tests.main(globals())

@@ -8,7 +8,6 @@ HOSTILE_SECONDS (20) and HOSTILE_SEED change how long and which.
 
 import os
 import subprocess
-import sys
 
 from harness import named_tests
 from harness.hostile_server import GREETINGS, TRICKS, HostileServer
@@ -65,4 +64,4 @@ def test_tricks():
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

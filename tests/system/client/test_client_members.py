@@ -6,12 +6,12 @@ import uuid
 
 from kazoo.client import KazooClient
 
+from harness import named_tests
 from harness.corral_server import wait_for
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
-                                    agent, children, cut_everywhere, main,
-                                    on_each, pressed, proxied, run_program,
-                                    same)
+                                    agent, children, cut_everywhere, on_each,
+                                    pressed, proxied, run_program, same)
 
 
 @on_each
@@ -191,4 +191,4 @@ def test_all_on_an_event_base(address: Address, zk: KazooClient,
 
 
 if __name__ == '__main__':
-    main(globals())
+    named_tests.main(globals())

@@ -9,13 +9,12 @@ from typing import Callable, List, Tuple
 
 from kazoo.client import KazooClient
 
-from harness import ensemble
+from harness import ensemble, named_tests
 from harness.corral_server import wait_for
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
                                     agent, check, children, cut_everywhere,
-                                    kinds, main, on_each, pressed, proxied,
-                                    same)
+                                    kinds, on_each, pressed, proxied, same)
 
 
 def take(a: Agent, queue: str, wait_ms: int = 5000) -> Tuple[str, str]:
@@ -409,4 +408,4 @@ def test_queue_through_failovers() -> None:
 
 
 if __name__ == '__main__':
-    main(globals())
+    named_tests.main(globals())

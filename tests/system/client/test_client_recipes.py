@@ -6,13 +6,13 @@ import os
 import re
 import signal
 import socket
-import sys
 import threading
 import time
 
+from harness import named_tests
 from harness.claim_agent import Agent
 from harness.claim_servers import (KINDS, PATIENT_MS, TIMEOUT_MS, Contest,
-                                   Server, each_server, expect, main)
+                                   Server, each_server, expect)
 from harness.corral_server import RawClient, wait_for
 from harness.programs import built_test
 from harness.proxy import Proxy
@@ -687,4 +687,4 @@ def test_a_time_that_ends_while_the_create_is_cut(s):
 
 
 if __name__ == '__main__':
-    sys.exit(main(globals()))
+    named_tests.main(globals())

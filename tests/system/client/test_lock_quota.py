@@ -2,19 +2,25 @@
 """Checks that the default description of a lock's owner never makes the lock
 fail under a byte quota."""
 
-import atexit
-import sys
+from typing import Iterator
 
 from harness import named_tests
 from harness.corral_cli import Cli, corral, equal
+from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from harness.programs import CORRAL
 
-server = corral()
-atexit.register(server.close)
-cli = Cli(server.hosts)
-cli('create', '/full', '')
-cli('quota', 'set', '/full', '-B', '5')
+server: CorralServer = named_tests.UNSET
+cli: Cli = named_tests.UNSET
+
+
+def case_fixture() -> Iterator[None]:
+    global server, cli
+    with corral() as server:
+        cli = Cli(server.hosts)
+        cli('create', '/full', '')
+        cli('quota', 'set', '/full', '-B', '5')
+        yield
 
 
 def test_commands_omit_the_description() -> None:
@@ -42,4 +48,4 @@ def test_the_http_api_omits_the_description() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -11,7 +11,6 @@ import queue
 import re
 import signal
 import subprocess
-import sys
 import tempfile
 import threading
 from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional
@@ -668,4 +667,4 @@ def test_key_that_limits_queue_marks() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

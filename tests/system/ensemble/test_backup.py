@@ -5,11 +5,10 @@ three, under writes, and with servers that die in the middle."""
 import os
 import random
 import re
-import sys
 import tempfile
 import threading
 import time
-from typing import Dict, List, Tuple
+from typing import Dict, Iterator, List, Tuple
 
 from kazoo.client import KazooClient
 
@@ -25,8 +24,8 @@ Tree = Dict[str, Tuple[bytes, int, int, int, int]]
 OUTSIDE = '/zookeeper'
 DICE = random.Random(18)
 # Of all tests.
-ENSEMBLE: Ensemble
-CLI: Cli
+ENSEMBLE: Ensemble = named_tests.UNSET
+CLI: Cli = named_tests.UNSET
 DIRECTORY = ARCHIVE = ''
 
 
@@ -363,7 +362,8 @@ def test_disaster() -> None:
         equal(Cli(e.hosts)('exists', '/next'), 'yes\n')
 
 
-if __name__ == '__main__':
+def script_fixture() -> Iterator[None]:
+    global DIRECTORY, ARCHIVE, ENSEMBLE, CLI
     with tempfile.TemporaryDirectory() as DIRECTORY, \
             tempfile.TemporaryDirectory() as ARCHIVE, \
             Ensemble(servers=3, kind='corral',
@@ -374,7 +374,8 @@ if __name__ == '__main__':
         ENSEMBLE.start()
         ENSEMBLE.wait_serving()
         CLI = operator(ENSEMBLE.hosts)
-        STATUS = named_tests.main(globals())
-        if STATUS != 0:
-            print(ENSEMBLE.log_tails())
-    sys.exit(STATUS)
+        yield
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())

@@ -9,7 +9,6 @@ it, servers of this release that speak the protocol of 0.1.0 stand in."""
 import contextlib
 import itertools
 import os
-import sys
 from typing import Any, Dict, List
 
 from harness import named_tests, zkwire
@@ -153,4 +152,4 @@ def test_slow_disks() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -7,7 +7,6 @@ import os
 import re
 import resource
 import shutil
-import sys
 import threading
 import time
 
@@ -783,4 +782,4 @@ def test_read_only_mode():
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

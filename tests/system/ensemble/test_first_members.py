@@ -6,7 +6,6 @@ by themselves if nobody made a znode, else by the commands that they name.
 
 import os
 import subprocess
-import sys
 from typing import List
 
 from harness import named_tests
@@ -98,4 +97,4 @@ def test_alone_there_is_nobody_to_copy_from() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

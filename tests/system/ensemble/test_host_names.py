@@ -14,7 +14,7 @@ import struct
 import subprocess
 import sys
 import tempfile
-from typing import Any, Dict, List
+from typing import Any, Dict, Iterator, List
 
 from harness import SOURCE
 
@@ -261,10 +261,9 @@ def test_a_search_domain_fails() -> None:
             member.wait_serving(DEADLINE_S)
 
 
-def main() -> int:
+def script_fixture() -> Iterator[None]:
     if not names.enter():
-        print('skipped: no namespaces here')
-        return 77
+        raise named_tests.Skip('no namespaces here')
     subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True, timeout=60)
     for number in range(1, 5):
         subprocess.run(['ip', 'addr', 'add', address(number) + '/32',
@@ -276,8 +275,8 @@ def main() -> int:
                              ('/dev/null', '/etc/resolv.conf')):
             subprocess.run(['mount', '--bind', source, path], check=True,
                            timeout=60)
-        return named_tests.main(globals())
+        yield
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

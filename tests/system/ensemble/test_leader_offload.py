@@ -5,7 +5,6 @@ Run with ./runtests tests/system/ensemble/test_leader_offload.py"""
 
 import re
 import socket
-import sys
 import urllib.request
 from typing import List, Tuple
 
@@ -166,4 +165,4 @@ def test_observers_behind_followers() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

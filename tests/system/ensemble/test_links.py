@@ -4,11 +4,10 @@ three corralds."""
 
 import os
 import signal
-import sys
 import time
 
-from harness import zkwire
-from harness.ensemble import Ensemble, EnsembleFailed, wait_for
+from harness import named_tests, zkwire
+from harness.ensemble import Ensemble, wait_for
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
 
@@ -211,29 +210,5 @@ TESTS = (thawed_leader_is_not_stale, a_hanging_disk_ends_a_member,
          a_second_signal_ends_at_once)
 
 
-def main():
-    wanted = sys.argv[1:]
-    unknown = set(wanted) - {test.__name__ for test in TESTS}
-    if unknown:
-        sys.exit('no such test: %s' % ' '.join(sorted(unknown)))
-    failed = ran = 0
-    for test in TESTS:
-        if wanted and test.__name__ not in wanted:
-            continue
-        ran += 1
-        began = time.monotonic()
-        try:
-            note = test()
-        except (AssertionError, OSError, EnsembleFailed,
-                zkwire.Malformed) as problem:
-            failed += 1
-            print('%s: FAILED: %r' % (test.__name__, problem))
-            continue
-        print('%s: ok, %.1f s, %s' % (test.__name__, time.monotonic() - began,
-                                      note), flush=True)
-    print('%d tests of links, %d failed' % (ran, failed))
-    return 1 if failed else 0
-
-
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

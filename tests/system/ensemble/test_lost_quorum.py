@@ -4,28 +4,21 @@ the two come back with their data, a quorum of the old ensemble, they serve
 nobody: they stop, take a copy, and get their votes again. A backup and the
 archive still have what was lost.
 
-    test_lost_quorum.py
-
-Exit status 77 without kazoo."""
+    test_lost_quorum.py"""
 
 import glob
+import logging
 import os
 import subprocess
-import sys
-import time
 from typing import List, Union
 
+from kazoo.client import KazooClient
+
+from harness import named_tests
 from harness.ensemble import Ensemble, Member, wait_for
 from harness.programs import CORRALD
 
-try:
-    import logging
-
-    from kazoo.client import KazooClient
-    logging.getLogger('kazoo').setLevel(logging.CRITICAL)
-except ImportError:
-    print('skipped: no kazoo')
-    sys.exit(77)
+logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 
 def run(member: Member, *words: str, answer: str = '') -> str:
@@ -138,8 +131,7 @@ def restore_lost(e: Ensemble, zxid: int) -> None:
     assert names(two) == ['kept', 'late', 'zookeeper']
 
 
-def main() -> int:
-    began = time.monotonic()
+def test_recovery_from_a_lost_quorum() -> None:
     with Ensemble(servers=3) as e:
         secret = os.path.join(e.directory, 'secret')
         with open(secret, 'w') as out:
@@ -152,9 +144,7 @@ def main() -> int:
         late = lose(e)
         come_back(e)
         restore_lost(e, late)
-    print('lost quorum: ok, %.1f s' % (time.monotonic() - began))
-    return 0
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

@@ -2,35 +2,28 @@
 """Members that change while servers run, by `corral member` and by ZooKeeper's
 reconfig: nothing written is lost, no session ends, no server restarts.
 
-    test_members.py
-
-Exit status 77 without kazoo."""
+    test_members.py"""
 
 import glob
+import logging
 import os
 import re
 import subprocess
 import sys
 import threading
-import time
 import unittest
 from typing import List, Optional
 from unittest import mock
 
-from harness import apache_server
+from kazoo import exceptions
+from kazoo.client import KazooClient
+from kazoo.retry import KazooRetry
+
+from harness import apache_server, named_tests
 from harness.ensemble import Ensemble, Member, wait_for
 from harness.programs import CORRAL
 
-try:
-    import logging
-
-    from kazoo import exceptions
-    from kazoo.client import KazooClient
-    from kazoo.retry import KazooRetry
-    logging.getLogger('kazoo').setLevel(logging.CRITICAL)
-except ImportError:
-    print('skipped: no kazoo')
-    sys.exit(77)
+logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 SUPER = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='  # of "super:test"
 
@@ -249,7 +242,7 @@ def zkcli(hosts: str) -> None:
     assert 'server.3=' not in done.stdout.rpartition('Committed')[2], done
 
 
-def reconfig() -> None:
+def test_reconfig() -> None:
     """ZooKeeper's way, with its codes in its order."""
     with Ensemble(servers=3, config='reconfigEnabled=true\n'
                   'DigestAuthenticationProvider.superDigest=%s\n' % SUPER
@@ -423,18 +416,23 @@ def groups(e: Ensemble, admin: KazooClient, whole: str, new: str) -> None:
     assert b'\ngroup.3=3\n' in admin.get('/zookeeper/config')[0]
 
 
-def main() -> int:
-    began = time.monotonic()
+def test_one_to_three_and_back() -> None:
     with Growing(servers=4) as e:
         one_to_three_and_back(e)
+
+
+def test_damaged_beside_a_fixed_zoo_cfg() -> None:
     with Growing(servers=3) as e:
         damaged_beside_a_fixed_zoo_cfg(e)
-    reconfig()
+
+
+def test_a_server_joins_a_single_server() -> None:
     add_joiner(1)
+
+
+def test_a_server_joins_three_servers() -> None:
     add_joiner(3)
-    print('members: ok, %.1f s' % (time.monotonic() - began))
-    return 0
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

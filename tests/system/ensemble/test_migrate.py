@@ -9,25 +9,20 @@ import os
 import shutil
 import struct
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 import urllib.request
 from typing import Any, Dict, List
 
-from harness import apache_server
+from kazoo.client import KazooClient
+from kazoo.exceptions import KazooException
+
+from harness import apache_server, named_tests
 from harness.certificates import Authority
 from harness.corral_server import CorralServer
 from harness.migration import Migration, wait_for
 from harness.programs import CORRAL, CORRALD
-
-try:
-    from kazoo.client import KazooClient
-    from kazoo.exceptions import KazooException
-except ImportError:
-    print('SKIP: no kazoo')
-    sys.exit(77)
 
 SESSION_S = 15.0
 CLIENTS = 6
@@ -279,9 +274,11 @@ JAAS = """%s {
 """
 
 
-def by_hand_with_tls_and_sasl() -> None:
+def test_by_hand_with_tls_and_sasl() -> None:
     """A single server that wants TLS and a password of its learners, stopped
     by hand."""
+    if not apache_server.available():
+        raise named_tests.Skip('no Apache ZooKeeper')
     with tempfile.TemporaryDirectory() as place:
         authority = Authority(place)
         tls = ('sslQuorum=true\nssl.quorum.keyStore.location=%s\n'
@@ -328,7 +325,7 @@ def keeps_its_tree(member: Any) -> None:
     member.start().wait_serving()
 
 
-def is_known_by_any_name() -> None:
+def test_is_known_by_any_name() -> None:
     """A listener refuses names that it does not know, for browsers' sake."""
     hosts = []
 
@@ -353,12 +350,9 @@ def is_known_by_any_name() -> None:
     assert done.returncode != 0 and 'another name' in done.stdout, done.stdout
 
 
-def main() -> int:
-    is_known_by_any_name()
+def test_clients_keep_their_sessions() -> None:
     if not apache_server.available():
-        print('SKIP: no ZooKeeper')
-        return 77
-    by_hand_with_tls_and_sasl()
+        raise named_tests.Skip('no Apache ZooKeeper')
     with Migration() as m:
         m.old.start().wait_serving()
         zk = connect(m.old.hosts)
@@ -404,8 +398,7 @@ def main() -> int:
             one.stop()
         for member in m.new.servers:
             assert member.stop() == 0, member.log_text()[-2000:]
-    return 0
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

@@ -10,6 +10,8 @@ the log stay small.
 A gap may have another reason on a busy machine: each attack has three tries,
 and all its claims but that one must hold in each."""
 
+import contextlib
+import functools
 import os
 import random
 import re
@@ -19,10 +21,9 @@ import signal
 import socket
 import struct
 import sys
-import tempfile
 import time
 
-from harness import zkwire
+from harness import named_tests, zkwire
 from harness.ensemble import Ensemble, wait_for
 
 GAP_S_MAX = 0.2
@@ -377,42 +378,32 @@ def attack(e, name, writers):
         gap * 1000, TRIES))
 
 
-def main():
-    wanted = sys.argv[1:]
-    unknown = set(wanted) - {name.__name__ for name in ATTACKS}
-    if unknown:
-        sys.exit('no such attack: %s' % ' '.join(sorted(unknown)))
-    failed = ran = 0
-    writers = []
-    with tempfile.TemporaryDirectory(prefix='corral-test-') as directory, \
-            Ensemble(servers=3, kind='corral') as e:
-        try:
-            e.start()
-            e.wait_serving()
-            for server in (e.leader(), e.followers()[1]):
-                writers.append(Writer(server, directory))
-            for w in writers:
-                wait_for(lambda w=w: len(w.answers()) > 20, 'the first writes')
-            for name in ATTACKS:
-                if wanted and name.__name__ not in wanted:
-                    continue
-                ran += 1
-                began = time.monotonic()
-                try:
-                    note = attack(e, name, writers)
-                except (AssertionError, OSError) as problem:
-                    failed += 1
-                    print('%s: FAILED: %r' % (name.__name__, problem))
-                    print(e.log_tails())
-                    continue
-                print('%s: ok, %.1f s %s' % (
-                    name.__name__, time.monotonic() - began, note), flush=True)
-        finally:
-            for w in writers:
-                w.stop()
-    print('%d attacks, %d failed' % (ran, failed))
-    return 1 if failed else 0
+@named_tests.shared
+def under_load():
+    """The ensemble of all cases, and two clients that write to it."""
+    with Ensemble(servers=3) as e, contextlib.ExitStack() as stack:
+        e.start()
+        e.wait_serving()
+        writers = []
+        for server in (e.leader(), e.followers()[1]):
+            writers.append(Writer(server, e.directory))
+            stack.callback(writers[-1].stop)
+        for w in writers:
+            wait_for(lambda w=w: len(w.answers()) > 20, 'the first writes')
+        yield e, writers
+
+
+def case_of(function):
+    @functools.wraps(function)
+    def case():
+        e, writers = under_load()
+        return attack(e, function, writers)
+
+    return case
+
+
+TESTS = [case_of(function) for function in ATTACKS]
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

@@ -206,4 +206,4 @@ def upstream(source: str) -> int:
 if __name__ == '__main__':
     if sys.argv[1:2] == ['--upstream']:
         sys.exit(upstream(os.path.abspath(sys.argv[2])))
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -6,7 +6,6 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 from typing import Any, Union
 
 from harness import named_tests, zkwire
@@ -264,4 +263,4 @@ def test_an_invalid_zxid_changes_nothing() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

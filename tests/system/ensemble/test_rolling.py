@@ -12,32 +12,28 @@ CORRALD_RELEASED is an older release's corrald. Without it a server of this
 release that speaks the protocol of --release (0.1.0) stands in for it. From
 0.3.0 on, a subtree ACL and the history must also survive every step. In CI 10
 kazoo and 10 bench clients and one round; --full: 50 of each, three rounds.
-Apache's servers are only restarted. Exit status 77 without kazoo."""
+Apache's servers are only restarted."""
 
 import argparse
 import json
+import logging
 import os
 import subprocess
-import sys
 import threading
 import time
 from typing import Callable, List
 
+from kazoo import exceptions
+from kazoo.client import KazooClient, KazooState
+from kazoo.retry import KazooRetry
+
+from harness import named_tests
 from harness.corral_cli import Cli
 from harness.corral_server import next_line
 from harness.ensemble import Ensemble, Member, wait_for
 from harness.programs import CORRALD, CORRAL_BENCH
 
-try:
-    import logging
-
-    from kazoo import exceptions
-    from kazoo.client import KazooClient, KazooState
-    from kazoo.retry import KazooRetry
-    logging.getLogger('kazoo').setLevel(logging.CRITICAL)
-except ImportError:
-    print('skipped: no kazoo')
-    sys.exit(77)
+logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 RELEASED = os.environ.get('CORRALD_RELEASED')
 PEER_VERSIONS = {'0.1.0': 2, '0.2.0': 3, '0.3.0': 5}
@@ -47,7 +43,7 @@ parser = argparse.ArgumentParser()
 parser.add_argument('--full', action='store_true')
 parser.add_argument('--kind', default='corral')
 parser.add_argument('--release', default='0.1.0', choices=PEER_VERSIONS)
-args = parser.parse_args()
+args, case_arguments = parser.parse_known_args()
 RELEASE = args.release if RELEASED is None else subprocess.run(
     [RELEASED, '--version'], stdout=subprocess.PIPE, text=True,
     check=True, timeout=60).stdout.split()[1]
@@ -271,7 +267,7 @@ def finish(e: Ensemble, clients: List[Client]) -> None:
     all_work(clients)
 
 
-def main():
+def test_rolling_restarts():
     count, rounds = (50, 3) if args.full else (10, 1)
     wrong = []
     with Ensemble(servers=3, observers=1, kind=args.kind) as e:
@@ -328,8 +324,7 @@ def main():
                   sum(c.done for c in clients),
                   sum(c.retried for c in clients), result['operations'],
                   result['retried'], result['longest_gap_ms']))
-    return 0
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals(), case_arguments)

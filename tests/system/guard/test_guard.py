@@ -16,7 +16,7 @@ from typing import Any
 
 from harness import named_tests
 from harness.apache_server import free_port
-from harness.claim_servers import KINDS, Server, each_server, main, servers
+from harness.claim_servers import KINDS, Server, each_server, servers
 from harness.corral_cli import Cli, equal
 from harness.corral_server import RawClient, next_line, wait_for
 from harness.ensemble import Ensemble
@@ -605,4 +605,4 @@ def test_refusals() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(main(globals()))
+    named_tests.main(globals())

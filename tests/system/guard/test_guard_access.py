@@ -323,7 +323,10 @@ def test_a_killed_program_in_c() -> None:
                 wait_gone(s, path, 'C with ' + next(iter(login)))
 
 
-if __name__ == '__main__':
+def script_fixture() -> Iterator[None]:
     with STACK:
-        status = named_tests.main(globals())
-    sys.exit(status)
+        yield
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())

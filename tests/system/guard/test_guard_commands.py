@@ -9,13 +9,12 @@ import shlex
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 from typing import Any, List
 
 from harness import named_tests
-from harness.claim_servers import each_server, main, servers
+from harness.claim_servers import each_server, servers
 from harness.corral_cli import Cli, equal
 from harness.corral_server import wait_for
 from harness.guard_support import Program, children, lives, stop
@@ -269,4 +268,4 @@ def test_without_proc() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(main(globals()))
+    named_tests.main(globals())

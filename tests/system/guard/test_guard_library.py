@@ -5,10 +5,10 @@ ZooKeeper."""
 
 import os
 import signal
-import sys
 from typing import Any, List
 
-from harness.claim_servers import Server, each_server, main, servers
+from harness import named_tests
+from harness.claim_servers import Server, each_server, servers
 from harness.corral_cli import Cli, equal
 from harness.corral_server import RawClient, wait_for
 from harness.guard_support import (Client, Guard, lives, saved, state_file,
@@ -217,4 +217,4 @@ def test_refusals() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(main(globals()))
+    named_tests.main(globals())

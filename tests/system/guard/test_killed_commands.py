@@ -11,12 +11,12 @@ import os
 import random
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 from typing import Any
 
-from harness.claim_servers import each_server, main
+from harness import named_tests
+from harness.claim_servers import each_server
 from harness.corral_cli import equal
 from harness.corral_server import wait_for
 from harness.programs import CORRAL
@@ -68,4 +68,4 @@ def test_never_two_commands(s: Any) -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(main(globals()))
+    named_tests.main(globals())

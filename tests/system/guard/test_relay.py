@@ -10,11 +10,10 @@ import os
 import random
 import resource
 import socket
-import sys
 from typing import Any, Iterator, Tuple
 
-from harness import zkwire
-from harness.claim_servers import KINDS, each_server, main
+from harness import named_tests, zkwire
+from harness.claim_servers import KINDS, each_server
 from harness.corral_cli import equal
 from harness.corral_server import CorralServer, wait_for
 from harness.ensemble import Ensemble
@@ -190,4 +189,4 @@ def test_crowd() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(main(globals()))
+    named_tests.main(globals())

@@ -14,15 +14,15 @@ import signal
 import sys
 from typing import Any, Iterator, List, Tuple
 
-from harness import zkwire
-from harness.claim_servers import KINDS, each_server, main
+from harness import named_tests, zkwire
+from harness.claim_servers import KINDS, each_server
 from harness.corral_cli import equal
 from harness.corral_server import wait_for
 from harness.ensemble import Ensemble
 from harness.guard_support import (HOLDER, Guard, holder, process_ids, saved,
                                    state_file, stop, wait_gone)
-from kazoo.client import KazooClient
 from harness.proxy import Proxy
+from kazoo.client import KazooClient
 
 LONG = bool(os.environ.get('LONG'))
 CHANGES = 1000 if LONG else 12
@@ -258,4 +258,4 @@ def test_guards_are_killed_again_and_again(s: Any) -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(main(globals()))
+    named_tests.main(globals())

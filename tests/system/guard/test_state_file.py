@@ -6,12 +6,10 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 from typing import Any, Callable, Dict, Tuple
 
-from harness import named_tests
-from harness import zkwire
-from harness.claim_servers import main, servers
+from harness import named_tests, zkwire
+from harness.claim_servers import servers
 from harness.corral_cli import equal
 from harness.corral_server import wait_for
 from harness.guard_support import Guard, holder, process_ids, state_file
@@ -130,4 +128,4 @@ def test_black_out() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(main(globals()))
+    named_tests.main(globals())

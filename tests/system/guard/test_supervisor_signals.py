@@ -10,7 +10,6 @@ import re
 import select
 import signal
 import subprocess
-import sys
 from signal import SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1
 from typing import Sequence
 
@@ -300,4 +299,4 @@ def test_a_member_joins_again_after_its_session_expires() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

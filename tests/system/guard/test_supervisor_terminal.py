@@ -6,7 +6,6 @@ import itertools
 import os
 import shlex
 import signal
-import sys
 from typing import Sequence
 
 from harness import named_tests
@@ -299,4 +298,4 @@ def test_an_orphaned_job_cannot_wait_for_the_terminal() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -7,7 +7,6 @@ import base64
 import hashlib
 import json
 import os
-import sys
 import tempfile
 from typing import Any
 from urllib.parse import quote
@@ -337,4 +336,4 @@ def test_servers_that_want_a_login() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -2,25 +2,29 @@
 """What the console copies, moves, deletes and imports is whole, or the page
 says what is left out."""
 
-import atexit
 import base64
 import json
-import sys
 import tempfile
-from typing import Any, Dict, List
+from typing import Any, Dict, Iterator, List
 
 from harness import named_tests
-from harness.browser import Browser
-from harness.corral_cli import Cli, corral, equal
+from harness.browser import Browser, console
+from harness.corral_cli import Cli, equal
+from harness.corral_server import CorralServer
 from harness.corral_web import Web
 
-server = corral()
-atexit.register(server.close)
-web = Web('--servers', server.hosts).__enter__()
-atexit.register(web.__exit__, None, None, None)
-cli = Cli(server.hosts)
-page = Browser(web.url)
-atexit.register(page.close)
+server: CorralServer = named_tests.UNSET
+web: Web = named_tests.UNSET
+page: Browser = named_tests.UNSET
+cli: Cli = named_tests.UNSET
+
+
+def script_fixture() -> Iterator[None]:
+    global server, web, page, cli
+    with console() as (server, web, page):
+        cli = Cli(server.hosts)
+        yield
+
 
 LATIN = base64.b64encode(b'M\xfcller:' + b'A' * 27 + b'=').decode()
 ACL = [{'scheme': 'digest', 'id_base64': LATIN, 'perms': 'r'},
@@ -35,17 +39,12 @@ import("/copies.js")
 """
 
 
-def go(path: str) -> None:
-    page.go(path)
-    page.see(path.rpartition('/')[2], '.node h1')
-
-
 # ---- access ----------------------------------------------------------------
 
 def test_an_id_that_is_not_utf8() -> None:
     equal(web('POST', '/v1/node/latin').status, 201)
     equal(web('PUT', '/v1/acl/latin', json.dumps(ACL)).status, 200)
-    go('/latin')
+    page.open_node('/latin')
     page.click('.tabs button', 'Access')
     page.click('.access tbody tr:first-child input[type=checkbox]')  # read
     page.click('.access button', 'Save')
@@ -85,7 +84,7 @@ def nodes(root: str) -> List[Dict[str, Any]]:
 
 
 def act(button: str, path: str, target: str) -> None:
-    go(path)
+    page.open_node(path)
     page.choose(button)
     page.type('dialog input[name=target]', target)
     page.click('dialog button.primary')
@@ -157,7 +156,7 @@ def test_a_deletion_is_taken_back() -> None:
         root = '/gone%d' % i
         fill(root, many)
         before = nodes(root)
-        go(root)
+        page.open_node(root)
         page.choose('Delete')
         page.see('%d nodes below it' % (len(before) - 1), 'dialog')
         page.see('You can take it back', 'dialog')
@@ -179,7 +178,7 @@ def test_whose_ephemerals_go() -> None:
     events = web.events('/v1/watch?path=/locks',
                         Corral_Session=session['session'])
     next(events)
-    go('/locks')
+    page.open_node('/locks')
     page.choose('Delete')
     page.see('One is ephemeral', 'dialog')
     page.see(r'/locks/held \(%s\)' % session['id'], 'dialog')
@@ -251,7 +250,7 @@ def test_an_import_is_whole() -> None:
             lines = text.read()
         with open(file.name, 'w', encoding='utf-16') as out:
             out.write(lines)
-        go('/into')
+        page.open_node('/into')
         page.choose('Import')
         page.find('dialog input[type=file]').send_keys(file.name)
         page.click('dialog button.primary')
@@ -264,4 +263,4 @@ def test_no_complaints() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

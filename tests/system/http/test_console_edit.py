@@ -2,30 +2,32 @@
 """What the console saves is what was there and the edit, byte for byte, and
 what somebody types is not lost. LONG=yes edits a thousand drawn values."""
 
-import atexit
 import base64
 import json
 import os
 import random
-import sys
 import tempfile
-from typing import Callable, List
+from typing import Callable, Iterator, List
 
 from harness import named_tests
-from harness.browser import Browser
-from harness.corral_cli import corral, equal
+from harness.browser import Browser, console
+from harness.corral_cli import equal
+from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from harness.seeds import SEED
 from selenium.webdriver.common.keys import Keys
 
 AT_ONCE = 24
 VALUES = 42 * AT_ONCE if os.environ.get('LONG') else AT_ONCE
-server = corral()
-atexit.register(server.close)
-web = Web('--servers', server.hosts).__enter__()
-atexit.register(web.__exit__, None, None, None)
-page = Browser(web.url)
-atexit.register(page.close)
+server: CorralServer = named_tests.UNSET
+web: Web = named_tests.UNSET
+page: Browser = named_tests.UNSET
+
+
+def script_fixture() -> Iterator[None]:
+    global server, web, page
+    with console() as (server, web, page):
+        yield
 
 
 def data(path: str) -> bytes:
@@ -36,13 +38,8 @@ def make(path: str, value: bytes) -> None:
     equal(web('POST', '/v1/node' + path, value).status, 201)
 
 
-def go(path: str) -> None:
-    page.go(path)
-    page.see('^%s$' % path.rpartition('/')[2], '.node h1')
-
-
 def edit(path: str) -> None:
-    go(path)
+    page.open_node(path)
     page.click('#edit')
     page.find('.data textarea')
 
@@ -187,7 +184,7 @@ JSON = (b'{"id":9007199254740993,"rate":1.0,"a":1,"a":2,"x":"\\u00e4\\/",'
 
 def test_json_is_shown_as_it_is() -> None:
     make('/json', JSON)
-    go('/json')
+    page.open_node('/json')
     lines = page.see(r'\{\n[^}]*\}', '.data pre').split('\n')
     equal([line.strip(' ,') for line in lines], [
         '{', '"id": 9007199254740993', '"rate": 1.0', '"a": 1', '"a": 2',
@@ -242,7 +239,7 @@ def test_unsaved_text_stays() -> None:
     assert not asks_before_it_leaves()
     page.type('.data textarea', 'typed')
     assert asks_before_it_leaves()
-    go('/other')
+    page.open_node('/other')
     page.see('other', '.data pre')
     page.go('ensemble')
     page.find('.summary')
@@ -279,13 +276,13 @@ def test_giving_up_asks() -> None:
 
 def test_access_that_is_not_saved_stays() -> None:
     make('/acl', b'')
-    go('/acl')
+    page.open_node('/acl')
     page.click('.tabs button', 'Access')
     page.click('.access button', 'Add')
     page.type('.access tr:nth-child(2) td:nth-child(2) input', 'ann:x')
-    go('/other')
+    page.open_node('/other')
     assert asks_before_it_leaves()
-    go('/acl')
+    page.open_node('/acl')
     field = page.find('.access tr:nth-child(2) td:nth-child(2) input')
     equal(field.get_attribute('value'), 'ann:x')
     page.click('.access button', 'Cancel')
@@ -295,7 +292,7 @@ def test_access_that_is_not_saved_stays() -> None:
 
 def test_a_file_is_shown_before_it_is_written() -> None:
     make('/file', b'one\ntwo\nthree\n')
-    go('/file')
+    page.open_node('/file')
     # The field of a file is no part of the page: it is caught here.
     page.driver.execute_script("""HTMLInputElement.prototype.click =
         function () { this.id = "file"; document.body.append(this); };""")
@@ -315,14 +312,14 @@ def test_a_file_is_shown_before_it_is_written() -> None:
 
 def test_keys_act_on_what_is_seen() -> None:
     make('/keys', b'x')
-    go('/keys')
+    page.open_node('/keys')
     page.go('ensemble')
     page.find('.summary')
     for key in (Keys.DELETE, 'e', 'n'):
         page.press(key)
     equal(page.driver.execute_script(
         'return document.querySelectorAll("dialog, textarea").length'), 0)
-    go('/keys')
+    page.open_node('/keys')
     page.click('.data pre')
     page.press(Keys.DELETE)  # would be for the text
     equal(page.driver.execute_script(
@@ -353,4 +350,4 @@ def test_no_complaints() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

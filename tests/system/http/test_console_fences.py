@@ -2,36 +2,34 @@
 """Fences in the console: the superuser tries, enforces, changes and removes
 one, and others are told that they have no permission."""
 
-import atexit
-import sys
+from typing import Iterator
 from urllib.parse import quote
 
 from harness import named_tests
-from harness.browser import Browser
-from harness.corral_cli import CONFIG, Cli, equal
+from harness.browser import Browser, console
+from harness.corral_cli import Cli, equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from harness.fenced import SHOP, SHOP_ACL, SUPER, SUPER_CONFIG, basic
 
 ODD = '<img src=x onerror=alert(1)>'
 
-server = CorralServer(CONFIG + SUPER_CONFIG)
-atexit.register(server.close)
-root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
-root('create', '-p', '/shop/cart', 'apples')
-web = Web('--servers', server.hosts).__enter__()
-atexit.register(web.__exit__, None, None, None)
-page = Browser(web.url)
-atexit.register(page.close)
+server: CorralServer = named_tests.UNSET
+web: Web = named_tests.UNSET
+page: Browser = named_tests.UNSET
+root: Cli = named_tests.UNSET
+
+
+def case_fixture() -> Iterator[None]:
+    global server, web, page, root
+    with console(SUPER_CONFIG) as (server, web, page):
+        root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
+        root('create', '-p', '/shop/cart', 'apples')
+        yield
 
 
 def log_in(login: str) -> None:
-    user, _, password = login.partition(':')
-    page.click('.login-hint button')
-    page.type('dialog input[name=user]', user)
-    page.type('dialog input[name=password]', password)
-    page.click('dialog button.primary')
-    page.see(user, '#login')
+    page.log_in(login, '.login-hint button')
 
 
 def log_out() -> None:
@@ -72,7 +70,7 @@ def test_the_superuser_tries_a_fence_and_enforces_it() -> None:
 
 
 def test_others_have_no_permission() -> None:
-    log_out()
+    root('fence', 'set', '/shop', SHOP_ACL)
     for path in ('/shop', '/shop/cart', '/shop/nothing', '/zookeeper/fences'):
         page.go(path)
         page.see(path.rpartition('/')[2], '.trail')
@@ -94,6 +92,8 @@ def test_others_have_no_permission() -> None:
 
 
 def test_a_fence_at_the_root() -> None:
+    root('fence', 'set', '/shop', SHOP_ACL)
+    page.go('/shop/cart')
     root('fence', 'set', '/', SHOP_ACL)
     page.driver.refresh()
     page.see('You have no permission to read', '.node')
@@ -104,6 +104,7 @@ def test_a_fence_at_the_root() -> None:
 
 
 def test_a_fence_is_changed_and_removed() -> None:
+    root('fence', 'set', '/shop', SHOP_ACL)
     page.go('fences')
     log_in(SUPER)
     page.click('table.fences button', 'Change')
@@ -123,6 +124,8 @@ def test_a_fence_is_changed_and_removed() -> None:
 
 
 def test_a_misspelt_path_and_an_empty_password_are_named() -> None:
+    page.go('fences')
+    log_in(SUPER)
     page.click('.page button', 'New fence')
     page.type('dialog input[name=path]', '/shpo')
     page.type('dialog input[aria-label=id]', 'shop:')
@@ -138,4 +141,4 @@ def test_no_complaints() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -2,15 +2,13 @@
 """The history in the console: a node's time line, the deleted nodes, the ways
 back, and what is said where the history has no answer."""
 
-import atexit
-import sys
 import tempfile
-from typing import List
+from typing import Iterator, List
 
 from selenium.webdriver.common.keys import Keys
 
 from harness import named_tests
-from harness.browser import Browser
+from harness.browser import Browser, console
 from harness.corral_cli import CONFIG, Cli, equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
@@ -18,19 +16,23 @@ from harness.fenced import SUPER, SUPER_CONFIG, basic
 
 ODD = '<img src=x onerror=alert(1)>'
 
-server = CorralServer(CONFIG + SUPER_CONFIG)
-atexit.register(server.close)
-root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
-anna = Cli(server.hosts, CORRAL_AUTH='digest:anna:hers')
-web = Web('--servers', server.hosts).__enter__()
-atexit.register(web.__exit__, None, None, None)
-page = Browser(web.url)
-atexit.register(page.close)
+server: CorralServer = named_tests.UNSET
+web: Web = named_tests.UNSET
+page: Browser = named_tests.UNSET
+root: Cli = named_tests.UNSET
+anna: Cli = named_tests.UNSET
+
+
+def case_fixture() -> Iterator[None]:
+    global server, web, page, root, anna
+    with console(SUPER_CONFIG) as (server, web, page):
+        root = Cli(server.hosts, CORRAL_AUTH='digest:' + SUPER)
+        anna = Cli(server.hosts, CORRAL_AUTH='digest:anna:hers')
+        yield
 
 
 def show_history(path: str) -> None:
-    page.go(path)
-    page.see('^%s$' % path.rpartition('/')[2], '.node h1')
+    page.open_node(path)
     page.click('.tabs button', 'History')
 
 
@@ -43,24 +45,28 @@ def data(path: str) -> bytes:
     return web('GET', '/v1/node%s?raw' % path).body
 
 
-def test_a_time_line_with_differences_and_authors() -> None:
+def show_changed_config() -> None:
     anna('create', '/config', 'host=a\nport=1\n')
     anna('set', '/config', 'host=a\nport=2\n')
     anna('setacl', '/config', 'world:anyone:cdrw')
     show_history('/config')
+
+
+def test_a_time_line_with_differences_and_authors() -> None:
+    show_changed_config()
     page.see(r'- port=1↵\s+\+ port=2↵', '.is-set')
     page.see(r'- world:anyone:cdrwa↵\s+\+ world:anyone:cdrw↵', '.is-acl-set')
     page.see(r'\+ host=a', '.is-created')
     assert 'anna' not in page.text()
     page.see('Administrators see who made each change')
-    page.click('.login-hint button')
-    page.type('dialog input[name=user]', SUPER.partition(':')[0])
-    page.type('dialog input[name=password]', SUPER.partition(':')[2])
-    page.click('dialog button.primary')
+    page.log_in(SUPER, '.login-hint button')
     page.see('by digest:anna at 127.0.0.1', '.is-set')
 
 
 def test_an_old_value_comes_back_only_by_the_plan_that_was_seen() -> None:
+    show_changed_config()
+    page.log_in(SUPER)
+    page.see('by digest:anna', '.is-set')
     page.click('.is-created button', 'Bring this back')
     page.see(r'- port=2↵\s+\+ port=1↵', 'dialog')
     anna('set', '/config', 'host=a\nport=3\n')
@@ -74,6 +80,9 @@ def test_an_old_value_comes_back_only_by_the_plan_that_was_seen() -> None:
 
 
 def test_newer_changes_are_announced_and_a_transaction_is_undone() -> None:
+    anna('create', '/config', 'host=a\nport=1\n')
+    show_history('/config')
+    page.find('.is-created')
     anna('multi', stdin=b'set /config typo\ncreate /stray\n')
     page.click('.timeline .notice button', 'Show')
     page.see('typo', '.timeline li:first-child')
@@ -97,6 +106,9 @@ def test_older_pages_and_nodes_below() -> None:
 
 
 def test_a_deleted_subtree_comes_back() -> None:
+    page.log_in(SUPER)
+    root('create', '/stray')
+    root('delete', '/stray')
     for path in ('/shop/' + ODD, '/shop/cart/apples', '/shop/old'):
         anna('create', '-p', path, ODD)
     root('delete', '/shop/old')
@@ -147,6 +159,7 @@ def test_forgotten_values() -> None:
 
 
 def test_a_gap() -> None:
+    anna('create', '/config', 'typo')
     with tempfile.TemporaryDirectory(prefix='history-') as directory:
         root('backup', directory + '/backup')
         root('restore', '--yes', directory + '/backup')
@@ -173,4 +186,4 @@ def test_a_server_without_history() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -2,29 +2,29 @@
 """Why it is slow and what takes the room, in the console: the load that the
 servers remember, the sizes of children, and nodes found by a form."""
 
-import atexit
 import json
-import sys
+from typing import Iterator
 from urllib.parse import quote
 
-from harness import apache_server
-from harness import named_tests
-from harness.browser import Browser
-from harness.corral_cli import CONFIG, equal
+from harness import apache_server, named_tests
+from harness.browser import Browser, console
+from harness.corral_cli import equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
+from harness.fenced import SUPER, SUPER_CONFIG
 from selenium.webdriver.common.keys import Keys
 
-SUPER = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='  # of "super:test"
 ODD = '<img src=x onerror=alert(1)>'
 
-server = CorralServer(
-    CONFIG + 'DigestAuthenticationProvider.superDigest=%s\n' % SUPER)
-atexit.register(server.close)
-web = Web('--servers', server.hosts).__enter__()
-atexit.register(web.__exit__, None, None, None)
-page = Browser(web.url)
-atexit.register(page.close)
+server: CorralServer = named_tests.UNSET
+web: Web = named_tests.UNSET
+page: Browser = named_tests.UNSET
+
+
+def case_fixture() -> Iterator[None]:
+    global server, web, page
+    with console(SUPER_CONFIG) as (server, web, page):
+        yield
 
 
 def make(path: str, size: int = 0) -> None:
@@ -56,7 +56,6 @@ def test_a_wrong_password_is_no_login() -> None:
     page.see('^super$', '#login')
     page.click('#login')
     page.see('Log in', '#login')
-    page.go('ensemble')
 
 
 def test_the_loudest_lead_on() -> None:
@@ -64,10 +63,8 @@ def test_the_loudest_lead_on() -> None:
     make('/%s/jobs' % ODD)
     for _ in range(200):  # some of which the server takes as samples
         equal(web('GET', '/v1/node/%s/jobs' % quote(ODD, '')).status, 200)
-    page.click('#login')
-    page.type('dialog input[name=user]', 'super')
-    page.type('dialog input[name=password]', 'test')
-    page.click('dialog button.primary')
+    page.go('ensemble')
+    page.log_in(SUPER)
     page.see(r'Addresses\s+127.0.0.1', '.ranks')
     page.click('.ranks a', '%s/jobs' % ODD)
     page.see('^jobs$', '.node h1')
@@ -77,13 +74,16 @@ def test_the_loudest_lead_on() -> None:
     equal(page.find('.page input').get_attribute('value'), '127.0.0.1')
 
 
-def test_sizes_lead_to_the_largest() -> None:
+def show_sizes() -> None:
     for path, size in (('/room', 0), ('/room/small', 10), ('/room/large', 0),
                        ('/room/large/a', 9000), ('/room/large/b', 50000)):
         make(path, size)
-    page.go('/room')
-    page.see('^room$', '.node h1')
+    page.open_node('/room')
     page.click('#side-sizes')
+
+
+def test_sizes_lead_to_the_largest() -> None:
+    show_sizes()
     page.see('5 nodes with 59.0 kB', '.sizes')
     page.see(r'Nodes\s+large\s+\S+ kB\s+59.0 kB\s+3\s+small', '.sizes table')
     page.click('.sizes a', 'large')
@@ -94,8 +94,7 @@ def test_sizes_lead_to_the_largest() -> None:
 
 
 def test_a_form_finds_nodes() -> None:
-    page.go('/room')
-    page.see('^room$', '.node h1')
+    show_sizes()
     page.click('.sizes select[name=size]')
     page.click('.sizes option', '10 kB or more')
     page.click('.sizes button', 'Find')
@@ -126,4 +125,4 @@ def test_no_complaints() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -2,24 +2,27 @@
 """How one finds and chooses nodes in the console: lists of children, search,
 paths that are completed, on a wide screen and on a phone."""
 
-import atexit
 import json
-import sys
-from typing import List
+from typing import Iterator, List
 
 from harness import named_tests
-from harness.browser import Browser
-from harness.corral_cli import CONFIG, Cli, Follower, equal
+from harness.browser import Browser, console
+from harness.corral_cli import Cli, Follower, equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from selenium.webdriver.common.keys import Keys
 
-server = CorralServer(CONFIG + 'administrators=ip:127.0.0.1\n')
-atexit.register(server.close)
-web = Web('--servers', server.hosts).__enter__()
-atexit.register(web.__exit__, None, None, None)
-page = Browser(web.url)
-atexit.register(page.close)
+server: CorralServer = named_tests.UNSET
+web: Web = named_tests.UNSET
+page: Browser = named_tests.UNSET
+
+
+def script_fixture() -> Iterator[None]:
+    global server, web, page
+    with console('administrators=ip:127.0.0.1\n') as (server, web, page):
+        yield
+
+
 ROWS = '.child-list .rows .row'
 
 
@@ -27,11 +30,6 @@ def make(*paths: str) -> None:
     equal(web('POST', '/v1/multi', json.dumps(
         [{'op': 'create', 'path': path, 'data': path * i}
          for i, path in enumerate(paths)])).status, 200)
-
-
-def go(path: str) -> None:
-    page.go(path)
-    page.see('^%s$' % path.rpartition('/')[2], '.node h1')
 
 
 def names() -> List[str]:
@@ -60,7 +58,7 @@ def test_the_root_says_how_to_restore() -> None:
 
 def test_children_are_sorted_filtered_and_chosen() -> None:
     make('/list', *('/list/n%02d' % i for i in range(1, 16)))
-    go('/list')
+    page.open_node('/list')
     page.find(ROWS, 'n01')
     equal(names()[:2], ['n01', 'n02'])
     page.click('.child-list .head button', 'Size')
@@ -85,7 +83,7 @@ def test_children_are_sorted_filtered_and_chosen() -> None:
 
 def test_chosen_nodes_move_and_are_exported() -> None:
     make('/from', '/from/a', '/from/a/b', '/from/c', '/from/stays', '/to')
-    go('/from')
+    page.open_node('/from')
     choose('a', 'c')
     page.driver.execute_script('''URL.createObjectURL = (blob) => {
         blob.text().then((text) => { window.file = text; });
@@ -161,7 +159,7 @@ def test_who_holds_a_lock() -> None:
     assert anna.line().startswith('held')
     session = cli.json('line', '/deploy')[0]['session']
     bob = Follower(cli, 'lock', '/deploy', '--data', 'bob')
-    go('/deploy')
+    page.open_node('/deploy')
     page.see(r'holds\s+anna\s.*\s%s\s+127.0.0.1\s+waits\s+bob' % session,
              '.line')
     # A narrow column cuts a name in front of its number.
@@ -169,12 +167,12 @@ def test_who_holds_a_lock() -> None:
     page.click(ROWS + ' a')
     page.see('ephemeral', '.node .badge')
     assert 'New' not in page.text(page.find('.node .actions'))
-    go('/deploy')
+    page.open_node('/deploy')
     page.click('.line a', session)
     page.find('.sessions td', session)
     equal(len(page.driver.find_elements('css selector', '.sessions tbody tr')),
           1)
-    go('/deploy')
+    page.open_node('/deploy')
     anna.end()
     page.see(r'holds\s+bob\s', '.line')
     bob.end()
@@ -203,7 +201,7 @@ def test_sessions_are_found_by_a_part() -> None:
 
 def test_dialogs_end_with_their_page() -> None:
     make('/dialog')
-    go('/dialog')
+    page.open_node('/dialog')
     page.click('#new')
     page.type('dialog textarea', 'typed')
     page.driver.back()
@@ -235,4 +233,4 @@ def test_no_complaints() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

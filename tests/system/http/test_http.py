@@ -2,7 +2,6 @@
 """The HTTP API of corral web: each call of docs/http.md as it stands there,
 and what that page promises beside them."""
 
-import atexit
 import base64
 import http.client
 import json
@@ -13,22 +12,27 @@ import signal
 import socket
 import struct
 import subprocess
-import sys
 import tempfile
 import threading
 import urllib.request
-from typing import Any, List
+from typing import Any, Iterator, List
 
 from harness import SOURCE, apache_server, named_tests
-from harness.corral_cli import Cli, corral, equal
+from harness.corral_cli import Cli, equal
 from harness.corral_server import CorralServer, wait_for
-from harness.corral_web import Api, Web
+from harness.corral_web import Api, Web, server_and_web
 
-server = corral()
-atexit.register(server.close)
-web = Web('--servers', server.hosts).__enter__()
-atexit.register(web.__exit__, None, None, None)
-cli = Cli(server.hosts)
+server: CorralServer = named_tests.UNSET
+web: Web = named_tests.UNSET
+cli: Cli = named_tests.UNSET
+
+
+def case_fixture() -> Iterator[None]:
+    global server, web, cli
+    with server_and_web() as (server, web):
+        cli = Cli(server.hosts)
+        yield
+
 
 # Refusals fail the call; an endless one ends after a second.
 CURL = r"""
@@ -553,6 +557,4 @@ def test_the_console() -> None:
 
 
 if __name__ == '__main__':
-    failed = named_tests.main(globals())
-    equal(web.stop(), 0)  # where a sanitizer tells of leaks
-    sys.exit(failed)
+    named_tests.main(globals())

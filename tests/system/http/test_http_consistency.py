@@ -1,21 +1,24 @@
 #!/usr/bin/python3
 """Checks that equivalent ways to call the HTTP API have the same results."""
 
-import atexit
 import json
-import sys
-from typing import Any
+from typing import Any, Iterator
 
 from harness import named_tests
-from harness.corral_cli import CONFIG, Cli, equal
+from harness.corral_cli import Cli, equal
 from harness.corral_server import CorralServer
-from harness.corral_web import Web
+from harness.corral_web import Web, server_and_web
 
-server = CorralServer(CONFIG)
-atexit.register(server.close)
-web = Web('--servers', server.hosts).__enter__()
-atexit.register(web.__exit__, None, None, None)
-cli = Cli(server.hosts)
+server: CorralServer = named_tests.UNSET
+web: Web = named_tests.UNSET
+cli: Cli = named_tests.UNSET
+
+
+def case_fixture() -> Iterator[None]:
+    global server, web, cli
+    with server_and_web() as (server, web):
+        cli = Cli(server.hosts)
+        yield
 
 
 def multi(*operations: Any) -> Any:
@@ -75,4 +78,4 @@ def test_writes_in_a_multi_equal_the_single_calls() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

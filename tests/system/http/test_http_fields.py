@@ -4,25 +4,31 @@ and header misspelt, twice, of another type, missing. All are refused by name
 and change nothing. The calls and their fields are read from the source: a new
 one fails here until it has a row."""
 
-import atexit
 import json
 import os
 import re
 import socket
-import sys
-from typing import Any, Dict, Generator, List, NamedTuple, Tuple, Union
+from typing import (Any, Dict, Generator, Iterator, List, NamedTuple, Tuple,
+                    Union)
 from urllib.parse import quote
 
 from harness import SOURCE, named_tests
-from harness.corral_cli import CONFIG, equal
+from harness.corral_cli import equal
 from harness.corral_server import CorralServer
-from harness.corral_web import Answer, Web
+from harness.corral_web import Answer, Web, server_and_web
 from harness.fenced import SUPER, SUPER_CONFIG, basic
 
-server = CorralServer(CONFIG + SUPER_CONFIG + 'administrators=ip:127.0.0.1\n')
-atexit.register(server.close)
-web = Web('--servers', server.hosts).__enter__()
-atexit.register(web.__exit__, None, None, None)
+server: CorralServer = named_tests.UNSET
+web: Web = named_tests.UNSET
+world: 'World' = named_tests.UNSET
+
+
+def case_fixture() -> Iterator[None]:
+    global server, web, world
+    with server_and_web(SUPER_CONFIG +
+                        'administrators=ip:127.0.0.1\n') as (server, web):
+        world = World()
+        yield
 
 
 class Row(NamedTuple):
@@ -50,7 +56,7 @@ CONDITIONS = {
     'newer': '5', 'unchanged': '5', 'changed_within': '5'}
 UNKNOWN = 'of an earlier answer'  # test_http_history.py sends a real one
 AT = {'at': 'now'}
-ZXID = hex(web('POST', '/v1/node/past').json['stat']['czxid'])
+ZXID = 'PAST'  # World.call() substitutes the zxid that created /past.
 PLAN = {'at': ZXID, 'nodata': ''}
 UNDO = {'zxid': ZXID, 'nodata': ''}
 CALLS = {
@@ -227,6 +233,7 @@ class World:
     """Nodes for the calls to work on, and whether any of them changed."""
 
     def __init__(self) -> None:
+        self.zxid = hex(web('POST', '/v1/node/past').json['stat']['czxid'])
         for path in ('/n', '/m', '/d', '/t', '/q', '/gone'):
             web('POST', '/v1/node' + path, b'keep me')
         web('PUT', '/v1/quota/q', '{"count":9}')
@@ -238,6 +245,7 @@ class World:
 
     def call(self, method: str, path: str, body: Union[str, bytes] = b'',
              **headers: str) -> Answer:
+        path = path.replace('=' + ZXID, '=' + self.zxid)
         with web.open(method, path, body, Corral_Session=self.session,
                       **headers) as answer:
             endless = answer.getheader('Content-Type') == 'text/event-stream'
@@ -250,9 +258,6 @@ class World:
                 web('GET', '/v1/quota/n').status,
                 self.call('GET', '/v1/fences').json,
                 self.call('GET', '/v1/session').status)
-
-
-world = World()
 
 
 def refused(answer: Answer, word: str, what: Any) -> None:
@@ -370,4 +375,4 @@ def test_the_same_calls_without_slips() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -2,19 +2,17 @@
 """The history by HTTP: logs, reads of the past, differences, plans,
 forgetting, and the answers of servers that do not know."""
 
-import atexit
 import contextlib
 import json
 import socket
-import sys
 import tempfile
-from typing import Any, Dict, List, Tuple
+from typing import Any, Dict, Iterator, List, Tuple
 from urllib.parse import quote
 
 from harness import named_tests
 from harness.corral_cli import CONFIG, Cli, equal
 from harness.corral_server import CorralServer, wait_for
-from harness.corral_web import Answer, Api, Web
+from harness.corral_web import Answer, Api, Web, server_and_web
 from harness.ensemble import NamedPorts
 from harness.fenced import SUPER, SUPER_CONFIG, basic, hashed
 from harness.programs import SHIM
@@ -22,10 +20,14 @@ from harness.shim_disk import ShimDisk
 
 ANNA = 'anna:hers'
 
-server = CorralServer(CONFIG + SUPER_CONFIG)
-atexit.register(server.close)
-web = Web('--servers', server.hosts).__enter__()
-atexit.register(web.__exit__, None, None, None)
+server: CorralServer = named_tests.UNSET
+web: Web = named_tests.UNSET
+
+
+def script_fixture() -> Iterator[None]:
+    global server, web
+    with server_and_web(SUPER_CONFIG) as (server, web):
+        yield
 
 
 def call(method: str, url: str, body: Any = b'', status: int = 200,
@@ -372,4 +374,4 @@ def test_it_ends_with_all_calls_answered() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -3,38 +3,32 @@
 somebody without rights, with slips, by many at once, and about clients that
 chose odd names: what each answer shows, byte for byte."""
 
-import atexit
-import base64
 import collections
-import hashlib
 import json
 import os
 import re
 import subprocess
-import sys
 import tempfile
 import threading
-from typing import Any, Dict, List
+from typing import Any, Dict, Iterator, List, Tuple
 
 from harness import apache_server, named_tests, zkwire
 from harness.corral_cli import Cli, equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Api
+from harness.fenced import basic, hashed
 from harness.programs import CORRAL
 
 NO_AUTH, NO_NODE, NEEDS_SASL = -102, -101, -124
 BAD_ARGUMENTS, BEGIN_AGAIN = -8, -7
 SECRET = b'what nobody else may read'
-PORT = apache_server.free_port()
-server = CorralServer('maxClientCnxns=0\nadmin.serverPort=%d\n' % PORT)
-atexit.register(server.close)
-with open(os.path.join(server.data_dir, 'operator.auth')) as operator:
-    LOGIN = operator.read().strip()
-BASIC = 'Basic ' + base64.b64encode(
-    LOGIN.partition(':')[2].encode()).decode()
-api = Api('127.0.0.1', PORT)
-somebody = Cli(server.hosts)
-administrator = Cli(server.hosts, CORRAL_AUTH=LOGIN)
+server: CorralServer = named_tests.UNSET
+api: Api = named_tests.UNSET
+somebody: Cli = named_tests.UNSET
+administrator: Cli = named_tests.UNSET
+owner: zkwire.Conn = named_tests.UNSET
+LOGIN: str = named_tests.UNSET  # the operator credentials
+BASIC: str = named_tests.UNSET  # the same as an HTTP header
 
 
 def client(name: bytes = b'') -> zkwire.Conn:
@@ -54,19 +48,30 @@ def ask(link: zkwire.Conn, op: str, **fields: Any) -> Any:
 
 # ---- who may ask -----------------------------------------------------------
 
-owner = client(b'bobby')
-proof = base64.b64encode(hashlib.sha1(b'bobby:pw').digest()).decode()
-for path in ('/closed', '/closed/hidden'):
-    ask(owner, 'create', path=path, data=SECRET,
-        acl=[(31, 'digest', 'bobby:' + proof)])
-for _ in range(100):
-    ask(owner, 'getData', path='/closed/hidden')
+def case_fixture() -> Iterator[None]:
+    global server, api, somebody, administrator, owner, LOGIN, BASIC
+    port = apache_server.free_port()
+    with CorralServer('maxClientCnxns=0\nadmin.serverPort=%d\n' %
+                      port) as server:
+        with open(os.path.join(server.data_dir, 'operator.auth')) as operator:
+            LOGIN = operator.read().strip()
+        BASIC = basic(LOGIN.partition(':')[2])['Authorization']
+        api = Api('127.0.0.1', port)
+        somebody = Cli(server.hosts)
+        administrator = Cli(server.hosts, CORRAL_AUTH=LOGIN)
+        owner = client(b'bobby')
+        for path in ('/closed', '/closed/hidden'):
+            ask(owner, 'create', path=path, data=SECRET,
+                acl=[(31, 'digest', hashed('bobby:pw'))])
+        for _ in range(100):
+            ask(owner, 'getData', path='/closed/hidden')
+        yield
 
-# Each is in the answers to an administrator, or in the data.
-NAMES = (SECRET, b'hidden', b'bobby', b'%x' % owner.session)
-# What somebody without rights asks, and what he learns of NAMES: nothing.
-REFUSED: Dict[str, Dict[str, Any]] = {
-    'sessions': {}, 'endSession': {'session': owner.session}}
+
+def private_names() -> Tuple[bytes, ...]:
+    return SECRET, b'hidden', b'bobby', b'%x' % owner.session
+
+
 ANSWERED: Dict[str, List[Dict[str, Any]]] = {
     'load': [{}, {'query': 'history'}],
     'find': [{}, {'depth': 0}, {'depth': 5}, {'text': SECRET}, {'sizeMin': 1},
@@ -76,14 +81,14 @@ COMMANDS = ('top', 'find', 'find -l', 'du', 'du --nodes', 'status')
 
 
 def shows_nothing(answer: bytes, what: Any) -> None:
-    assert answer and not [name for name in NAMES if name in answer], (
-        what, answer)
+    assert answer and not [name for name in private_names()
+                           if name in answer], (what, answer)
 
 
 def test_somebody_without_rights() -> None:
     link = client()
-    for op, fields in REFUSED.items():
-        equal(ask(link, op, **fields), NO_AUTH)
+    equal(ask(link, 'sessions'), NO_AUTH)
+    equal(ask(link, 'endSession', session=owner.session), NO_AUTH)
     for op, several in ANSWERED.items():
         for fields in several:
             body = ask(link, op, path='/', **fields)
@@ -107,7 +112,7 @@ def test_somebody_without_rights() -> None:
 def test_an_administrator_sees_them() -> None:
     """So that the names above were looked for where they would be."""
     text = administrator('--json', 'sessions') + administrator('--json', 'top')
-    for name in NAMES[1:]:
+    for name in private_names()[1:]:
         assert name.decode() in text, (name, text)
 
 
@@ -261,6 +266,7 @@ def test_many_searches() -> None:
     """More than a server has room for, page by page in turn: each comes to
     its end."""
     link = client()
+    ask(link, 'create', path='/part')
     for xid in range(5000):
         link.send_request(xid, 'create', path='/part/%d' % xid)
     for _ in range(5000):
@@ -278,4 +284,4 @@ def test_many_searches() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

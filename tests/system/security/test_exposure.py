@@ -216,4 +216,4 @@ def test_container_ignores_unsafe_java_properties_without_prefix() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

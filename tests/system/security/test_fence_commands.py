@@ -9,7 +9,6 @@ import re
 import shlex
 import shutil
 import subprocess
-import sys
 from typing import Any, Iterator, List, Tuple
 
 from harness import SOURCE, apache_server, named_tests
@@ -405,4 +404,4 @@ def test_apache_before_and_after() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

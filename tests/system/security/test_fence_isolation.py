@@ -13,14 +13,13 @@ a row that asks nothing of interest fails, too.
 Without LONG each outsider runs a command of corral at one of the two servers.
 ROWS=TEXT runs only the rows with TEXT in their names."""
 
-import atexit
 import glob
 import itertools
 import json
 import os
 import re
-import sys
-from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple
+from typing import (Any, Callable, Dict, Iterator, List, NamedTuple, Optional,
+                    Set, Tuple)
 
 from harness import SOURCE, history_wire as h, named_tests, zkwire
 from harness.corral_cli import equal
@@ -655,9 +654,15 @@ ADMIN = {
 
 # ---- the tests -------------------------------------------------------------
 
-world = World()
-atexit.register(world.ensemble.close)
-world.start()
+world: World = named_tests.UNSET
+
+
+def script_fixture() -> Iterator[None]:
+    global world
+    world = World()
+    with world.ensemble:
+        world.start()
+        yield
 
 
 def faults_of(row: Row, askers: List[Asker]) -> List[str]:
@@ -753,4 +758,4 @@ def test_the_command_line() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

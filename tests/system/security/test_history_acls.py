@@ -5,17 +5,14 @@ and asks every question about every zxid since.
 
 CORRALD_RELEASED is the corrald of release 0.2.0, for a mixed ensemble."""
 
-import atexit
 import http.client
 import os
-import sys
-from typing import Any, List, Sequence
+from typing import Any, Iterator, List, Sequence
 
-from harness import history_wire as h
-from harness import named_tests
+from harness import history_wire as h, named_tests
 from harness.corral_cli import equal
 from harness.corral_server import wait_for
-from harness.ensemble import Ensemble
+from harness.ensemble import Ensemble, Member
 from harness.fenced import SHOP, SUPER, SUPER_CONFIG, basic, hashed
 from harness.zkwire import OPEN_ACL
 
@@ -24,16 +21,23 @@ SECRET = b'secret'
 CLOSED = [(31, 'digest', hashed(SHOP))]
 FENCES = '/zookeeper/fences'
 
-ensemble = Ensemble(servers=1, config=SUPER_CONFIG + (
-    'forceSync=no\ntickTime=500\nmaxSessionTimeout=600000\n'
-    'administrators=digest:%s\n' % hashed(ADMINISTRATOR)))
-atexit.register(ensemble.close)
-server, = ensemble.servers
-HTTP_PORT = ensemble.ports.take()
-server.config += 'admin.serverPort=%d\n' % HTTP_PORT
-ensemble.start().wait_serving()
-root = h.Wire(server.address, SUPER, timeout_ms=600000)
-root.must('create', path=FENCES, acl=[(31, 'super', 'fences')])
+server: Member = named_tests.UNSET
+root: h.Wire = named_tests.UNSET
+HTTP_PORT: int = named_tests.UNSET
+
+
+def case_fixture() -> Iterator[None]:
+    global server, root, HTTP_PORT
+    with Ensemble(servers=1, config=SUPER_CONFIG + (
+            'forceSync=no\ntickTime=500\nmaxSessionTimeout=600000\n'
+            'administrators=digest:%s\n' % hashed(ADMINISTRATOR))) as ensemble:
+        server, = ensemble.servers
+        HTTP_PORT = ensemble.ports.take()
+        server.config += 'admin.serverPort=%d\n' % HTTP_PORT
+        ensemble.start().wait_serving()
+        root = h.Wire(server.address, SUPER, timeout_ms=600000)
+        root.must('create', path=FENCES, acl=[(31, 'super', 'fences')])
+        yield
 
 
 def create(path: str, data: bytes = b'', acl: Any = OPEN_ACL) -> int:
@@ -310,4 +314,4 @@ def test_an_older_release_skips_who_and_writes_none() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -4,15 +4,14 @@ password, a keytab and the tickets of kinit; and with corral. The KDC is the
 test's own."""
 
 import base64
+import contextlib
 import ctypes
 import os
 import re
 import shutil
 import signal
 import subprocess
-import sys
-import time
-from typing import Any, List, Optional, Sequence
+from typing import Any, Iterator, List, Optional, Sequence
 
 from harness import apache_server, kerberos, named_tests, zkwire
 from harness.corral_server import CorralServer, wait_for
@@ -94,7 +93,7 @@ class Scene:
         self.realm.close()
 
 
-scene: Scene
+scene: Scene = named_tests.UNSET
 
 
 def test_kazoo_with_a_password() -> None:
@@ -390,21 +389,15 @@ def test_the_default_realm_is_that_of_krb5_conf() -> None:
     assert 'sasl:app/host1@%s\n' % kerberos.REALM in said, said
 
 
-def main() -> int:
+def script_fixture() -> Iterator[None]:
     global scene
     if not kerberos.available():
-        print('skipped: krb5-kdc, krb5-admin-server or krb5-user is missing')
-        return 0
-    began = time.monotonic()
-    scene = Scene()
-    print('the realm and the server: %.1f s' % (time.monotonic() - began))
-    try:
-        status = int(named_tests.main(globals()))
+        raise named_tests.Skip(
+            'krb5-kdc, krb5-admin-server or krb5-user is missing')
+    with contextlib.closing(Scene()) as scene:
+        yield
         assert scene.server.stop() == 0, scene.server.log_text()
-        return status
-    finally:
-        scene.close()
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

@@ -13,10 +13,10 @@ import os
 import re
 import socket
 import subprocess
-import sys
 import time
 from typing import Any, Dict, List
 
+from harness import named_tests
 from harness.certificates import Authority
 from harness.corral_server import next_line
 from harness.ensemble import Ensemble, Member, wait_for
@@ -94,10 +94,7 @@ def change(e: Any, place: str) -> None:
     strangers_are_refused(e.leader())
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser()
-    parser.add_argument('--old')
-    args = parser.parse_args()
+def test_security_is_enabled_under_load() -> None:
     with Ensemble(servers=3) as e:
         for member in e.servers:
             member.binary = args.old
@@ -128,8 +125,10 @@ def main() -> int:
               'writes, longest gap %.0f ms' % (
                   seconds, SESSIONS, result['operations'],
                   result['longest_gap_ms']))
-    return 0
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    parser = argparse.ArgumentParser()
+    parser.add_argument('--old')
+    args, case_arguments = parser.parse_known_args()
+    named_tests.main(globals(), case_arguments)

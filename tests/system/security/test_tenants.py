@@ -3,8 +3,7 @@
 against pipelined requests, on each server, and after all were killed."""
 
 import os
-import sys
-from typing import Any, Dict, List, Tuple
+from typing import Any, Dict, Iterator, List, Tuple
 
 from kazoo.security import make_digest_acl_credential
 
@@ -16,7 +15,7 @@ NO_AUTH, NO_NODE, QUOTA_EXCEEDED = -102, -101, -125
 SEQUENTIAL = 2
 FENCES = '/zookeeper/fences'
 
-ENSEMBLE: Ensemble  # of all tests
+ENSEMBLE: Ensemble = named_tests.UNSET  # of all tests
 
 
 class Client:
@@ -125,11 +124,13 @@ def test_a_fence_holds_after_a_crash_and_on_a_new_disk() -> None:
         assert_fenced(member)
 
 
-if __name__ == '__main__':
+def script_fixture() -> Iterator[None]:
+    global ENSEMBLE
     with Ensemble(servers=3, kind='corral') as ENSEMBLE:
         ENSEMBLE.start()
         ENSEMBLE.wait_serving()
-        STATUS = named_tests.main(globals())
-        if STATUS != 0:
-            print(ENSEMBLE.log_tails())
-    sys.exit(STATUS)
+        yield
+
+
+if __name__ == '__main__':
+    named_tests.main(globals())

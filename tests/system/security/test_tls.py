@@ -10,10 +10,9 @@ import shutil
 import socket
 import ssl
 import subprocess
-import sys
 import tempfile
 import time
-from typing import Any, List, Optional
+from typing import Any, Iterator, List, Optional
 
 from harness import SOURCE, apache_server, named_tests
 from harness.certificates import Authority
@@ -167,9 +166,12 @@ def test_a_resumed_connection_is_the_same_user() -> None:
 
 
 def test_passwords_are_shown_nowhere() -> None:
+    with TlsClient(scene.alice) as client:
+        assert client.connect() is not None
+    wait_for(lambda: 'event=client_gone' in scene.server.log_text(),
+             'a line at the debug level')
     shown = scene.server.log_text() + scene.server.word('conf') + \
         scene.server.word('envi')
-    assert 'event=client_gone' in shown  # all levels are there
     assert PASSWORD not in shown
 
 
@@ -409,12 +411,12 @@ def test_the_page() -> None:
     assert ran.returncode == 0 and 'CN=alice' in ran.stdout, ran.stdout
 
 
-def main() -> int:
+def script_fixture() -> Iterator[None]:
     with tempfile.TemporaryDirectory(prefix='tls-test-') as directory:
         start(scene, directory)
         with scene.server:
-            return int(named_tests.main(globals()))
+            yield
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

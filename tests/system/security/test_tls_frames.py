@@ -13,7 +13,6 @@ import socket
 import ssl
 import struct
 import subprocess
-import sys
 import tempfile
 import threading
 from typing import Any, Iterator, Tuple
@@ -166,4 +165,4 @@ def test_replies_that_wait_for_a_slow_reader() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -5,7 +5,6 @@ are using OpenSSL."""
 import functools
 import os
 import subprocess
-import sys
 import tempfile
 
 from harness import dropin, named_tests
@@ -81,4 +80,4 @@ def test_child_process_can_connect() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -3,14 +3,13 @@
 own thread and on an event loop, and both drop-ins, on Apache's server with
 Netty and on ours. One of each for all."""
 
-import functools
+import contextlib
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
-from typing import Dict, List, Tuple
+from typing import Dict, Iterator, List, Tuple
 
 from harness import apache_server, corral_cli, corral_server, named_tests
 from harness.programs import CORRAL, CORRAL_BENCH, built_test
@@ -108,14 +107,14 @@ class Place:
         return run(CORRAL, '-t', '10s', *words, **env)
 
 
-@functools.lru_cache(maxsize=None)
-def place() -> Place:
+@named_tests.shared
+def place() -> Iterator[Place]:
     if not apache_server.available():
         raise named_tests.Skip('no Apache ZooKeeper here')
-    made = Place()
-    for _, plain in made.both:
-        assert made.corral('-s', plain, 'create', '/access')[0] == 0
-    return made
+    with contextlib.closing(Place()) as made:
+        for _, plain in made.both:
+            assert made.corral('-s', plain, 'create', '/access')[0] == 0
+        yield made
 
 
 def test_corral_by_tls() -> None:
@@ -238,13 +237,5 @@ def test_dropins() -> None:
                     (name, given, out, err)
 
 
-def main() -> int:
-    try:
-        return named_tests.main(globals())
-    finally:
-        if place.cache_info().currsize:
-            place().close()
-
-
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

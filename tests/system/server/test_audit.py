@@ -7,7 +7,6 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import threading
 
 from harness import named_tests, zkwire
@@ -192,4 +191,4 @@ def test_a_file_that_cannot_be_opened_stops_the_start() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

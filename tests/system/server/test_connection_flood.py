@@ -6,7 +6,6 @@ ones come.
 
     LONG=yes test_crowd.py   2,000 of each kind, 1,024 descriptors, 1 GB"""
 
-import atexit
 import base64
 import http.client
 import os
@@ -14,10 +13,9 @@ import resource
 import select
 import socket
 import ssl
-import sys
 import tempfile
 import time
-from typing import List
+from typing import Iterator, List
 
 from harness import apache_server, named_tests, zkwire
 from harness.certificates import Authority
@@ -37,28 +35,43 @@ def limit() -> None:
             resource.setrlimit(resource.RLIMIT_AS, (MEMORY, MEMORY))
 
 
-place = tempfile.TemporaryDirectory()
-authority = Authority(place.name)
-client_port, web_port, tls_port = [apache_server.free_port() for _ in range(3)]
-with open(authority.path('jaas.conf'), 'w') as jaas:
-    jaas.write('Server { org.apache.zookeeper.server.auth.DigestLoginModule '
-               'required user_bob="secret"; };')
-server = CorralServer({
-    'clientPort': client_port, 'admin.serverPort': web_port,
-    'secureClientPort': tls_port, 'ssl.clientAuth': 'none',
-    'ssl.keyStore.location': authority.issue('server'),
-    'ssl.trustStore.location': authority.file,
-    'java.security.auth.login.config': jaas.name, 'maxClientCnxns': 0,
-    'preAllocSize': 64, 'checkpointRecords': 50}, preexec=limit)
-atexit.register(server.close)
-context = ssl.create_default_context(cafile=authority.file)
+server: CorralServer = named_tests.UNSET
+other: zkwire.Conn = named_tests.UNSET  # connects before the crowds
+context: ssl.SSLContext = named_tests.UNSET
+login: bytes = named_tests.UNSET  # the operator's HTTP header
+web_port = tls_port = written = 0
 crowd: List[socket.socket] = []
-with open(os.path.join(server.data_dir, 'operator.auth'), 'rb') as operator:
-    login = b'Authorization: Basic ' + base64.b64encode(
-        operator.read().strip().partition(b':')[2]) + b'\r\n'
-other = zkwire.Conn(server.address)
-assert other.handshake()
-written = 0
+
+
+def script_fixture() -> Iterator[None]:
+    """The cases share one server, so that the crowds add up."""
+    global server, other, context, login, web_port, tls_port
+    client_port, web_port, tls_port = [apache_server.free_port()
+                                       for _ in range(3)]
+    with tempfile.TemporaryDirectory() as directory:
+        authority = Authority(directory)
+        context = ssl.create_default_context(cafile=authority.file)
+        with open(authority.path('jaas.conf'), 'w') as jaas:
+            jaas.write(
+                'Server { org.apache.zookeeper.server.auth.DigestLoginModule '
+                'required user_bob="secret"; };')
+        server = CorralServer({
+            'clientPort': client_port, 'admin.serverPort': web_port,
+            'secureClientPort': tls_port, 'ssl.clientAuth': 'none',
+            'ssl.keyStore.location': authority.issue('server'),
+            'ssl.trustStore.location': authority.file,
+            'java.security.auth.login.config': jaas.name, 'maxClientCnxns': 0,
+            'preAllocSize': 64, 'checkpointRecords': 50}, preexec=limit)
+        with server:
+            with open(os.path.join(server.data_dir, 'operator.auth'),
+                      'rb') as operator:
+                login = b'Authorization: Basic ' + base64.b64encode(
+                    operator.read().strip().partition(b':')[2]) + b'\r\n'
+            other = zkwire.Conn(server.address)
+            assert other.handshake()
+            other.call(-9, 'create', path='/big', data=b'x' * 200000)
+            write(2000, 0)
+            yield
 
 
 def write(count: int, size: int) -> None:
@@ -235,6 +248,4 @@ def test_all_is_well_when_they_have_left() -> None:
 
 
 if __name__ == '__main__':
-    other.call(-9, 'create', path='/big', data=b'x' * 200000)
-    write(2000, 0)
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -191,4 +191,4 @@ def test_what_cannot_be_meant_is_refused() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(dict(globals())))
+    named_tests.main(globals())

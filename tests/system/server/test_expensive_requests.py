@@ -4,7 +4,6 @@ receive the most expensive form of every operation, while another client keeps
 writing."""
 
 import os
-import sys
 import threading
 from typing import List, Optional, Tuple
 
@@ -174,4 +173,4 @@ def test_a_history_page_ends_when_acl_checks_are_expensive() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -6,7 +6,6 @@ import atexit
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 from typing import Dict, Tuple
 
@@ -165,4 +164,4 @@ def test_the_container_keeps_a_mounted_jaas_conf() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

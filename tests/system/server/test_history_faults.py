@@ -8,7 +8,6 @@ import random
 import resource
 import select
 import struct
-import sys
 from typing import Any, Dict, List
 
 from harness import named_tests
@@ -176,4 +175,4 @@ def test_large_queries_do_not_pile_up_while_the_disk_hangs() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

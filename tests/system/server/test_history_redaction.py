@@ -3,7 +3,6 @@
 the number of redactions is unlimited."""
 
 import os
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, List, Tuple
 
@@ -242,4 +241,4 @@ def test_a_rolling_upgrade_from_the_last_release_and_back() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

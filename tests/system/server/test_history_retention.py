@@ -7,7 +7,6 @@ import glob
 import os
 import re
 import subprocess
-import sys
 import tempfile
 from typing import Any, Dict, List
 
@@ -186,4 +185,4 @@ def test_a_history_directory_that_cannot_have_links_is_reported() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -11,10 +11,9 @@ import re
 import socket
 import struct
 import subprocess
-import sys
 import time
 
-from harness import zkwire
+from harness import named_tests, zkwire
 from harness.corral_server import CorralServer, wait_for
 from harness.programs import CORRAL_DUMP
 
@@ -553,39 +552,25 @@ TESTS = (frame_lengths, length_bombs, random_bytes, short_frames, handshakes,
          idle_and_slow, fixed_limits, no_secrets)
 
 
-def main():
-    wanted = sys.argv[1:]
-    failed = 0
+@named_tests.shared
+def shared_server():
+    """One server gets all bad input, and must restart from what it stored."""
     with CorralServer(CONFIG) as server:
-        for test in TESTS:
-            if wanted and test.__name__ not in wanted:
-                continue
-            began = time.monotonic()
-            try:
-                note = test(server)
-                conn = session(server)
-                assert code(conn, 'exists', path='/') == 0
-                conn.close()
-                assert not server.slow_steps(), server.slow_steps()[-3:]
-            except (AssertionError, OSError, zkwire.Malformed) as e:
-                failed += 1
-                print('%s: FAILED: %r' % (test.__name__, e))
-                if server.process.poll() is not None:
-                    print('the server ended with %d' % server.process.poll())
-                    print(server.log_text()[-3000:])
-                    return 1
-                continue
-            print('%s: ok, %.1f s %s' % (test.__name__,
-                                         time.monotonic() - began, note or ''))
-        # What came in is also what it starts from.
+        yield server
         server.kill()
         server.start()
         assert code(session(server), 'exists', path='/') == 0
-        if server.stop() != 0:
-            failed += 1
-    print('%d hostile tests, %d failed' % (len(wanted) or len(TESTS), failed))
-    return 1 if failed else 0
+        assert server.stop() == 0
+
+
+def case_fixture():
+    server = shared_server()
+    yield server
+    conn = session(server)
+    assert code(conn, 'exists', path='/') == 0
+    conn.close()
+    assert not server.slow_steps(), server.slow_steps()[-3:]
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

@@ -9,7 +9,6 @@ Run with ./runtests tests/system/server/test_large_nodes.py
 import http.client
 import os
 import subprocess
-import sys
 import tempfile
 from typing import Any, Dict, Optional, Tuple
 
@@ -169,4 +168,4 @@ def test_older_releases_are_spared() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -5,8 +5,8 @@ too much alone, and says why."""
 
 import json
 import struct
-import sys
 import time
+from typing import Iterator
 
 from harness import named_tests
 from harness import zkwire
@@ -18,8 +18,16 @@ ARRIVING = 1 << 16  # threads count what they read before somebody is closed
 CONFIG = ('maxClientCnxns=0\nreplySizeMax=4096\noutputMark=1M\n'
           'clientMemoryMax=24M\njute.maxbuffer=2000000\n'
           '4lw.commands.whitelist=*\n')
-SERVER = CorralServer(CONFIG)
-CLI = Cli(SERVER.hosts)
+SERVER: CorralServer = named_tests.UNSET
+CLI: Cli = named_tests.UNSET
+
+
+def case_fixture() -> Iterator[None]:
+    global SERVER, CLI
+    with CorralServer(CONFIG) as SERVER:
+        CLI = Cli(SERVER.hosts)
+        yield
+        assert SERVER.stop() == 0
 
 
 def connected() -> zkwire.Conn:
@@ -144,9 +152,4 @@ def test_events_that_nobody_reads_end_no_server() -> None:
 
 
 if __name__ == '__main__':
-    try:
-        status = named_tests.main(globals())
-        assert SERVER.stop() == 0
-    finally:
-        SERVER.close()
-    sys.exit(status)
+    named_tests.main(globals())

@@ -5,8 +5,8 @@ signals, its children. One server; needs CORRALD."""
 import os
 import signal
 import subprocess
-import sys
 import time
+from typing import Iterator
 
 from harness import named_tests
 from harness.corral_server import CorralServer, wait_for
@@ -21,7 +21,14 @@ def leave_children() -> None:
 
 
 LOG = 'moved.log'
-server = CorralServer(args=['--log-file', LOG], preexec=leave_children)
+server: CorralServer = named_tests.UNSET
+
+
+def case_fixture() -> Iterator[None]:
+    global server
+    server = CorralServer(args=['--log-file', LOG], preexec=leave_children)
+    with server:
+        yield
 
 
 def log_of(name: str = LOG) -> str:
@@ -88,6 +95,7 @@ def test_the_end_is_in_the_log() -> None:
 
 
 def test_a_start_that_fails_says_where_it_says_why() -> None:
+    server.stop()
     server.args = ['--log-file', LOG, '--data-dir', '/dev/null/data']
     server.start(wait=False)
     assert server.wait_exit() == 1
@@ -96,6 +104,7 @@ def test_a_start_that_fails_says_where_it_says_why() -> None:
 
 
 def test_it_serves_and_ends_though_nobody_reads_what_it_prints() -> None:
+    server.stop()
     server.args = []
     reader, writer = os.pipe()
     os.set_blocking(writer, False)
@@ -124,6 +133,4 @@ def serves() -> bool:
 
 
 if __name__ == '__main__':
-    with server:
-        status = named_tests.main(dict(globals()))
-    sys.exit(status)
+    named_tests.main(globals())

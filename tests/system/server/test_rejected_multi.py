@@ -5,7 +5,6 @@ zoo_multi() in Apache's C client ignores the error in the reply's header, and
 aborts the process if the reply has no body."""
 
 import subprocess
-import sys
 from typing import List
 
 from harness import dropin
@@ -77,4 +76,4 @@ def test_libcorral_reports_the_size_limit() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -6,11 +6,10 @@ such line, but for those that a shared machine explains (slow_steps()). The one
 absolute time that a test of ours asserts."""
 
 import os
-import sys
 import threading
 import time
 
-from harness import zkwire
+from harness import named_tests, zkwire
 from harness.corral_server import CorralServer, wait_for
 
 SHORT = bool(os.environ.get('ASAN_OPTIONS'))
@@ -182,26 +181,32 @@ def full_multis(server):
     conn.close()
 
 
-def main():
+TESTS = (full_multis, deep_paths, many_ephemerals, many_set_watches,
+         million_watches, million_names)
+
+
+@named_tests.shared
+def shared_server():
     with CorralServer('tickTime=2000\n4lw.commands.whitelist=*\n'
                       'maxClientCnxns=0\n', deadline_s=60) as server:
-        for test in (full_multis, deep_paths, many_ephemerals, many_set_watches,
-                     million_watches, million_names):
-            began = time.monotonic()
-            beside = Beside(server)
-            beside.start()
-            test(server)
-            beside.stop = True
-            beside.join(60)
-            slow = [] if SHORT else server.slow_steps()
-            assert not slow, '%d slow steps: %s' % (len(slow), slow[:5])
-            print('%s: ok, %.1f s, worst ping %.0f ms of %d' % (
-                test.__name__, time.monotonic() - began, beside.worst * 1000,
-                beside.count))
+        yield server
         assert server.stop() == 0
-    print('no slow step')
-    return 0
+
+
+def case_fixture():
+    server = shared_server()
+    beside = Beside(server)
+    beside.start()
+    try:
+        yield server
+    finally:
+        beside.stop = True
+        beside.join(60)
+    slow = [] if SHORT else server.slow_steps()
+    assert not slow, '%d slow steps: %s' % (len(slow), slow[:5])
+    print('        worst ping %.0f ms of %d' % (beside.worst * 1000,
+                                                beside.count))
 
 
 if __name__ == '__main__':
-    sys.exit(main())
+    named_tests.main(globals())

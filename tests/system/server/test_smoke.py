@@ -7,13 +7,13 @@ import signal
 import socket
 import struct
 import subprocess
-import sys
 import tempfile
 import threading
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError, NodeExistsError
 
+from harness import named_tests
 from harness.corral_server import CorralServer, RawClient, wait_for
 from harness.programs import CORRALD
 
@@ -336,22 +336,5 @@ def test_a_clean_stop_under_load_loses_nothing():
         done(other)
 
 
-def main():
-    tests = {name: run for name, run in globals().items()
-             if name.startswith("test_")}
-    failed = 0
-    for name in sys.argv[1:] or tests:
-        try:
-            tests[name]()
-            print("ok      %s" % name, flush=True)
-        except Exception as e:  # the next test still says something
-            failed += 1
-            print("FAILED  %s: %s: %s" % (name, type(e).__name__, e),
-                  flush=True)
-            import traceback
-            traceback.print_exc()
-    return 1 if failed else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+if __name__ == '__main__':
+    named_tests.main(globals())

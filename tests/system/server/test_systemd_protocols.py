@@ -167,4 +167,4 @@ def test_death_by_sigterm_is_reported_as_such() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -11,7 +11,6 @@ import signal
 import socket
 import ssl
 import subprocess
-import sys
 import tempfile
 import threading
 from typing import (Any, Dict, Iterator, List, NamedTuple, Optional, Protocol,
@@ -407,4 +406,4 @@ def test_pages_and_status_of_an_ensemble() -> None:
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())

@@ -6,7 +6,6 @@ too, must fit the same forms, and differ in nothing but values."""
 import re
 import socket
 import struct
-import sys
 import threading
 
 from kazoo.client import KazooClient
@@ -571,4 +570,4 @@ def test_a_dump_given_up_lets_go():
 
 
 if __name__ == '__main__':
-    sys.exit(named_tests.main(globals()))
+    named_tests.main(globals())
