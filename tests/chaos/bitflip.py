@@ -21,6 +21,7 @@ import tempfile
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, '..'))
 from harness import corral_server, zkwire  # noqa: E402
+from harness.checks import ServerFailed  # noqa: E402
 from harness.programs import CORRAL_DUMP  # noqa: E402
 
 CONFIG = 'tickTime=2000\npreAllocSize=1024\ndiskReserve=0\n' \
@@ -124,7 +125,7 @@ def start(directory, path, offset, expected):
             CONFIG + 'dataDir=%s\n' % copy, directory=top, start=False)
         try:
             server.start()
-        except corral_server.ServerFailed:
+        except ServerFailed:
             status = server.process.poll()
             text = server.log_text()
             if status is None or status <= 0:

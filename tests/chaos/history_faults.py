@@ -21,7 +21,8 @@ from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, '..'))
 from harness import history_wire as h, shim_disk, zkwire  # noqa: E402
-from harness.ensemble import Ensemble, Member, wait_for  # noqa: E402
+from harness.checks import wait_for  # noqa: E402
+from harness.ensemble import Ensemble, Member  # noqa: E402
 from harness.fenced import SUPER, SUPER_CONFIG, hashed  # noqa: E402
 from harness.programs import SHIM  # noqa: E402
 from harness.seeds import SEED  # noqa: E402

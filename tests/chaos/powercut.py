@@ -29,6 +29,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 sys.path.insert(0, os.path.join(HERE, '..'))
 from harness import corral_server, shim_disk, zkwire  # noqa: E402
+from harness.checks import ServerFailed, wait_for  # noqa: E402
 from harness.programs import SHIM  # noqa: E402
 
 CLIENTS = 8
@@ -315,7 +316,7 @@ def kills(count, seed):
                 world.server.start()
                 for client in clients:
                     kept += client.verify(world.server.address)
-            except (Lost, corral_server.ServerFailed) as e:
+            except (Lost, ServerFailed) as e:
                 raise Lost('kill %d (%s, %s undone, seed %d): %s' % (
                     number + 1, PLACES[place][0], mode, seed,
                     str(e).strip().splitlines()[-1]))
@@ -411,8 +412,7 @@ def disk_full():
                 paths.append('/m%d' % xid)
             return reply[2]
 
-        corral_server.wait_for(lambda: create() == 0,
-                               'writes after space came back')
+        wait_for(lambda: create() == 0, 'writes after space came back')
         # And a start on a full disk.
         world.server.kill()
         world.disk.free_bytes(0)
@@ -431,7 +431,7 @@ def disk_full():
             reply, _ = conn.call(xid, 'delete', path=path)
             if reply[2] != 0:
                 raise Lost('no deletes on a full disk: %r' % (reply,))
-        corral_server.wait_for(lambda: create() == 0, 'room by deletes')
+        wait_for(lambda: create() == 0, 'room by deletes')
         world.disk.free_bytes(1 << 40)
     print('disk-full: refused after %d creates, healed, started full' % made)
 

@@ -29,7 +29,8 @@ sys.path.insert(0, HERE)
 sys.path.insert(0, os.path.join(HERE, '..'))
 import trees  # noqa: E402
 from harness import shim_disk, zkwire  # noqa: E402
-from harness.ensemble import Ensemble, wait_for  # noqa: E402
+from harness.checks import wait_for  # noqa: E402
+from harness.ensemble import Ensemble  # noqa: E402
 from harness.programs import CORRAL_DUMP, SHIM  # noqa: E402
 from harness.seeds import SEED  # noqa: E402
 
@@ -217,10 +218,8 @@ def damaged(_):
 
 def alone(_):
     """The only voter has the only whole copy: its data stay where they are."""
-    with Ensemble(servers=1, observers=1,
-                  config=CONFIG + 'standaloneEnabled=false\n') as ensemble:
-        ensemble.start()
-        ensemble.wait_serving()
+    with Ensemble(servers=1, observers=1, config=CONFIG +
+                  'standaloneEnabled=false\n').running() as ensemble:
         member = ensemble.servers[0]
         Writer('a').write(member, 100)
         member.kill()

@@ -12,10 +12,10 @@ sys.dont_write_bytecode = True  # the sources may be read-only
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(HERE, '..')]
 from harness import named_tests  # noqa: E402
+from harness.checks import wait_for  # noqa: E402
 import recipes_check as check  # noqa: E402
 import recipes_faults as faults  # noqa: E402
 import recipes_proxy  # noqa: E402
-from harness.ensemble import wait_for  # noqa: E402
 
 OK, LATE, LOST = check.OK, check.TIMED_OUT, check.LOST
 MS = 1000

@@ -4,11 +4,11 @@ another release's jars."""
 
 import os
 import shutil
-import signal
-import socket
 import subprocess
 import tempfile
-import time
+
+from harness import named_tests
+from harness.server_process import ServerProcess, free_port
 
 JARS = ('zookeeper zookeeper-jute slf4j-api slf4j-simple slf4j-nop netty-all '
         'netty-handler netty-transport netty-common netty-buffer '
@@ -35,13 +35,12 @@ def available():
         shutil.which('java') is not None
 
 
-def free_port():
-    with socket.socket() as s:
-        s.bind(('127.0.0.1', 0))
-        return s.getsockname()[1]
+def require():
+    if not available():
+        raise named_tests.Skip('Apache ZooKeeper is not installed')
 
 
-class ApacheServer:
+class ApacheServer(ServerProcess):
     def __init__(self, tick_ms=2000, properties=(), config=(), heap='512m'):
         self.dir = tempfile.mkdtemp(prefix='apache-zk-')
         self.port = free_port()
@@ -57,7 +56,9 @@ class ApacheServer:
                 out.write(line + '\n')
         self.properties = ['-D' + p for p in properties]
         self.heap = heap
-        self.process = None
+
+    def __repr__(self):
+        return 'Apache ZooKeeper'
 
     def start(self, deadline_s=60):
         log = open(self.log_path, 'ab')
@@ -68,34 +69,11 @@ class ApacheServer:
             stdin=subprocess.DEVNULL, stdout=log, stderr=log,
             cwd=self.dir)
         log.close()
-        deadline = time.monotonic() + deadline_s
-        while time.monotonic() < deadline:
-            if self.process.poll() is not None:
-                break
-            try:
-                with socket.create_connection(self.address, 1) as s:
-                    s.sendall(b'srvr')
-                    if b'Mode: ' in s.makefile('rb').read():
-                        return self
-            except OSError:
-                pass
-            time.sleep(0.05)  # polling for a condition, under a deadline
-        with open(self.log_path, 'rb') as log:
-            raise RuntimeError('Apache ZooKeeper did not start: ' +
-                               log.read()[-2000:].decode(errors='replace'))
+        self.wait_until(self.mode, 'the server to serve', deadline_s)
+        return self
 
-    @property
-    def address(self):
-        return ('127.0.0.1', self.port)
-
-    @property
-    def pid(self):
-        return self.process.pid
-
-    def stop(self):
-        if self.process is not None and self.process.poll() is None:
-            self.process.send_signal(signal.SIGKILL)
-            self.process.wait()
+    def close(self):
+        self.kill()
         if os.environ.get('KEEP_LOGS'):
             shutil.copy(self.log_path, os.environ['KEEP_LOGS'])
         shutil.rmtree(self.dir, ignore_errors=True)
@@ -104,4 +82,4 @@ class ApacheServer:
         return self.start()
 
     def __exit__(self, *exc):
-        self.stop()
+        self.close()

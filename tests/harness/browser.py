@@ -19,7 +19,7 @@ from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.remote.webelement import WebElement
 from selenium.webdriver.support.ui import WebDriverWait
 from harness import named_tests
-from harness.corral_cli import equal
+from harness.checks import equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Web, server_and_web
 

@@ -5,10 +5,10 @@ import threading
 
 from kazoo.client import KazooClient
 
-from harness import apache_server
-from harness import named_tests
+from harness import apache_server, named_tests
+from harness.checks import wait_for
 from harness.claim_agent import Agent
-from harness.corral_server import CorralServer, wait_for
+from harness.corral_server import CorralServer
 
 TIMEOUT_MS = 6000  # of sessions whose end a test waits for
 PATIENT_MS = 30000  # of all others: a machine may stand still for seconds
@@ -31,17 +31,14 @@ class Server:
             self.server = CorralServer(config='\n'.join(
                 ('tickTime=2000', '4lw.commands.whitelist=*') +
                 tuple(self.settings)))
-        self.hosts = '%s:%d' % self.server.address
+        self.hosts = self.server.hosts
         self.zk = self.kazoo()
         return self
 
     def __exit__(self, *exc):
         self.zk.stop()
         self.zk.close()
-        if self.kind == 'apache':
-            self.server.stop()
-        else:
-            self.server.__exit__(*exc)
+        self.server.__exit__(*exc)
 
     @property
     def address(self):

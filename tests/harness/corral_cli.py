@@ -13,7 +13,9 @@ import struct
 import subprocess
 import threading
 
-from harness.corral_server import CorralServer, wait_for
+from harness.checks import wait_for
+from harness.corral_server import CorralServer
+from harness.processes import end_hard
 from harness.programs import CORRAL
 
 # A shell's background job ignores it, and so would all that is started here: no
@@ -24,19 +26,8 @@ CONFIG = ('tickTime=200\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n'
           'extendedTypesEnabled=true\nenforceQuota=true\n')
 
 
-def equal(value, wanted):
-    assert value == wanted, '%r is not %r' % (value, wanted)
-
-
 def corral():
     return CorralServer(CONFIG)
-
-
-def end_hard(process):
-    """What a failed test leaves behind. One that was waited for is let be."""
-    if process.poll() is None:
-        process.kill()
-        process.wait()
 
 
 class Cli:

@@ -14,50 +14,22 @@ When a test fails, server.log_text() is what the server said."""
 import os
 import re
 import shutil
-import signal
 import socket
 import struct
 import subprocess
 import tempfile
 import threading
-import time
 
+from harness.checks import ServerFailed
+from harness.processes import end_hard
 from harness.programs import CORRALD
+from harness.server_process import ServerProcess, free_port
 
+ADMIN = 'admin.serverPort=0\n'  # http_port() returns the chosen port.
 SERVING = re.compile(r"corrald: serving on (.*):(\d+)$")
 
 
-class ServerFailed(Exception):
-    """The server ended, or did not do in time what was waited for."""
-
-
-def wait_for(condition, what, deadline_s=20.0):
-    """Polls condition until it gives something true, which is returned."""
-    end = time.monotonic() + deadline_s
-    while True:
-        value = condition()
-        if value:
-            return value
-        if time.monotonic() > end:
-            raise ServerFailed("waited %.0f s for %s" % (deadline_s, what))
-        time.sleep(0.01)
-
-
-def next_line(process, what, deadline_s=60.0, stream=None):
-    """Of its stdout, or of stream. A program that says nothing for so long is
-    killed."""
-    timer = threading.Timer(deadline_s, process.kill)
-    timer.start()
-    try:
-        line = (stream or process.stdout).readline()
-    finally:
-        timer.cancel()
-    if not line:
-        raise ServerFailed("%s: no line from %s" % (what, process.args))
-    return line
-
-
-class CorralServer:
+class CorralServer(ServerProcess):
     """config: lines of the zoo.cfg ("key=value" text or a dict); dataDir,
     clientPort and clientPortAddress are added when they are not there. None:
     no zoo.cfg, bare corrald with --data-dir and --port.
@@ -75,9 +47,7 @@ class CorralServer:
         self.args = list(args)
         self.env = dict(os.environ, **(env or {}))
         self.deadline_s = deadline_s
-        self.host = "127.0.0.1"
         self.port = 0  # kept over restarts once the server chose one
-        self.process = None
         self.reader = None
         self.stdout_lines = []
         if isinstance(config, dict):
@@ -90,24 +60,12 @@ class CorralServer:
                 self.close()
                 raise
 
-    # What a test asks of it
-
-    @property
-    def address(self):
-        return (self.host, self.port)
-
-    @property
-    def hosts(self):
-        """As clients want it: "127.0.0.1:2181"."""
-        return "%s:%d" % self.address
-
-    @property
-    def pid(self):
-        return self.process.pid
+    def __repr__(self):
+        return "corrald"
 
     def start(self, wait=True):
         """Starts it; with wait, returns when it serves."""
-        if self.process is not None and self.process.poll() is None:
+        if self.alive():
             raise ServerFailed("it runs already")
         self.stdout_lines = []
         with open(self.log_path, "ab") as log:
@@ -123,67 +81,19 @@ class CorralServer:
         return self
 
     def wait_serving(self):
-        def serving():
-            for line in list(self.stdout_lines):
-                found = SERVING.match(line)
-                if found:
-                    return found
-            if self.process.poll() is not None:
-                raise ServerFailed("corrald ended with %d:\n%s" % (
-                    self.process.returncode, self.log_text()[-4000:]))
-            return None
-
-        try:
-            found = wait_for(serving, "corrald to serve", self.deadline_s)
-        except ServerFailed as e:
-            raise ServerFailed("%s\n%s" % (e, self.log_text()[-4000:]))
+        found = self.wait_until(
+            lambda: next(filter(None, map(SERVING.match, self.stdout_lines)),
+                         None), "corrald to serve", self.deadline_s)
         self.port = int(found.group(2))
 
-    def stop(self, deadline_s=20.0):
-        """SIGTERM; the exit status (0 after a clean stop)."""
-        return self.signal(signal.SIGTERM, deadline_s)
-
-    def kill(self):
-        """kill -9: what was not synced may be gone."""
-        return self.signal(signal.SIGKILL, 20.0)
-
-    def signal(self, number, deadline_s=20.0):
-        if self.process.poll() is None:
-            self.process.send_signal(number)
-        return self.wait_exit(deadline_s)
-
     def wait_exit(self, deadline_s=20.0):
-        try:
-            status = self.process.wait(deadline_s)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
-            raise ServerFailed("corrald did not end within %.0f s\n%s" % (
-                deadline_s, self.log_text()[-4000:]))
+        status = super().wait_exit(deadline_s)
         self.reader.join(deadline_s)
         return status
 
     def restart(self):
         self.stop()
         return self.start()
-
-    def word(self, word, deadline_s=20.0):
-        """The whole answer to a four-letter word."""
-        with socket.create_connection(self.address, deadline_s) as s:
-            s.sendall(word.encode())
-            parts = []
-            while True:
-                part = s.recv(65536)
-                if not part:
-                    return b"".join(parts).decode("utf-8", "replace")
-                parts.append(part)
-
-    def log_text(self):
-        try:
-            with open(self.log_path, errors="replace") as log:
-                return log.read()
-        except FileNotFoundError:
-            return ""
 
     def slow_steps(self):
         """Warnings of steps, which a test may assert none of: of those over
@@ -193,25 +103,10 @@ class CorralServer:
                 if "event=slow_step" in line and
                 int(re.search(r"cpu_ms=(\d+)", line).group(1)) >= 60]
 
-    def cpu_s(self):
-        """CPU seconds of the process so far."""
-        with open("/proc/%d/stat" % self.pid) as stat:
-            fields = stat.read().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-    def rss_bytes(self):
-        with open("/proc/%d/statm" % self.pid) as statm:
-            return int(statm.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")
-
-    def fd_count(self):
-        return len(os.listdir("/proc/%d/fd" % self.pid))
-
     def close(self):
         """Ends it hard if it still runs, and removes what is ours."""
         if self.process is not None:
-            if self.process.poll() is None:
-                self.process.kill()
-            self.process.wait()
+            end_hard(self.process)
             self.reader.join(20)
             self.process.stdout.close()
         if self.owns_directory:
@@ -234,9 +129,7 @@ class CorralServer:
         lines = self.config if self.config.endswith("\n") or \
             not self.config else self.config + "\n"
         if self.port == 0 and "secureClientPort" in lines:
-            with socket.socket() as free:  # 0 would mean no plain port
-                free.bind((self.host, 0))
-                self.port = free.getsockname()[1]
+            self.port = free_port()  # 0 would mean no plain port
         for key, value in (("dataDir", self.data_dir),
                            ("clientPort", self.port),
                            ("clientPortAddress", self.host),

@@ -9,8 +9,10 @@ from types import TracebackType
 from typing import (Any, Dict, Generator, Iterator, NamedTuple, Optional,
                     Tuple, Type, Union)
 
-from harness.corral_cli import CONFIG, equal
-from harness.corral_server import CorralServer, next_line
+from harness.checks import equal
+from harness.corral_cli import CONFIG
+from harness.corral_server import CorralServer
+from harness.processes import next_line
 from harness.programs import CORRAL
 
 
@@ -22,6 +24,10 @@ class Answer(NamedTuple):
     @property
     def json(self) -> Any:
         return json.loads(self.body)
+
+    @property
+    def text(self) -> str:
+        return self.body.decode()
 
     def lines(self) -> Any:
         return [json.loads(line) for line in self.body.splitlines()]
@@ -65,6 +71,12 @@ class Api:
                     name = line[7:].decode().strip()
                 elif line.startswith(b'data: '):
                     yield name, json.loads(line[6:])
+
+
+def ask(port: int, path: str, method: str = 'GET',
+        headers: Optional[Dict[str, str]] = None, body: str = '') -> Answer:
+    """Sends one request to a port of this machine."""
+    return Api('127.0.0.1', port)(method, path, body, **headers or {})
 
 
 class Web(Api):

@@ -13,7 +13,8 @@ import termios
 import threading
 import time
 
-from harness import ensemble, named_tests, zkwire
+from harness import named_tests, zkwire
+from harness.checks import wait_for
 from harness.programs import LIBRARIES
 from harness.proxy import Proxy
 
@@ -202,8 +203,8 @@ class Servers:
         alive = [member for member in self.ensemble.servers if member.alive()]
         for member in alive[1:]:
             member.kill()
-        ensemble.wait_for(lambda: alive[0].word('isro') == 'ro',
-                          'read-only mode', ANSWER_S)
+        wait_for(lambda: alive[0].word('isro') == 'ro', 'read-only mode',
+                 ANSWER_S)
 
     def majority(self):
         for member in self.ensemble.servers:

@@ -1,9 +1,7 @@
 """Ensembles under test, of Corral or of Apache ZooKeeper: fresh directories,
 free ports that are kept, every process killed with the test that started it.
 
-    with Ensemble(servers=3, observers=1, kind="corral") as e:
-        e.start()
-        e.wait_serving()
+    with Ensemble(servers=3, observers=1).running() as e:
         kazoo.client.KazooClient(e.hosts)
         e.leader().kill()           # -9
         e.leader(deadline_s=10)     # the next one
@@ -13,19 +11,20 @@ After a failure e.log_tails() is what they said, and e.keep() makes close()
 leave the directories."""
 
 import concurrent.futures
+import contextlib
 import os
 import random
 import re
 import shutil
-import signal
 import socket
 import subprocess
 import tempfile
 import time
 
 from harness import apache_server
-from harness.corral_server import ServerFailed as EnsembleFailed, wait_for
-from harness.programs import CORRAL, CORRALD
+from harness.checks import ServerFailed, wait_for
+from harness.programs import CORRALD
+from harness.server_process import ServerProcess, listens
 
 # Outside of what the system gives outgoing connections, which would take the
 # port of a server while it is down.
@@ -56,7 +55,7 @@ class Ports:
                 continue
             self.held.append(name)
             return port
-        raise EnsembleFailed('no free port')
+        raise ServerFailed('no free port')
 
     def close(self):
         for name in self.held:
@@ -64,9 +63,11 @@ class Ports:
         self.held = []
 
 
-class Member:
+class Member(ServerProcess):
     """One server. Attributes that may be changed between starts: args, env,
     config, binary (of corrald), prefix (a command in front)."""
+
+    word_deadline_s = 5.0
 
     def __init__(self, ensemble, server_id, observer, host):
         self.ensemble = ensemble
@@ -83,29 +84,15 @@ class Member:
         self.config = ensemble.config
         self.binary = None
         self.prefix = []
-        self.process = None
-        self.paused = False
         os.makedirs(self.directory)
 
     def __repr__(self):
         return 'server %d' % self.id
 
-    @property
-    def address(self):
-        return (self.host, self.port)
-
-    @property
-    def hosts(self):
-        return '%s:%d' % self.address
-
-    @property
-    def pid(self):
-        return self.process.pid
-
     def start(self):
         """Starts it on its directory and ports; does not wait."""
         if self.alive():
-            raise EnsembleFailed('%r runs already' % self)
+            raise ServerFailed('%r runs already' % self)
         self.write_files()
         self.paused = False
         environment = ['%s=%s' % item for item in self.env.items()]
@@ -122,134 +109,20 @@ class Member:
 
     def wait_serving(self, deadline_s=60.0):
         """Until it answers clients in a role."""
-        def serving():
-            if not self.alive():
-                raise EnsembleFailed('%r ended with %s\n%s' % (
-                    self, self.process and self.process.returncode,
-                    self.log_text()[-4000:]))
-            return self.mode()
+        return self.wait_until(self.mode, '%r to serve' % self, deadline_s)
 
-        try:
-            return wait_for(serving, '%r to serve' % self, deadline_s)
-        except EnsembleFailed as e:
-            raise EnsembleFailed('%s\n%s' % (e, self.log_text()[-4000:]))
-
-    def stop(self, deadline_s=20.0):
-        """SIGTERM; the exit status (Corral: 0 after a clean stop)."""
-        return self.signal(signal.SIGTERM, deadline_s)
-
-    def kill(self):
-        """kill -9."""
-        return self.signal(signal.SIGKILL)
-
-    def signal(self, number, deadline_s=20.0):
-        """Ends it with this signal; the exit status, None when it had not
-        been started."""
-        if self.process is None:
-            return None
-        if self.process.poll() is None:
-            if number != signal.SIGKILL:
-                self.resume()
-            self.process.send_signal(number)
-        return self.wait_exit(deadline_s)
-
-    def wait_exit(self, deadline_s=20.0):
-        try:
-            status = self.process.wait(deadline_s)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
-            raise EnsembleFailed('%r did not end within %.0f s\n%s' % (
-                self, deadline_s, self.log_text()[-4000:]))
-        self.paused = False
-        return status
-
-    def pause(self):
-        """SIGSTOP."""
-        self.process.send_signal(signal.SIGSTOP)
-        self.paused = True
-
-    def resume(self):
-        """SIGCONT."""
-        self.process.send_signal(signal.SIGCONT)
-        self.paused = False
-
-    def alive(self):
-        return self.process is not None and self.process.poll() is None
+    def enable_http(self):
+        """Configures an HTTP port for the next start, and returns it."""
+        port = self.ensemble.ports.take()
+        self.config += 'admin.serverPort=%d\n' % port
+        return port
 
     def wipe(self):
         """Empties its data directory but for myid; it must be down."""
         if self.alive():
-            raise EnsembleFailed('%r runs' % self)
+            raise ServerFailed('%r runs' % self)
         shutil.rmtree(self.data_dir, ignore_errors=True)
         self.write_files()
-
-    def word(self, word, deadline_s=5.0):
-        """The whole answer to a four-letter word; OSError when none came."""
-        end = time.monotonic() + deadline_s
-        parts = []
-        with socket.create_connection(self.address, deadline_s) as s:
-            s.sendall(word.encode())
-            while True:
-                left = end - time.monotonic()
-                if left <= 0:
-                    raise socket.timeout('%r: no answer to %s' % (self, word))
-                s.settimeout(left)
-                part = s.recv(65536)
-                if not part:
-                    return b''.join(parts).decode('utf-8', 'replace')
-                parts.append(part)
-
-    def info(self, deadline_s=1.0):
-        """The lines of srvr as a dict; {} while it does not serve."""
-        if not self.alive() or self.paused:
-            return {}
-        try:
-            text = self.word('srvr', deadline_s)
-        except OSError:
-            return {}
-        return dict(re.findall(r'^([^:\n]+): (.*)$', text, re.M))
-
-    def mode(self):
-        """"leader", "follower", "observer", "standalone", ...; None."""
-        return self.info().get('Mode')
-
-    def metrics(self):
-        """mntr as a dict of texts; {} while it does not serve."""
-        if not self.alive() or self.paused:
-            return {}
-        try:
-            text = self.word('mntr')
-        except OSError:
-            return {}
-        return dict(line.split('\t', 1) for line in text.splitlines()
-                    if '\t' in line)
-
-    def corral(self, *words, status=0):
-        """What the command line prints, as its operator on its machine."""
-        done = subprocess.run(
-            [CORRAL, '-s', self.hosts, '--auth-file',
-             os.path.join(self.data_dir, 'operator.auth')] + list(words),
-            capture_output=True, text=True, timeout=120)
-        assert done.returncode == status, (words, done)
-        return done.stdout + done.stderr
-
-    def log_text(self):
-        try:
-            with open(self.log_path, errors='replace') as log:
-                return log.read()
-        except FileNotFoundError:
-            return ''
-
-    def cpu_s(self):
-        """CPU seconds of the process so far."""
-        with open('/proc/%d/stat' % self.pid) as stat:
-            fields = stat.read().rpartition(')')[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf('SC_CLK_TCK')
-
-    def rss_bytes(self):
-        with open('/proc/%d/statm' % self.pid) as statm:
-            return int(statm.read().split()[1]) * os.sysconf('SC_PAGE_SIZE')
 
     def write_files(self):
         os.makedirs(self.data_dir, exist_ok=True)
@@ -317,13 +190,21 @@ class Ensemble:
                 member.kill()
                 os.unlink(member.log_path)
             self.choose_ports()
-        raise EnsembleFailed('no ports that stay free')
+        raise ServerFailed('no ports that stay free')
 
     def wait_serving(self, deadline_s=60.0):
         """Until every server serves in its role."""
         end = time.monotonic() + deadline_s
         for member in self.servers:
             member.wait_serving(max(end - time.monotonic(), 0.1))
+        return self
+
+    def running(self):
+        """Starts all servers and waits until they serve. Closes the ensemble
+        if that fails, so the result can be used in a with statement."""
+        with contextlib.ExitStack() as stack:
+            stack.enter_context(self).start().wait_serving()
+            stack.pop_all()
         return self
 
     def leader(self, deadline_s=20.0):
@@ -393,21 +274,14 @@ class Ensemble:
                 if IN_USE.search(member.log_text()):
                     return 'lost'
                 if ended:
-                    raise EnsembleFailed('%r ended with %d\n%s' % (
+                    raise ServerFailed('%r ended with %d\n%s' % (
                         member, member.process.returncode,
                         member.log_text()[-4000:]))
-            return 'bound' if all(map(self.listens, self.servers)) else None
+            return 'bound' if all(listens(m.address)
+                                  for m in self.servers) else None
 
         return wait_for(done, 'all servers to listen',
                         deadline_s) == 'bound'
-
-    @staticmethod
-    def listens(member):
-        try:
-            socket.create_connection(member.address, 1).close()
-            return True
-        except OSError:
-            return False
 
     def server_lines(self):
         return ''.join('server.%d=%s:%d:%d:%s\n' % (
@@ -450,3 +324,25 @@ class NamedPorts(Ensemble):
         lines = super().server_lines()
         return ''.join('%s;%s\n' % (line, member.hosts) for line, member in
                        zip(lines.splitlines(), self.servers))
+
+
+class Growing(Ensemble):
+    """The first server is alone at first. Others name it and themselves."""
+
+    alone = True
+
+    def line(self, member: Member, role: str = '') -> str:
+        return '%d=127.0.0.1:%d:%d%s;%d' % (
+            member.id, member.quorum_port, member.election_port, role,
+            member.port)
+
+    def server_lines(self) -> str:
+        return ''
+
+    def config_text(self, member: Member) -> str:
+        text = super().config_text(member).replace('peerType=observer\n', '')
+        if self.alone and member is self.servers[0]:
+            return re.sub('(init|sync)Limit=.*\n', '', text)
+        other = self.servers[1 if member is self.servers[0] else 0]
+        return text + 'joinEnsemble=true\nserver.%s\nserver.%s\n' % (
+            self.line(other), self.line(member))

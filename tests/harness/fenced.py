@@ -4,7 +4,8 @@ import base64
 import hashlib
 from typing import Any, Dict, Iterator
 
-from harness.corral_cli import Cli, equal
+from harness.checks import equal
+from harness.corral_cli import Cli
 from harness.ensemble import Ensemble
 
 SUPER, SHOP, STRANGER = 'super:test', 'shop:secret', 'bob:other'

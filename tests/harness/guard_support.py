@@ -14,8 +14,8 @@ import time
 import uuid
 from typing import Any, Dict, Iterator, List, Optional, TypeVar
 
-from harness.corral_cli import end_hard, equal
-from harness.corral_server import next_line, wait_for
+from harness.checks import equal, wait_for
+from harness.processes import end_hard, next_line
 from harness.programs import BUILD, CORRAL, built_test
 
 HOLDER = os.path.join(os.path.dirname(os.path.abspath(__file__)),
@@ -136,28 +136,6 @@ def saved(state: str) -> Dict[str, List[str]]:
 
 def process_ids(state: str) -> List[int]:
     return [int(line.split()[0]) for line in saved(state)['process']]
-
-
-def stop(pid: int) -> None:
-    """And waits until no thread of it runs."""
-    def stopped() -> bool:
-        threads = '/proc/%d/task' % pid
-        states = set()
-        for thread in os.listdir(threads):
-            with open('%s/%s/stat' % (threads, thread)) as stat:
-                states.add(stat.read().rpartition(')')[2].split()[0])
-        return states == {'T'}
-
-    os.kill(pid, signal.SIGSTOP)
-    wait_for(stopped, 'the stop of %d' % pid)
-
-
-def lives(pid: int) -> bool:
-    try:
-        with open('/proc/%d/stat' % pid) as stat:
-            return stat.read().rpartition(')')[2].split()[0] != 'Z'
-    except (FileNotFoundError, ProcessLookupError):
-        return False
 
 
 def children(pid: int, name: str) -> List[int]:

@@ -26,13 +26,13 @@ import tempfile
 from typing import Any, Callable, Dict, Iterable, Iterator, List, Set
 
 from harness import SOURCE
+from harness.checks import wait_for
 from harness.corral_cli import CONFIG, Cli, Follower
-from harness.corral_server import wait_for
+from harness.corral_server import ADMIN
 from harness.corral_web import Api
 from harness.ensemble import Ensemble
 from harness.fenced import SUPER, SUPER_CONFIG, basic
 from harness.programs import BUILD
-from system.server.test_web_admin import ADMIN, http_port
 
 UNKNOWN = 'zzunknown'
 PROGRAMS = 'corral', 'corrald', 'corral-dump', 'corral-bench'
@@ -150,8 +150,8 @@ def fields_of(source: str, text: bytes) -> Set[str]:
 
 def read_only_status() -> int:
     """Returns the exit status of a write to a server without a quorum."""
-    with Ensemble(servers=2, config='readonlymode.enabled=true\n') as ensemble:
-        ensemble.start().wait_serving()
+    with Ensemble(servers=2,
+                  config='readonlymode.enabled=true\n').running() as ensemble:
         survivor, other = ensemble.servers
         other.kill()
         wait_for(lambda: survivor.mode() == 'read-only', 'read-only mode')
@@ -171,7 +171,7 @@ class Build:
         self.ensemble.start().wait_serving()
         self.leader = self.ensemble.leader()
         self.root = Cli(self.leader.hosts, CORRAL_AUTH='digest:' + SUPER)
-        self.api = Api('127.0.0.1', http_port(self.leader))
+        self.api = Api('127.0.0.1', self.leader.http_port())
         self.nobody = '127.0.0.1:%d' % self.ensemble.ports.take()
         holder = Follower(self.root, 'lock', '/held')
         stack.callback(holder.end)
@@ -290,7 +290,7 @@ class Build:
         wait_for(lambda: 'zk_synced_followers\t2' in self.leader.word('mntr'),
                  'both followers')
         for server in self.ensemble.servers:
-            page = Api('127.0.0.1', http_port(server))('GET', '/metrics')
+            page = Api('127.0.0.1', server.http_port())('GET', '/metrics')
             found.update(re.findall(r'^[a-z]\w*', page.body.decode() + '\n' +
                                     server.word('mntr'), re.M))
         return found

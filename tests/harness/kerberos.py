@@ -4,12 +4,14 @@ database, its keytabs, and the environment in which programs find it."""
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
-import time
+from pathlib import Path
 from types import TracebackType
 from typing import Dict, Optional, Type
+
+from harness.checks import ServerFailed, wait_for
+from harness.server_process import free_port, listens
 
 REALM = 'TEST.LOCAL'
 TOOLS = ('kdb5_util', 'kadmin.local', 'krb5kdc', 'kinit')
@@ -46,13 +48,6 @@ def available() -> bool:
     return all(shutil.which(tool, path=PATH) for tool in TOOLS)
 
 
-def free_port() -> int:
-    with socket.socket() as s:
-        s.bind(('127.0.0.1', 0))
-        port: int = s.getsockname()[1]
-        return port
-
-
 class Realm:
     def __init__(self) -> None:
         self.dir = tempfile.mkdtemp(prefix='kerberos-')
@@ -84,16 +79,11 @@ class Realm:
             ['krb5kdc', '-n', '-r', REALM], env=dict(os.environ, **self.env),
             stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         log.close()
-        deadline = time.monotonic() + 30
-        while True:
-            try:
-                socket.create_connection(('127.0.0.1', self.port), 1).close()
-                return
-            except OSError:
-                if time.monotonic() > deadline or self.kdc.poll() is not None:
-                    with open(log.name, errors='replace') as text:
-                        raise RuntimeError('no KDC: ' + text.read())
-            time.sleep(0.02)  # polling for a condition, under a deadline
+        try:
+            wait_for(lambda: listens(('127.0.0.1', self.port)), 'the KDC', 30)
+        except ServerFailed:
+            raise RuntimeError('no KDC: ' +
+                               Path(log.name).read_text(errors='replace'))
 
     def keytab(self, *principals: str) -> str:
         """A file with the keys of new principals."""

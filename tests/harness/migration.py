@@ -12,9 +12,9 @@ import subprocess
 import urllib.request
 from typing import Any, Dict, List, Optional
 
-from harness import ensemble
-from harness.corral_server import next_line
-from harness.ensemble import Ensemble, wait_for
+from harness.checks import wait_for
+from harness.ensemble import Ensemble
+from harness.processes import next_line
 from harness.programs import CORRAL
 
 
@@ -144,6 +144,3 @@ class Migration:
         if kind is not None:
             print(self.new.log_tails())
         self.close()
-
-
-__all__ = ['Migration', 'ensemble', 'wait_for']

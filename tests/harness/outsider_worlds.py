@@ -11,8 +11,8 @@ from typing import (Any, Dict, Iterator, List, NamedTuple, Optional, Sequence,
                     Set, Tuple)
 
 from harness import SOURCE, zkwire
+from harness.checks import wait_for
 from harness.corral_cli import Cli
-from harness.corral_server import wait_for
 from harness.corral_web import Api
 from harness.ensemble import Ensemble
 from harness.fenced import basic, hashed

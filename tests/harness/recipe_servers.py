@@ -8,7 +8,7 @@ import contextlib
 import os
 import subprocess
 import uuid
-from typing import Callable, Iterator, List, Tuple
+from typing import Callable, Dict, Iterator, List, Tuple
 
 import kazoo.exceptions
 from kazoo.client import KazooClient
@@ -125,3 +125,24 @@ def pressed(name: str) -> Callable[[], None]:
     def test(address: Address, zk: KazooClient, path: str) -> None:
         run_program('client-pressed', '%s:%d' % address, name)
     return test
+
+
+def picture(told: List[List[str]]) -> Dict[str, str]:
+    """What a user who believes what it is told has in mind; checks the
+    order."""
+    nodes: Dict[str, str] = {}
+    for change, path, *data in told:
+        if change == 'added':
+            check(path not in nodes, '%s is added twice' % path)
+            parent = path.rpartition('/')[0]
+            check(not nodes or parent in nodes, '%s has no parent' % path)
+            nodes[path] = ''.join(data)
+        elif change == 'changed':
+            check(path in nodes, '%s was not there' % path)
+            nodes[path] = ''.join(data)
+        elif change == 'removed':
+            check(path in nodes, '%s was not there' % path)
+            check(not any(p.startswith(path + '/') for p in nodes),
+                  '%s has children' % path)
+            del nodes[path]
+    return nodes

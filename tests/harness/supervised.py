@@ -18,8 +18,9 @@ import uuid
 from typing import (Any, Callable, Dict, Iterable, Iterator, List, Optional,
                     Sequence, Tuple)
 
-from harness.corral_cli import equal
-from harness.corral_server import CorralServer, wait_for
+from harness.checks import equal, wait_for
+from harness.corral_server import CorralServer
+from harness.processes import state_of
 from harness.programs import CORRAL
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
@@ -41,15 +42,6 @@ WRAPPERS = {
 SHELL = ('sh', '-c', '"$@"; exit 99', 'sh')
 
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-
-
-def state_of(pid: int) -> str:
-    """Returns the state letter that ps shows, or Z after the process exits."""
-    try:
-        with open('/proc/%d/stat' % pid) as stat:
-            return stat.read().rpartition(')')[2].split()[0]
-    except (FileNotFoundError, ProcessLookupError):
-        return 'Z'
 
 
 def wait_state(pid: int, states: str) -> None:

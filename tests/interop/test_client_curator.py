@@ -2,73 +2,31 @@
 CuratorAgent.java) on one path, on Corral and on Apache ZooKeeper."""
 
 import os
-import subprocess
-import tempfile
 
-from harness import apache_server
-from harness import named_tests
-from harness.claim_agent import Agent
+from harness import apache_server, named_tests
+from harness.checks import wait_for
 from harness.claim_servers import KINDS, Contest, Server, expect
-from harness.corral_server import wait_for
+from harness.java_clients import CURATOR_JARS, curator_agent, curator_new
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-JARS = ['/usr/share/java/curator-%s.jar' % part
-        for part in ('client', 'framework', 'recipes')] + \
-    ['/usr/share/java/guava.jar', '/usr/share/java/failureaccess.jar']
 TIMES = 12
-
-
-class Curators:
-    """Compiled once; made for one server."""
-
-    classes = None
-
-    def __init__(self, s):
-        self.s = s
-
-    @classmethod
-    def class_path(cls):
-        jars = [jar for jar in JARS if os.path.exists(jar)]
-        return ':'.join(jars + [apache_server.class_path()])
-
-    @classmethod
-    def compile(cls, directory):
-        subprocess.run(['javac', '-nowarn', '-cp', cls.class_path(), '-d',
-                        directory,
-                        os.path.join(HERE, 'java', 'CuratorAgent.java')],
-                       check=True, timeout=120)
-        cls.classes = directory
-
-    def agent(self, *login):
-        return Agent(self.s.hosts, deadline_s=60, command=[
-            'java', '-Xmx128m',
-            '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
-            '-cp', '%s:%s' % (
-                self.classes, self.class_path()), 'CuratorAgent',
-            self.s.hosts, *login])
-
-
-def new(agent, name, kind, path, leases=1):
-    expect('new', 'new %s CORRAL_OK' % name,
-           agent.ask('new %s %s %s %d' % (name, kind, path, leases)))
 
 
 def each_server(test):
     def run():
         for kind in KINDS:
             with Server(kind) as s:
-                test(s, Curators(s))
+                test(s)
 
     run.__name__ = test.__name__
     return run
 
 
-def contend(s, curators, ours, theirs, leases=1):
+def contend(s, ours, theirs, leases=1):
     """ours: (kind, layout); theirs: kinds, two of each in one process."""
     contest = Contest(s, leases)
-    with curators.agent() as java:
+    with curator_agent(s.hosts) as java:
         for number, kind in enumerate(theirs):
-            new(java, 'c%d' % number, kind, contest.path, leases)
+            curator_new(java, 'c%d' % number, kind, contest.path, leases)
             java.send('contend c%d %d %s %d %s' % (
                 number, TIMES, contest.marks, leases, contest.counter))
         contest.run(ours, [], TIMES, others=[
@@ -80,30 +38,30 @@ def contend(s, curators, ours, theirs, leases=1):
 
 
 @each_server
-def test_our_lock_and_the_mutex(s, curators):
-    contend(s, curators, [('lock', 'curator')] * 3, ['lock'] * 3)
+def test_our_lock_and_the_mutex(s):
+    contend(s, [('lock', 'curator')] * 3, ['lock'] * 3)
 
 
 @each_server
-def test_our_read_and_write_locks_and_theirs(s, curators):
-    contend(s, curators, [('read', 'curator')] * 2 + [('write', 'curator')],
+def test_our_read_and_write_locks_and_theirs(s):
+    contend(s, [('read', 'curator')] * 2 + [('write', 'curator')],
             ['read', 'read', 'write'])
 
 
 @each_server
-def test_our_semaphore_and_theirs(s, curators):
-    contend(s, curators, [('semaphore', 'curator')] * 3, ['semaphore'] * 2, 2)
+def test_our_semaphore_and_theirs(s):
+    contend(s, [('semaphore', 'curator')] * 3, ['semaphore'] * 2, 2)
 
 
 @each_server
-def test_who_holds_and_who_waits(s, curators):
+def test_who_holds_and_who_waits(s):
     path = s.path()
-    with curators.agent() as java, s.agent() as a:
+    with curator_agent(s.hosts) as java, s.agent() as a:
         for name, kind in (('e', 'leader'), ('l', 'lock'), ('w', 'write'),
                            ('s', 'semaphore')):
             below = path + '/' + kind
             a.new(name, kind, below, 'curator')
-            new(java, name, kind, below)
+            curator_new(java, name, kind, below)
             a.take(name)
             expect('ours', [a.identity()], a.holders(below))
             java.ask('acquire %s -1' % name)
@@ -124,11 +82,11 @@ def test_who_holds_and_who_waits(s, curators):
 
 
 @each_server
-def test_our_leader_and_the_latch(s, curators):
+def test_our_leader_and_the_latch(s):
     path = s.path()
-    with curators.agent() as java, s.agent() as a:
+    with curator_agent(s.hosts) as java, s.agent() as a:
         a.new('e', 'leader', path, 'curator', data='ours')
-        new(java, 'e', 'leader', path)
+        curator_new(java, 'e', 'leader', path)
         a.take('e')
         java.ask('acquire e -1')
         s.wait_children(path, 2)
@@ -146,11 +104,11 @@ def test_our_leader_and_the_latch(s, curators):
 
 
 @each_server
-def test_each_is_revoked_by_the_other(s, curators):
+def test_each_is_revoked_by_the_other(s):
     path = s.path()
-    with curators.agent() as java, s.agent() as a:
+    with curator_agent(s.hosts) as java, s.agent() as a:
         a.new('l', 'lock', path, 'curator')
-        new(java, 'l', 'lock', path)
+        curator_new(java, 'l', 'lock', path)
         a.take('l')
         java.ask('revoke %s/%s' % (path, a.node('l')))
         expect('ours', 'CORRAL_REVOKED', a.wait('changed l'))
@@ -164,13 +122,11 @@ def test_each_is_revoked_by_the_other(s, curators):
 
 
 def script_fixture():
-    if not apache_server.available() or not os.path.exists(JARS[2]):
+    if not apache_server.available() or not os.path.exists(CURATOR_JARS[2]):
         raise named_tests.Skip(
             'needs java, zookeeper.jar and curator-recipes.jar '
             '(libcurator-recipes-java)')
-    with tempfile.TemporaryDirectory(prefix='curator-test-') as directory:
-        Curators.compile(directory)
-        yield
+    yield
 
 
 if __name__ == '__main__':

@@ -7,7 +7,8 @@ import subprocess
 import threading
 
 from harness import apache_server, named_tests
-from harness.corral_server import CorralServer, wait_for
+from harness.checks import wait_for
+from harness.corral_server import CorralServer
 
 import kazoo.exceptions
 from kazoo.client import KazooClient, KazooState

@@ -22,25 +22,13 @@ EVERY = ['every_function.c', 'every_constant.c', 'every_node.c',
 LOG_LINE = re.compile(r'^\d{4}-\d\d-\d\d [\d:,]*:\d+\(0x[0-9a-f]+\):ZOO_')
 
 
-class Server:
+def new_server(kind):
     """kind: "corral" or "apache"; fresh."""
-
-    def __init__(self, kind):
-        if kind == 'apache':
-            if not apache_server.available():
-                raise named_tests.Skip("Apache's server is not installed")
-            self.server = apache_server.ApacheServer(
-                properties=['zookeeper.extendedTypesEnabled=true']).start()
-            self.close = self.server.stop
-        else:
-            self.server = CorralServer()
-            self.close = self.server.close
-
-    def __enter__(self):
-        return self.server
-
-    def __exit__(self, *exc):
-        self.close()
+    if kind == 'corral':
+        return CorralServer()
+    apache_server.require()
+    return apache_server.ApacheServer(
+        properties=['zookeeper.extendedTypesEnabled=true'])
 
 
 def same(what, apache, ours):
@@ -169,7 +157,7 @@ def compare_transcripts(sources, name, kind):
 
 
 def transcript(program, library, kind):
-    with Server(kind) as server:
+    with new_server(kind) as server:
         return dropin.transcript(program.path, library, server)
 
 
@@ -202,9 +190,8 @@ def compare_in_ensemble(kind):
     outputs = []
     with dropin.Program(EVERY, apache) as program:
         for library in ('apache', 'ours'):
-            with ensemble.Ensemble(servers=3, kind=kind, **option) as e:
-                e.start()
-                e.wait_serving()
+            with ensemble.Ensemble(servers=3, kind=kind,
+                                   **option).running() as e:
                 outputs.append(dropin.transcript(
                     program.path, library, dropin.Servers(e), ['ensemble']))
     assert outputs[0][-1] == 'exit status 0', outputs[0][-5:]
@@ -223,7 +210,7 @@ def test_only_ours():
     """What Apache's library does not do: see the program."""
     with dropin.Program(['only_ours.c'], dropin.OUR_HEADERS, link='ours',
                         flags=['-I' + dropin.COMPAT]) as program, \
-            Server('corral') as server:
+            new_server('corral') as server:
         lines = dropin.transcript(program.path, 'ours', server)
         assert lines == ['ok', 'exit status 0'], lines
 
@@ -311,7 +298,7 @@ def compare_cli(kind):
     need_debians('cli_mt')
     transcripts = []
     for library in ('apache', 'ours'):
-        with Server(kind) as server:
+        with new_server(kind) as server:
             transcripts.append(cli_session(library, server))
     assert len(transcripts[0]) > 100, transcripts[0]
     same('cli_mt', *transcripts)
@@ -359,7 +346,7 @@ def compare_load_gen(kind):
     need_debians('load_gen')
     outputs = []
     for library in ('apache', 'ours'):
-        with Server(kind) as server:
+        with new_server(kind) as server:
             lines = load_gen(library, server, '/load', '100', cycles=3)
             assert len(lines) > 12, lines
             # However far it came, all of it goes; then there is nothing.

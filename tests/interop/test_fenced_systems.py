@@ -23,10 +23,9 @@ from typing import Any, Iterator, List
 
 from harness import named_tests
 from harness.certificates import Authority
-from harness.corral_cli import equal
-from harness.corral_server import wait_for
+from harness.checks import equal, wait_for
 from harness.fenced import SHOP, Team
-from interop.test_stale_ephemerals import CLICKHOUSE_USERS
+from test_stale_ephemerals import CLICKHOUSE_USERS
 
 DEADLINE = 180
 CLICKHOUSE_CONFIG = """<yandex>

@@ -7,86 +7,17 @@ ENSEMBLE_KIND=apache runs what Apache ZooKeeper can do, too."""
 
 import os
 import shutil
-import subprocess
-import tempfile
-import threading
-import time
 
-from harness import apache_server  # noqa: E402
-from harness import named_tests  # noqa: E402
-from harness.ensemble import Ensemble, wait_for  # noqa: E402
+from harness import apache_server, named_tests  # noqa: E402
+from harness.checks import wait_for  # noqa: E402
+from harness.ensemble import Ensemble  # noqa: E402
+from harness.java_clients import JavaClient  # noqa: E402
 
 from kazoo.client import KazooClient  # noqa: E402
 
-HERE = os.path.dirname(os.path.abspath(__file__))
 KIND = os.environ.get('ENSEMBLE_KIND', 'corral')
 DEADLINE = 30
 TIMEOUT_MS = 20000
-
-
-class JavaClient:
-    """Client.java in its own process."""
-
-    classes = None  # compiled once
-
-    def __init__(self, hosts, *options, timeout_ms=TIMEOUT_MS):
-        self.events, self.late = [], []
-        self.answers = []
-        self.others = []
-        self.process = subprocess.Popen(
-            ['java', '-Xmx128m', *options, '-cp', '%s:%s' % (
-                self.classes, apache_server.class_path()), 'Client'],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, text=True, errors='replace')
-        self.reader = threading.Thread(target=self.read, daemon=True)
-        self.reader.start()
-        self.ask('connect %s %d' % (hosts, timeout_ms))
-        self.expect('SyncConnected None null')
-
-    @classmethod
-    def compile(cls, directory):
-        cls.classes = directory
-        subprocess.run(['javac', '-cp', apache_server.class_path(), '-d',
-                        directory, os.path.join(HERE, 'java', 'Client.java')],
-                       check=True, timeout=120)
-
-    def read(self):
-        for line in self.process.stdout:
-            kind, text = line[:2], line[2:].rstrip('\n')
-            {'! ': self.events, '= ': self.answers,
-             '~ ': self.late}.get(kind, self.others).append(text)
-
-    def ask(self, command):
-        before = len(self.answers)
-        self.process.stdin.write(command + '\n')
-        self.process.stdin.flush()
-        wait_for(lambda: len(self.answers) > before, 'the answer to %r' %
-                 command, DEADLINE)
-        return self.answers[before]
-
-    def retry(self, command):
-        """As an application does when the connection was lost."""
-        end = time.monotonic() + DEADLINE
-        while True:
-            answer = self.ask(command)
-            if answer != 'CONNECTIONLOSS' or time.monotonic() > end:
-                return answer
-
-    def expect(self, event, since=0):
-        wait_for(lambda: event in self.events[since:], '%s among %s' % (
-            event, self.events), DEADLINE)
-
-    def states(self, since=0):
-        return [event.split()[0] for event in self.events[since:]
-                if event.endswith('None null')]
-
-    def session(self):
-        return self.ask('session').split()[0]
-
-    def close(self):
-        self.process.kill()
-        self.process.wait()
-        self.reader.join(DEADLINE)
 
 
 class Scene:
@@ -296,9 +227,7 @@ def script_fixture():
     if not apache_server.available() or shutil.which('javac') is None:
         raise named_tests.Skip(
             "Apache ZooKeeper's jars or javac are not installed")
-    with tempfile.TemporaryDirectory(prefix='java-test-') as directory:
-        JavaClient.compile(directory)
-        yield
+    yield
 
 
 if __name__ == '__main__':

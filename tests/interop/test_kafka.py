@@ -21,7 +21,8 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
 
 from harness import maven, named_tests
-from harness.ensemble import Ensemble, Member, Ports, wait_for
+from harness.checks import wait_for
+from harness.ensemble import Ensemble, Member, Ports
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
@@ -234,8 +235,7 @@ def test_kafka() -> None:
         folder = jars(directory)
         if not glob.glob(os.path.join(folder, 'kafka_2.13-*.jar')):
             raise named_tests.Skip('Maven does not have Kafka %s' % VERSION)
-        with Ensemble(servers=3) as servers:
-            servers.start().wait_serving()
+        with Ensemble(servers=3).running() as servers:
             kafka = Kafka(directory, folder, servers.hosts)
             try:
                 print(run(kafka, servers))

@@ -13,9 +13,9 @@ from kazoo.exceptions import BadVersionError, ConnectionLoss
 from kazoo.recipe.cache import TreeCache
 from kazoo.retry import KazooRetry
 
-from harness import apache_server
-from harness import named_tests
-from harness.ensemble import Ensemble, wait_for
+from harness import apache_server, named_tests
+from harness.checks import wait_for
+from harness.ensemble import Ensemble
 
 KIND = os.environ.get('ENSEMBLE_KIND', 'corral')
 DEADLINE = 30
@@ -375,8 +375,7 @@ class JavaShell:
 
 
 def test_java_client_goes_on():
-    if not apache_server.available():
-        raise named_tests.Skip('Apache ZooKeeper is not installed')
+    apache_server.require()
     with Scene() as scene:
         kz = scene.client()
         shell = JavaShell(scene.ensemble.hosts)

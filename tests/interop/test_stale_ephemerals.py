@@ -17,11 +17,11 @@ import urllib.request
 from typing import Any, Iterator, List, Optional
 
 from harness import named_tests
-from harness.corral_cli import equal
-from harness.ensemble import Ensemble, Ports, wait_for
+from harness.checks import equal, wait_for
+from harness.ensemble import Ensemble, Ports
 from harness.guard_support import process_ids
 from harness.programs import CORRAL
-from interop import test_kafka as kafka
+import test_kafka as kafka
 from kazoo.client import KazooClient
 
 DEADLINE = 180
@@ -191,8 +191,7 @@ class ClickHouse(Program):
 
 def restarts(kind: Any) -> None:
     with tempfile.TemporaryDirectory() as directory, \
-            Ensemble(config='maxSessionTimeout=120000') as e:
-        e.start().wait_serving()
+            Ensemble(config='maxSessionTimeout=120000').running() as e:
         zk = KazooClient(e.hosts, timeout=30)
         zk.start(30)
         program = kind(directory, e, zk)

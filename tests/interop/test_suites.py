@@ -22,7 +22,8 @@ from xml.etree import ElementTree
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 from harness import apache_server, maven, named_tests  # noqa: E402
-from harness.corral_server import next_line, wait_for  # noqa: E402
+from harness.checks import wait_for  # noqa: E402
+from harness.processes import next_line  # noqa: E402
 from harness.programs import BUILD  # noqa: E402
 from kazoo.client import KazooClient  # noqa: E402
 

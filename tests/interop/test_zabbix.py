@@ -5,11 +5,11 @@ reads from /commands/monitor and /commands/connections."""
 import re
 from typing import Any, Dict
 
-from harness import named_tests
-from harness import zkwire
-from harness.corral_server import CorralServer, wait_for
+from harness import named_tests, zkwire
+from harness.checks import wait_for
+from harness.corral_server import ADMIN, CorralServer
+from harness.corral_web import ask
 from harness.ensemble import Ensemble
-from system.server.test_web_admin import ADMIN, ask, http_port
 
 EVERY_SERVER = '''approximate_data_size avg_fsynctime avg_latency
     avg_snapshottime bytes_received_count cnt_fsynctime cnt_snapshottime
@@ -27,7 +27,7 @@ CONNECTION = '''avg_latency max_latency min_latency outstanding_requests
 
 
 def monitor(server: Any) -> Dict[str, Any]:
-    return dict(ask(http_port(server), '/commands/monitor').json())
+    return dict(ask(server.http_port(), '/commands/monitor').json)
 
 
 def check_items(server: Any) -> None:
@@ -46,7 +46,7 @@ def test_standalone_server() -> None:
         check_items(server)
         conn = zkwire.Conn(server.address)
         conn.handshake()
-        page = ask(http_port(server), '/commands/connections').json()
+        page = ask(server.http_port(), '/commands/connections').json
         assert set(CONNECTION) <= set(page['connections'][0]), page
         assert page['secure_connections'] == []
         before = monitor(server)['bytes_received_count']

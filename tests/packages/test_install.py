@@ -18,7 +18,8 @@ import time
 import typing
 
 from harness import SOURCE, named_tests
-from harness.corral_server import CorralServer, next_line
+from harness.corral_server import CorralServer
+from harness.processes import next_line
 from harness.programs import BUILD
 
 _directory = tempfile.TemporaryDirectory(prefix='corral-install-')

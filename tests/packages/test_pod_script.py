@@ -15,7 +15,7 @@ import tempfile
 from typing import Iterator, Optional
 
 from harness import SOURCE, named_tests
-from harness.corral_server import wait_for
+from harness.checks import wait_for
 from harness.programs import BUILD
 
 sys.path.insert(0, os.path.join(SOURCE, 'tests', 'bench'))

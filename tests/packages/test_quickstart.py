@@ -16,7 +16,8 @@ from typing import Iterator
 from kazoo.client import KazooClient
 
 from harness import named_tests
-from harness.ensemble import PORT_FIRST, PORT_LAST, wait_for
+from harness.checks import wait_for
+from harness.ensemble import PORT_FIRST, PORT_LAST
 from harness.programs import CORRALD
 
 QUICKSTART = os.path.join(os.path.dirname(os.path.abspath(__file__)),

@@ -15,7 +15,7 @@ from typing import Any, Dict, Iterator, List
 
 import real_system  # This import makes the modules below available.
 import yaml  # type: ignore
-from harness.corral_server import wait_for
+from harness.checks import wait_for
 from kazoo.client import KazooClient
 from kazoo.retry import KazooRetry
 from real_system import Result, attempt, run

@@ -18,7 +18,7 @@ from typing import Any, Callable, Dict, Iterator, List, Tuple
 
 import docker_compose  # This import makes the modules below available.
 from harness import apache_server, certificates, named_tests
-from harness.corral_server import wait_for
+from harness.checks import wait_for
 from harness.programs import BUILD, CORRAL
 from docker_compose import IMAGE, Project, Server, client, read_services
 from docker_compose import single
@@ -229,12 +229,11 @@ def test_changed_log_directory_hides_no_data() -> None:
 @contextlib.contextmanager
 def data_of_zookeeper() -> Iterator[Tuple[str, str]]:
     """Yields the snapshots and the log that a real server has written."""
-    if not apache_server.available():
-        raise named_tests.Skip('Apache ZooKeeper is not installed')
+    apache_server.require()
     with tempfile.TemporaryDirectory(prefix='corral-apache-') as place:
         with apache_server.ApacheServer(
                 config=['dataLogDir=%s/log' % place]) as apache:
-            kazoo = KazooClient('%s:%d' % apache.address)
+            kazoo = KazooClient(apache.hosts)
             kazoo.start(30)
             kazoo.create('/old', b'value')
             kazoo.stop()

@@ -12,7 +12,7 @@ from typing import Any, Dict, Iterator, List
 
 import real_system  # This import makes the modules below available.
 from harness import named_tests
-from harness.corral_server import wait_for
+from harness.checks import wait_for
 from harness.programs import BUILD
 from real_system import SOURCE, Result, attempt
 

@@ -14,10 +14,11 @@ import time
 
 from harness import SOURCE, named_tests
 from harness.apache_server import ApacheServer, available
-from harness.corral_cli import Cli, Follower, Terminal, corral, equal
-from harness.corral_server import next_line, wait_for
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli, Follower, Terminal, corral
+from harness.processes import next_line
 from harness.programs import CORRAL, CORRALD
-from system.cli.test_export_import import closed_parents, copies, sequences
+from test_export_import import closed_parents, copies, sequences
 
 
 # ---- nodes ----------------------------------------------------------------
@@ -114,7 +115,7 @@ def test_on_apache():
         raise named_tests.Skip('no Apache ZooKeeper here')
     with ApacheServer(tick_ms=500, properties=(
             'zookeeper.extendedTypesEnabled=true',)) as server:
-        cli = Cli('%s:%d' % server.address)
+        cli = Cli(server.hosts)
         nodes(cli)
         nodes_json(cli)
         copies(cli)

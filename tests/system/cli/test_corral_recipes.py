@@ -15,8 +15,8 @@ import time
 from typing import List
 
 from harness import apache_server, named_tests
-from harness.corral_cli import Cli, Follower, corral, equal
-from harness.corral_server import wait_for
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli, Follower, corral
 from harness.programs import CORRAL
 
 # Of a session whose end is waited for. A third of it passes between two pings.
@@ -114,8 +114,7 @@ def test_lock_does_not_wait_for_ever():
 def test_line_says_who_holds_and_what_helps():
     with corral() as server:
         cli = Cli(server.hosts)
-        operator = ('--auth-file',
-                    os.path.join(server.data_dir, 'operator.auth'))
+        operator = ('--auth-file', server.operator_file)
         code, out, err = cli.result('line', '/l')
         equal((code, out), (0, b''))
         assert b'nobody holds /l' in err, err
@@ -147,8 +146,7 @@ def test_line_says_who_holds_and_what_helps():
 
 
 def test_line_on_apaches_server():
-    if not apache_server.available():
-        raise named_tests.Skip('there is no ZooKeeper')
+    apache_server.require()
     with apache_server.ApacheServer() as server:
         cli = Cli('127.0.0.1:%d' % server.port)
         holder = Follower(cli, 'elect', '/e')

@@ -9,8 +9,8 @@ import subprocess
 import tempfile
 
 from harness import SOURCE, named_tests
-from harness.corral_cli import Cli, FakeServer, Terminal, corral, equal
-from harness.corral_server import wait_for
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli, FakeServer, Terminal, corral
 from harness.programs import CORRAL
 
 

@@ -10,9 +10,9 @@ import subprocess
 import tempfile
 from typing import Iterator
 
-from harness import apache_server
-from harness import named_tests
-from harness.corral_cli import CONFIG, Cli, equal
+from harness import apache_server, named_tests
+from harness.checks import equal
+from harness.corral_cli import CONFIG, Cli
 from harness.corral_server import CorralServer
 from harness.fenced import SUPER, SUPER_CONFIG, hashed
 
@@ -158,8 +158,7 @@ def test_an_ambiguous_secret_is_refused() -> None:
 
 
 def test_apache_stores_a_sha256_hash_as_given() -> None:
-    if not apache_server.available():
-        raise named_tests.Skip('Apache ZooKeeper is not installed')
+    apache_server.require()
     with apache_server.ApacheServer(properties=[
             'zookeeper.DigestAuthenticationProvider.digestAlg=SHA-256'
             ]) as apache:

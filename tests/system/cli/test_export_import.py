@@ -9,7 +9,8 @@ import time
 from typing import Dict
 
 from harness import named_tests
-from harness.corral_cli import Cli, Follower, corral, equal
+from harness.checks import equal
+from harness.corral_cli import Cli, Follower, corral
 from harness.proxy import Proxy
 
 

@@ -12,7 +12,8 @@ from kazoo.security import make_digest_acl  # type: ignore
 
 from harness import named_tests
 from harness.apache_server import ApacheServer, available
-from harness.corral_cli import Cli, corral, equal
+from harness.checks import equal
+from harness.corral_cli import Cli, corral
 from harness.corral_web import Web
 
 PAIRS, PAIRS_APACHE = 1500, 100  # below /many
@@ -132,7 +133,7 @@ def test_on_apache() -> None:
     if not available():
         raise named_tests.Skip('no Apache ZooKeeper here')
     with ApacheServer(tick_ms=500) as server:
-        hosts = '%s:%d' % server.address
+        hosts = server.hosts
         with tree(hosts, PAIRS_APACHE) as client:
             cli = Cli(hosts)
             conditions(cli, client, PAIRS_APACHE)

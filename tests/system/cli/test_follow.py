@@ -7,50 +7,31 @@ import contextlib
 import http.client
 import itertools
 import json
-import os
 import signal
 import socket
 import subprocess
 import tempfile
 import time
-from typing import Any, Dict, Iterator, List, Tuple
+from typing import Any, List, Tuple
 
 import kazoo.exceptions
 from kazoo.client import KazooClient
 
 from harness import apache_server, dropin, named_tests, zkwire
-from harness.corral_cli import CONFIG, Cli, Follower, equal
-from harness.corral_server import CorralServer, wait_for
+from harness.change_feed import (LONG, UNKNOWN, Event, end_sessions, fill,
+                                 is_too_old, last_id, once, operator, server,
+                                 writer)
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli, Follower
 from harness.corral_web import Api, Web
 from harness.ensemble import Ensemble
-from harness.fenced import SHOP, SHOP_ACL, SUPER, SUPER_CONFIG, basic
+from harness.fenced import SHOP, SHOP_ACL, SUPER_CONFIG, basic
+from harness.processes import rss_bytes
 from harness.programs import BUILD
 from harness.proxy import Proxy
+from harness.server_process import free_port
 
-LONG = bool(os.environ.get('LONG'))
-UNKNOWN = 11  # the exit status
 PAGE = 256 << 10
-Event = Dict[str, Any]
-
-
-def server(config: str = '') -> CorralServer:
-    return CorralServer(CONFIG + SUPER_CONFIG + 'maxSessionTimeout=30000\n' +
-                        config)
-
-
-def operator(hosts: str) -> Cli:
-    return Cli(hosts, CORRAL_AUTH='digest:' + SUPER)
-
-
-@contextlib.contextmanager
-def writer(hosts: str) -> Iterator[KazooClient]:
-    zk = KazooClient(hosts, timeout=30, command_retry={'max_tries': -1})
-    zk.start(30)
-    try:
-        yield zk
-    finally:
-        zk.stop()
-        zk.close()
 
 
 def until(follower: Follower, **wanted: Any) -> List[Event]:
@@ -66,24 +47,6 @@ def changes(events: List[Event]) -> List[Tuple[str, str, Any]]:
             if 'type' in e]
 
 
-def last_id(events: List[Event]) -> str:
-    return [str(e['id']) for e in events if 'id' in e][-1]
-
-
-def once(cli: Cli, *words: str) -> List[Event]:
-    return list(cli.json('follow', '--once', *words))
-
-
-def end_sessions(hosts: str, but: KazooClient) -> None:
-    """Of the clients that have no login."""
-    root = operator(hosts)
-    ids = [row['session'] for row in root.json('sessions')
-           if 'super' not in json.dumps(row) and
-           int(row['session'], 16) != but.client_id[0]]
-    assert ids
-    root.result('session', 'end', *ids)
-
-
 def test_a_follower_that_was_away_gets_exactly_what_it_missed() -> None:
     wanted: List[Tuple[str, str, Any]] = []
 
@@ -95,8 +58,7 @@ def test_a_follower_that_was_away_gets_exactly_what_it_missed() -> None:
             wanted.append(('created', path, path))
         return path
 
-    with Ensemble(config=SUPER_CONFIG) as servers:
-        servers.start().wait_serving()
+    with Ensemble(config=SUPER_CONFIG).running() as servers:
         cli = Cli(servers.hosts)
         with writer(servers.hosts) as zk:
             zk.create('/app')
@@ -158,12 +120,6 @@ def test_a_multi_of_several_pages_survives_breaks_and_has_one_id() -> None:
         follower.end()
 
 
-def fill(zk: KazooClient, path: str, count: int) -> None:
-    zk.ensure_path(path)
-    for number in range(count):
-        zk.set(path, b'%d ' % number + b'x' * 100000)
-
-
 def test_a_follower_that_does_not_read_is_not_sent_more() -> None:
     with server() as own, writer(own.hosts) as zk, \
             contextlib.closing(Proxy(own.address)) as proxy:
@@ -175,16 +131,6 @@ def test_a_follower_that_does_not_read_is_not_sent_more() -> None:
         zk.delete('/big')
         equal(len(changes(until(slow, type='deleted'))), 52)
         slow.end()
-
-
-def is_too_old(cli: Cli, place: str) -> bool:
-    status, out, error = cli.result('--json', 'follow', '--once', '/none',
-                                    '--from', place)
-    if status != 0:
-        equal((status, json.loads(out.splitlines()[-1])['event']),
-              (UNKNOWN, 'too-old'))
-        assert b'too old' in error and b'--state' in error, error
-    return bool(status != 0)
 
 
 def test_too_old_after_a_restore() -> None:
@@ -228,8 +174,7 @@ def test_too_old_for_a_small_history() -> None:
 
 
 def test_a_gap_of_one_server_is_left_to_another() -> None:
-    with Ensemble() as servers:
-        servers.start().wait_serving()
+    with Ensemble().running() as servers:
         leader, copied = servers.leader(), servers.followers()[0]
         whole = Cli(leader.hosts)
         whole('create', '/app')
@@ -327,7 +272,7 @@ def test_additional_credentials_are_accepted_in_any_position() -> None:
 
 def test_the_operators_cursor_survives_a_new_operator_password() -> None:
     with server() as own:
-        login = ('--auth-file', own.data_dir + '/operator.auth')
+        login = ('--auth-file', own.operator_file)
         cursor = last_id(Cli(own.hosts).json(*login, 'follow', '--once'))
         cli = Cli(own.restart().hosts)
         cli('create', '/a', 'new')
@@ -376,8 +321,7 @@ def test_servers_without_a_feed_say_so() -> None:
         with Web('--servers', own.hosts) as api:
             answer = api('GET', '/v1/changes')
             equal((answer.status, answer.json['error']), (501, 'HISTORY_OFF'))
-    if not apache_server.available():
-        raise named_tests.Skip('Apache ZooKeeper is not installed')
+    apache_server.require()
     with apache_server.ApacheServer() as theirs:
         status, _, error = Cli('127.0.0.1:%d' % theirs.port).result('follow')
         assert status == 1 and b'has no history' in error, error
@@ -430,7 +374,7 @@ def streams_resume(api: Api, root: Cli, path: str) -> None:
 
 
 def test_http_streams_resume_and_end_with_their_server() -> None:
-    port = apache_server.free_port()
+    port = free_port()
     config = 'admin.enableServer=true\nadmin.serverPort=%d\n' % port
     with server(config) as own, Web('--servers', own.hosts) as web:
         inside = Api('127.0.0.1', port)
@@ -451,18 +395,13 @@ def test_http_streams_resume_and_end_with_their_server() -> None:
             equal(web.stop(), 0)
 
 
-def rss(pid: int) -> int:
-    with open('/proc/%d/statm' % pid) as file:
-        return int(file.read().split()[1]) * os.sysconf('SC_PAGESIZE')
-
-
 def test_http_clients_that_never_read_cost_little_and_delay_nobody() -> None:
     count = 200 if LONG else 10
     with server() as own, writer(own.hosts) as zk, \
             Web('--servers', own.hosts) as api, \
             contextlib.ExitStack() as links:
         fill(zk, '/big', 200)
-        before = rss(api.process.pid)
+        before = rss_bytes(api.process.pid)
         for _ in range(count):
             link = links.enter_context(socket.socket())
             link.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
@@ -473,7 +412,7 @@ def test_http_clients_that_never_read_cost_little_and_delay_nobody() -> None:
         events = api.events('/v1/changes/big?from=start')
         equal(sum(name == 'change' for name, _ in itertools.takewhile(
             lambda event: event[0] != 'current', events)), 201)
-        each = (rss(api.process.pid) - before) // count
+        each = (rss_bytes(api.process.pid) - before) // count
         print('        %d kB for each, of 20,000' % (each >> 10))
         assert each < 3 << 20 or dropin.sanitized(), each
         equal(api.stop(), 0)

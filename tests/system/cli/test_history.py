@@ -13,9 +13,10 @@ from kazoo.client import KazooClient  # type: ignore
 from kazoo.security import make_acl, make_digest_acl  # type: ignore
 
 from harness import SOURCE, named_tests
-from harness.corral_cli import CONFIG, Cli, Terminal, equal
-from harness.corral_server import CorralServer, wait_for
-from harness.ensemble import Ensemble
+from harness.checks import equal, wait_for
+from harness.corral_cli import CONFIG, Cli, Terminal
+from harness.corral_server import CorralServer
+from harness.ensemble import Ensemble, NamedPorts
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
 
@@ -43,16 +44,12 @@ def bob(hosts: str) -> Generator[KazooClient, None, None]:
         zk.close()
 
 
-def operator_of(data_dir: str) -> Tuple[str, str]:
-    return '--auth-file', os.path.join(data_dir, 'operator.auth')
-
-
 @contextlib.contextmanager
 def world(config: str = '') -> Generator[World, None, None]:
     with CorralServer(CONFIG + 'administrators=ip:192.0.2.1\n' +
                       config) as server, bob(server.hosts) as zk:
         yield World(server, zk, Cli(server.hosts),
-                    operator_of(server.data_dir))
+                    ('--auth-file', server.operator_file))
 
 
 def last(zk: KazooClient) -> str:
@@ -540,19 +537,9 @@ def test_a_change_between_plan_and_multi_stops_all_of_it() -> None:
 
 # ---- ensembles -------------------------------------------------------------
 
-class NamedPorts(Ensemble):
-    """Its members know where clients connect to the others."""
-
-    def server_lines(self) -> str:
-        return ''.join('server.%d=%s:%d:%d;%s\n' % (
-            member.id, member.host, member.quorum_port, member.election_port,
-            member.hosts) for member in self.servers)
-
 
 def test_other_members_are_asked_and_forget() -> None:
-    with NamedPorts(config='tickTime=200\n') as ensemble:
-        ensemble.start()
-        ensemble.wait_serving()
+    with NamedPorts(config='tickTime=200\n').running() as ensemble:
         leader, (new, other) = ensemble.leader(), ensemble.followers()
         with bob(leader.hosts) as zk:
             zk.create('/s', b'password')
@@ -564,7 +551,7 @@ def test_other_members_are_asked_and_forget() -> None:
         new.config += 'historyBytes=0\n'
         new.start()
         new.wait_serving()
-        cli, operator = Cli(new.hosts), operator_of(leader.data_dir)
+        cli, operator = Cli(new.hosts), ('--auth-file', leader.operator_file)
         code, out, err = cli.result('get', '/s', '--at', zxid)
         assert (code, out) == (0, b'password') and b' answers' in err, err
         cli('revert', '--deleted', '/t', '--yes')
@@ -583,9 +570,7 @@ def test_other_members_are_asked_and_forget() -> None:
 
 
 def test_a_follower_of_an_older_leader_refuses_the_plan() -> None:
-    with Ensemble(config='peerProtocolVersion=4\n') as ensemble:
-        ensemble.start()
-        ensemble.wait_serving()
+    with Ensemble(config='peerProtocolVersion=4\n').running() as ensemble:
         cli = Cli(ensemble.followers()[0].hosts)
         zxid = hex(cli.json('create', '/a')[0]['stat']['czxid'])
         assert 'cannot check nodes by czxid' in said(cli, 'undo', zxid, '-y',
@@ -595,7 +580,8 @@ def test_a_follower_of_an_older_leader_refuses_the_plan() -> None:
 
 def test_unknown_says_how_far_the_history_reaches() -> None:
     with CorralServer(CONFIG) as server:
-        cli, operator = Cli(server.hosts), operator_of(server.data_dir)
+        cli, operator = Cli(server.hosts), ('--auth-file',
+                                            server.operator_file)
         backup = os.path.join(server.directory, 'backup')
         cli(*operator, 'backup', backup)
         created, = cli.json('create', '/a', 'lost by the restore')

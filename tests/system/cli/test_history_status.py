@@ -8,8 +8,8 @@ import re
 from typing import Any, Dict
 
 from harness import named_tests
-from harness.corral_cli import Cli, equal
-from harness.corral_server import wait_for
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli
 from harness.corral_web import Api
 from harness.ensemble import Ensemble, Member
 from harness.fenced import SUPER, SUPER_CONFIG
@@ -89,8 +89,7 @@ def test_paused_and_off_are_notes_of_healthy_servers() -> None:
 
 
 def test_a_new_member_knows_who_has_an_old_session() -> None:
-    with Ensemble(3, config=CONFIG) as ensemble:
-        ensemble.start().wait_serving()
+    with Ensemble(3, config=CONFIG).running() as ensemble:
         leader = ensemble.leader()
         new = next(one for one in ensemble.servers if one is not leader)
         new.kill()

@@ -9,7 +9,8 @@ import tempfile
 from typing import List, Set
 
 from harness import SOURCE, named_tests
-from harness.corral_cli import Cli, Terminal, corral, equal
+from harness.checks import equal
+from harness.corral_cli import Cli, Terminal, corral
 
 # escapeInvisible() of each letter, and what the properties say.
 SCRIPT = r"""

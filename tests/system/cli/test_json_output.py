@@ -12,8 +12,8 @@ import tempfile
 from typing import Any, List, NamedTuple
 
 from harness import named_tests
-from harness.corral_cli import CONFIG, Cli, Follower, equal
-from harness.corral_server import wait_for
+from harness.checks import equal, wait_for
+from harness.corral_cli import CONFIG, Cli, Follower
 from harness.ensemble import NamedPorts, Ports
 from harness.fenced import SUPER, SUPER_CONFIG
 
@@ -157,8 +157,7 @@ def test_every_command_prints_json() -> None:
     failures = []
     with NamedPorts(config=CONFIG + SUPER_CONFIG + 'reconfigEnabled=true\n'
                     'maxSessionTimeout=20000\nsyncLimit=50\ninitLimit=50\n'
-                    ) as ensemble:
-        ensemble.start().wait_serving()
+                    ).running() as ensemble:
         cli = Cli(ensemble.servers[0].hosts, CORRAL_AUTH='digest:' + SUPER)
         holder = Follower(cli, 'lock', '/held')
         member = Follower(cli, 'member', 'join', '/members', 'resident')

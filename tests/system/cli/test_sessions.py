@@ -2,7 +2,6 @@
 """Which sessions there are, and the end of one: corral sessions, its HTTP
 calls, and the two operations on the wire, on an ensemble of three."""
 
-import base64
 import http.client
 import json
 import os
@@ -11,12 +10,13 @@ from typing import Any, Dict, Iterator, List
 
 from kazoo.client import KazooClient, KazooState
 
-from harness import apache_server
-from harness import named_tests
-from harness import zkwire
-from harness.corral_cli import Cli, equal
+from harness import apache_server, named_tests, zkwire
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli
 from harness.corral_web import Api, Web
-from harness.ensemble import Ensemble, Member, NamedPorts, wait_for
+from harness.ensemble import Ensemble, Member, NamedPorts
+from harness.fenced import basic
+from harness.server_process import free_port
 
 NO_AUTH = -102
 
@@ -27,9 +27,8 @@ ADMIN_PORT = 0  # of its first server
 
 def operator(hosts: str, member: int = 0) -> Cli:
     """By the password on one machine, at any server."""
-    path = os.path.join(ENSEMBLE.servers[member].data_dir, 'operator.auth')
-    with open(path) as file:
-        return Cli(hosts, CORRAL_AUTH=file.read().strip())
+    return Cli(hosts, CORRAL_AUTH='digest:' +
+               ENSEMBLE.servers[member].operator_login())
 
 
 def client(member: Member, name: str = '') -> KazooClient:
@@ -210,13 +209,10 @@ def check_api(api: Api, **login: str) -> None:
 
 
 def test_by_http() -> None:
-    with open(os.path.join(ENSEMBLE.servers[0].data_dir,
-                           'operator.auth')) as file:
-        password = file.read().strip().partition(':')[2]
-    basic = 'Basic ' + base64.b64encode(password.encode()).decode()
+    login = basic(ENSEMBLE.servers[0].operator_login())
     with Web('--servers', ENSEMBLE.hosts) as web:
-        check_api(web, Authorization=basic)
-    check_api(Api('127.0.0.1', ADMIN_PORT), Authorization=basic)
+        check_api(web, **login)
+    check_api(Api('127.0.0.1', ADMIN_PORT), **login)
 
 
 def test_a_restore_by_any_operator() -> None:
@@ -231,9 +227,7 @@ def test_a_restore_by_any_operator() -> None:
 def test_local_sessions() -> None:
     """Only their server knows them, and any ends them."""
     with NamedPorts(kind='corral', config='administrators=ip:127.0.0.1\n'
-                    'localSessionsEnabled=true\n') as e:
-        e.start()
-        e.wait_serving()
+                    'localSessionsEnabled=true\n').running() as e:
         link = zkwire.Conn(e.servers[2].address)
         assert link.handshake(timeout=30000)
         session = '0x%x' % (link.session & (2 ** 64 - 1))
@@ -256,14 +250,13 @@ def asked_from(address: str, port: int, path: str, **headers: str) -> Any:
 
 def test_who_may_not_log_in_learns_no_members() -> None:
     """Whoever has asked before."""
-    port = apache_server.free_port()
+    port = free_port()
     with NamedPorts(kind='corral', config='enforce.auth.enabled=true\n'
                     'enforce.auth.schemes=digest\n') as e:
         e.servers[0].config += 'admin.serverPort=%d\n' % port
         e.start()
         e.wait_serving()
-        known = {'Authorization':
-                 'Basic ' + base64.b64encode(b'bob:pw').decode()}
+        known = basic('bob:pw')
         nobody: Dict[str, str] = {}
         with Web('--servers', e.servers[0].hosts) as web:
             for at in port, web.port:
@@ -288,7 +281,7 @@ def test_who_may_not_log_in_learns_no_members() -> None:
 
 def test_a_server_asks_others_but_not_for_everybody() -> None:
     """It is an administrator to them by its address, the caller is not."""
-    port = apache_server.free_port()
+    port = free_port()
     with NamedPorts(kind='corral',
                     config='administrators=ip:127.0.0.1\n') as e:
         e.servers[0].config += 'admin.serverPort=%d\n' % port
@@ -324,9 +317,8 @@ def test_apaches_servers() -> None:
 
 def script_fixture() -> Iterator[None]:
     global ENSEMBLE, ADMIN_PORT
-    ADMIN_PORT = apache_server.free_port()
-    with NamedPorts(servers=3, kind='corral',
-                    config='audit.enable=true\n') as ENSEMBLE:
+    ADMIN_PORT = free_port()
+    with NamedPorts(servers=3, config='audit.enable=true\n') as ENSEMBLE:
         ENSEMBLE.servers[0].config += 'admin.serverPort=%d\n' % ADMIN_PORT
         ENSEMBLE.start()
         ENSEMBLE.wait_serving()

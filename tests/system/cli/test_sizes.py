@@ -4,9 +4,9 @@
 import json
 import os
 
-from harness import apache_server
-from harness import named_tests
-from harness.corral_cli import Cli, corral, equal
+from harness import apache_server, named_tests
+from harness.checks import equal
+from harness.corral_cli import Cli, corral
 from harness.corral_web import Web
 
 
@@ -38,8 +38,7 @@ def test_du_counts_names() -> None:
 
 
 def test_du_counts_names_on_apache() -> None:
-    if not apache_server.available():
-        raise named_tests.Skip('Apache ZooKeeper is not installed')
+    apache_server.require()
     with apache_server.ApacheServer() as apache:
         check_names_are_counted('127.0.0.1:%d' % apache.port)
 

@@ -5,10 +5,9 @@ import socketserver
 import threading
 from typing import Any, Dict, List
 
-from harness import apache_server
-from harness import named_tests
-from harness.corral_cli import Cli, equal
-from harness.corral_server import wait_for
+from harness import apache_server, named_tests
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli
 from harness.ensemble import Ensemble, Member, NamedPorts
 
 SMALL = 'diskReserve=0\npreAllocSize=1024\n4lw.commands.whitelist=srvr\n'
@@ -65,8 +64,7 @@ def test_an_observer_reports_members_with_unknown_ports() -> None:
 
 
 def test_the_table_shows_the_zxid() -> None:
-    with NamedPorts(config=SMALL) as ensemble:
-        ensemble.start().wait_serving()
+    with NamedPorts(config=SMALL).running() as ensemble:
         cli = Cli(ensemble.leader().hosts)
         cli('create', '/a')
         zxid = report(ensemble.leader())[ensemble.leader().id]['zxid']
@@ -76,8 +74,8 @@ def test_the_table_shows_the_zxid() -> None:
 
 
 def test_crashed_leaders_are_named_instead_of_the_survivor() -> None:
-    with NamedPorts(config=SMALL + 'leaderTimeoutMs=2500\n') as ensemble:
-        ensemble.start().wait_serving()
+    with NamedPorts(config=SMALL +
+                    'leaderTimeoutMs=2500\n').running() as ensemble:
         survivor = ensemble.servers[0]
         for _ in range(8):
             if ensemble.leader() is survivor:
@@ -100,8 +98,7 @@ def test_a_server_without_a_quorum_still_explains_itself() -> None:
 
 
 def test_apache_without_a_quorum_logs_no_length_error() -> None:
-    if not apache_server.available():
-        raise named_tests.Skip('Apache ZooKeeper is not installed')
+    apache_server.require()
     with Ensemble(kind='apache', config=SMALL) as ensemble:
         alone = ensemble.servers[0]
         alone.start()

@@ -13,7 +13,9 @@ import termios
 import threading
 
 from harness import SOURCE, named_tests, zkwire
-from harness.corral_server import CorralServer, next_line, wait_for
+from harness.checks import wait_for
+from harness.corral_server import CorralServer
+from harness.processes import next_line
 from harness.programs import CORRAL, CORRAL_BENCH, CORRAL_DUMP
 
 
@@ -301,7 +303,7 @@ def released_data():
 def has_history_and_subtree_acl(server):
     corral = CORRAL, '-s', server.hosts
     shop = *corral, '--auth', 'digest:shop:secret'
-    operator = *corral, '--auth-file', server.data_dir + '/operator.auth'
+    operator = *corral, '--auth-file', server.operator_file
 
     def lines(caller, *words):
         return [json.loads(line) for line in

@@ -2,7 +2,6 @@
 """What the servers do, how long it takes and who asks most: corral top and
 GET /v1/load on an ensemble with a loud client."""
 
-import base64
 import fcntl
 import json
 import socket
@@ -13,11 +12,11 @@ import termios
 from typing import Any, Iterator
 
 from harness import apache_server, named_tests, zkwire
-from harness.corral_cli import Cli, Terminal, equal
-from harness.corral_server import wait_for
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli, Terminal
 from harness.corral_web import Api, Web
 from harness.ensemble import Ensemble
-from harness.fenced import SUPER, SUPER_CONFIG
+from harness.fenced import SUPER, SUPER_CONFIG, basic
 from harness.programs import CORRAL
 
 LOUD = '127.0.0.7'
@@ -31,8 +30,7 @@ PORT: int = named_tests.UNSET
 def script_fixture() -> Iterator[None]:
     global servers, cli, administrator, PORT
     with Ensemble(servers=3, config=SUPER_CONFIG) as servers:
-        PORT = servers.ports.take()
-        servers.servers[0].config += 'admin.serverPort=%d\n' % PORT
+        PORT = servers.servers[0].enable_http()
         servers.start().wait_serving()
         cli = Cli(servers.hosts)
         administrator = Cli(servers.hosts, CORRAL_AUTH='digest:' + SUPER)
@@ -144,18 +142,16 @@ def test_the_servers_own_api_asks_the_others() -> None:
     api = Api('127.0.0.1', PORT)
     load = api('GET', '/v1/load').json
     equal((load['whole'], load['loudest']), (True, None))
-    login = base64.b64encode(b'super:test').decode()
-    load = api('GET', '/v1/load', Authorization='Basic ' + login).json
+    load = api('GET', '/v1/load', **basic(SUPER)).json
     equal(load['whole'], True)
     assert load['loudest']['addresses'], load
 
 
 def test_other_servers_say_that_they_cannot() -> None:
-    if not apache_server.available():
-        raise named_tests.Skip('no Apache ZooKeeper')
+    apache_server.require()
     with apache_server.ApacheServer() as apache:
         done = subprocess.run(
-            [CORRAL, '-s', '%s:%d' % apache.address, '--json', 'top'],
+            [CORRAL, '-s', apache.hosts, '--json', 'top'],
             stdout=subprocess.PIPE, timeout=60, check=False)
         load = json.loads(done.stdout)
         equal(load['whole'], False)

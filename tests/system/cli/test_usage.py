@@ -3,10 +3,9 @@
 
 from typing import Any, Dict, Iterator, List
 
-from harness import named_tests
-from harness import zkwire
-from harness.corral_cli import Cli, equal
-from harness.corral_server import wait_for
+from harness import named_tests, zkwire
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli
 from harness.ensemble import Ensemble
 from harness.fenced import hashed
 from harness.outsider_worlds import (ADMINISTRATOR, FENCES, SUPER, Client,

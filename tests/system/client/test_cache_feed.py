@@ -14,17 +14,18 @@ import kazoo.exceptions
 from kazoo.client import KazooClient
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
-from harness import apache_server, named_tests
-from harness.corral_cli import equal
-from harness.corral_server import CorralServer, ServerFailed, wait_for
+from harness import named_tests
+from harness.change_feed import (LONG, end_sessions, fill, is_too_old, last_id,
+                                 once, operator, server, writer)
+from harness.checks import ServerFailed, equal, wait_for
+from harness.corral_server import CorralServer
 from harness.corral_web import Api
 from harness.fenced import SUPER
 from harness.programs import BUILD
 from harness.proxy import Proxy
+from harness.recipe_servers import picture
 from harness.seeds import SEED
-from system.client.test_client_caches import picture
-from system.cli.test_follow import (LONG, end_sessions, fill, is_too_old,
-                                    last_id, once, operator, server, writer)
+from harness.server_process import free_port
 
 CLOSED = [make_digest_acl('shop', 'secret', all=True)]
 
@@ -147,7 +148,7 @@ def with_metrics(api: Api, config: str = '') -> CorralServer:
 def test_a_quiet_one_keeps_its_place() -> None:
     if not LONG:
         raise named_tests.Skip('it waits 15 s: LONG=yes')
-    api = Api('127.0.0.1', apache_server.free_port())
+    api = Api('127.0.0.1', free_port())
     small = 'historyBytes=4194304\npreAllocSize=256\n'
     with with_metrics(api, small) as own, writer(own.hosts) as zk:
         zk.create('/t/a', b'x' * 10000, makepath=True)
@@ -172,7 +173,7 @@ def test_a_connected_one_asks_for_no_changes() -> None:
     def questions() -> int:
         return requests(api, 'history')
 
-    api = Api('127.0.0.1', apache_server.free_port())
+    api = Api('127.0.0.1', free_port())
     with with_metrics(api) as own, writer(own.hosts) as zk:
         zk.create('/t')
         with mirror(own.address, '/t') as cache:

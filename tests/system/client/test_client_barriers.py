@@ -8,7 +8,7 @@ from typing import Iterable, List
 from kazoo.client import KazooClient
 
 from harness import named_tests
-from harness.corral_server import wait_for
+from harness.checks import wait_for
 from harness.recipe_agent import Agent, Call
 from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
                                     agent, check, children, cut_everywhere,

@@ -6,7 +6,7 @@ import contextlib
 import socket
 import struct
 import threading
-from typing import Dict, List, Optional
+from typing import Dict, Optional
 
 import kazoo.exceptions
 from kazoo.client import KazooClient
@@ -14,8 +14,8 @@ from kazoo.client import KazooClient
 from harness import named_tests
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (TIMEOUT_MS, Address, agent, check,
-                                    children, kazoo_client, on_each, pressed,
-                                    proxied, same)
+                                    children, kazoo_client, on_each, picture,
+                                    pressed, proxied, same)
 
 
 def tree(zk: KazooClient, path: str) -> Dict[str, str]:
@@ -27,27 +27,6 @@ def tree(zk: KazooClient, path: str) -> Dict[str, str]:
     for name in children(zk, path):
         found.update(tree(zk, path + '/' + name))
     return found
-
-
-def picture(told: List[List[str]]) -> Dict[str, str]:
-    """What a user who believes what it is told has in mind; checks the
-    order."""
-    nodes: Dict[str, str] = {}
-    for change, path, *data in told:
-        if change == 'added':
-            check(path not in nodes, '%s is added twice' % path)
-            parent = path.rpartition('/')[0]
-            check(not nodes or parent in nodes, '%s has no parent' % path)
-            nodes[path] = ''.join(data)
-        elif change == 'changed':
-            check(path in nodes, '%s was not there' % path)
-            nodes[path] = ''.join(data)
-        elif change == 'removed':
-            check(path in nodes, '%s was not there' % path)
-            check(not any(p.startswith(path + '/') for p in nodes),
-                  '%s has children' % path)
-            del nodes[path]
-    return nodes
 
 
 @on_each

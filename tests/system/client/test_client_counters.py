@@ -9,7 +9,7 @@ import kazoo.security
 from kazoo.client import KazooClient
 
 from harness import named_tests
-from harness.corral_server import wait_for
+from harness.checks import wait_for
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (OK, Address, Arm, agent, check, children,
                                     cut_everywhere, on_each, same)

@@ -7,7 +7,7 @@ import uuid
 from kazoo.client import KazooClient
 
 from harness import named_tests
-from harness.corral_server import wait_for
+from harness.checks import wait_for
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
                                     agent, children, cut_everywhere, on_each,

@@ -10,7 +10,7 @@ from typing import Callable, List, Tuple
 from kazoo.client import KazooClient
 
 from harness import ensemble, named_tests
-from harness.corral_server import wait_for
+from harness.checks import wait_for
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
                                     agent, check, children, cut_everywhere,
@@ -373,9 +373,7 @@ def wait_for_work(workers: List[Worker]) -> None:
 def run_through_failovers(kind: str) -> None:
     """Leaders are killed: what was put is finished once each."""
     with ensemble.Ensemble(servers=3, kind=kind,
-                           config='tickTime=500') as servers:
-        servers.start()
-        servers.wait_serving()
+                           config='tickTime=500').running() as servers:
         with Agent(servers.hosts, 10000) as a, \
                 Agent(servers.hosts, 10000) as b:
             workers = [Worker(i, x, '/failover') for i, x in enumerate((a, b))]

@@ -10,10 +10,11 @@ import threading
 import time
 
 from harness import named_tests
+from harness.checks import wait_for
 from harness.claim_agent import Agent
 from harness.claim_servers import (KINDS, PATIENT_MS, TIMEOUT_MS, Contest,
                                    Server, each_server, expect)
-from harness.corral_server import RawClient, wait_for
+from harness.corral_server import RawClient
 from harness.programs import built_test
 from harness.proxy import Proxy
 from harness.recipe_servers import pressed

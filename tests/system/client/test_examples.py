@@ -14,9 +14,11 @@ import time
 from kazoo.client import KazooClient
 
 from harness import apache_server, named_tests
-from harness.corral_server import CorralServer, wait_for
+from harness.checks import wait_for
+from harness.corral_server import CorralServer
 from harness.programs import BUILD, built_test
 from harness.seeds import SEED
+from harness.server_process import free_port
 
 EXAMPLES = os.path.join(BUILD, 'examples')
 RELEASED = built_test('released')
@@ -280,7 +282,7 @@ def shares_go_to_the_members(hosts, _):
 
 def no_server(_, __):
     """Each says so, and ends."""
-    hosts = '127.0.0.1:%d' % apache_server.free_port()
+    hosts = '127.0.0.1:%d' % free_port()
     programs = [Program('lock', hosts), Program('queue', hosts, '/q', 'work'),
                 Program('barrier', hosts, '/b', 2),
                 Program('election', hosts, '/e', 'a'),
@@ -304,8 +306,7 @@ def on_corral(scenario):
 
 def on_apache(scenario):
     def test():
-        if not apache_server.available():
-            raise named_tests.Skip('Apache ZooKeeper is not installed')
+        apache_server.require()
         with apache_server.ApacheServer(
                 tick_ms=500, config=['maxSessionTimeout=4000']) as server:
             hosts = '127.0.0.1:%d' % server.port

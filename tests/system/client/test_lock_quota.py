@@ -5,7 +5,8 @@ fail under a byte quota."""
 from typing import Iterator
 
 from harness import named_tests
-from harness.corral_cli import Cli, corral, equal
+from harness.checks import equal
+from harness.corral_cli import Cli, corral
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from harness.programs import CORRAL

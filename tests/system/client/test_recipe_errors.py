@@ -16,8 +16,9 @@ import threading
 from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional
 
 from harness import SOURCE, libcorral, named_tests
-from harness.corral_cli import CONFIG, Cli, equal
-from harness.corral_server import CorralServer, RawClient, wait_for
+from harness.checks import equal, wait_for
+from harness.corral_cli import CONFIG, Cli
+from harness.corral_server import CorralServer, RawClient
 from harness.fenced import SUPER, SUPER_CONFIG
 from harness.libcorral import (EXPIRED, LOST, NO_AUTH, OK, QUOTA, Client, call,
                                check, create, reason)

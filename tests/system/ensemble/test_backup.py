@@ -13,13 +13,12 @@ from typing import Dict, Iterator, List, Tuple
 from kazoo.client import KazooClient
 
 from harness import named_tests
-from harness.corral_cli import Cli, equal
-from harness.ensemble import Ensemble, wait_for
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli
+from harness.ensemble import Ensemble
+from harness.fenced import SUPER_CONFIG
 from harness.proxy import Proxy
 
-# The superuser's password is "test".
-SUPER = 'DigestAuthenticationProvider.superDigest=' \
-    'super:D/InIHSb7yEEbrWz8b9l71RjZJU=\n'
 Tree = Dict[str, Tuple[bytes, int, int, int, int]]
 OUTSIDE = '/zookeeper'
 DICE = random.Random(18)
@@ -270,9 +269,7 @@ def test_connection_lost() -> None:
     """Wherever the connection breaks, the command is right about the tree."""
     name = os.path.join(DIRECTORY, 'small')
     said = set()
-    with Ensemble(servers=1, kind='corral', config=SUPER) as e:
-        e.start()
-        e.wait_serving()
+    with Ensemble(servers=1, config=SUPER_CONFIG).running() as e:
         direct = operator(e.hosts)
         proxy = Proxy(('127.0.0.1', e.servers[0].port))
         through = operator(proxy.hosts)
@@ -347,9 +344,7 @@ def test_disaster() -> None:
     name = os.path.join(DIRECTORY, 'last')
     CLI('backup', name)
     wanted = tree(ENSEMBLE.hosts)
-    with Ensemble(servers=1, kind='corral', config=SUPER) as e:
-        e.start()
-        e.wait_serving()
+    with Ensemble(servers=1, config=SUPER_CONFIG).running() as e:
         operator(e.hosts)('restore', '--yes', name)
         equal(tree(e.hosts), wanted)
         newest = max(entry[2] for entry in wanted.values())
@@ -366,13 +361,11 @@ def script_fixture() -> Iterator[None]:
     global DIRECTORY, ARCHIVE, ENSEMBLE, CLI
     with tempfile.TemporaryDirectory() as DIRECTORY, \
             tempfile.TemporaryDirectory() as ARCHIVE, \
-            Ensemble(servers=3, kind='corral',
+            Ensemble(servers=3,
                      config='archiveSeconds=1\narchiveDir=%s\n'
                      'localSessionsEnabled=true\n'
                      'localSessionsUpgradingEnabled=true\n%s' %
-                     (ARCHIVE, SUPER)) as ENSEMBLE:
-        ENSEMBLE.start()
-        ENSEMBLE.wait_serving()
+                     (ARCHIVE, SUPER_CONFIG)).running() as ENSEMBLE:
         CLI = operator(ENSEMBLE.hosts)
         yield
 

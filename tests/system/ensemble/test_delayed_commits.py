@@ -12,7 +12,8 @@ import os
 from typing import Any, Dict, List
 
 from harness import named_tests, zkwire
-from harness.ensemble import Ensemble, Member, wait_for
+from harness.checks import wait_for
+from harness.ensemble import Ensemble, Member
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
 

@@ -17,10 +17,9 @@ from kazoo.exceptions import (ConnectionLoss, NoAuthError, NoNodeError,
 from kazoo.protocol.states import KeeperState
 from kazoo.security import make_digest_acl
 
-from harness import named_tests
-from harness import sessions
-from harness import zkwire
-from harness.ensemble import Ensemble, wait_for
+from harness import named_tests, sessions, zkwire
+from harness.checks import wait_for
+from harness.ensemble import Ensemble
 
 KIND = os.environ.get('ENSEMBLE_KIND', 'corral')
 DEADLINE = 30
@@ -34,17 +33,6 @@ SESSION_MOVED = -118
 def corral_only(why):
     if KIND != 'corral':
         raise named_tests.Skip('Corral only: ' + why)
-
-
-def running(**options):
-    ensemble = Ensemble(kind=KIND, **options)
-    try:
-        ensemble.start()
-        return ensemble.wait_serving()
-    except BaseException:
-        print(ensemble.log_tails())
-        ensemble.close()
-        raise
 
 
 def client(hosts, **options):
@@ -104,7 +92,7 @@ def seen_by(server, path):
 
 
 def test_writes_through_every_server_read_from_every_server():
-    with running(observers=1) as e:
+    with Ensemble(kind=KIND, observers=1).running() as e:
         clients = [client(m.hosts) for m in e.servers]
         for i, kz in enumerate(clients):
             assert kz.create('/from%d' % i, b'%d' % i) == '/from%d' % i
@@ -122,7 +110,7 @@ def test_writes_through_every_server_read_from_every_server():
 
 
 def test_sync_shows_what_was_written_elsewhere():
-    with running(observers=1) as e:
+    with Ensemble(kind=KIND, observers=1).running() as e:
         writer = client(e.leader().hosts)
         readers = [client(m.hosts) for m in e.followers() + e.observers]
         writer.create('/x', b'')
@@ -138,7 +126,7 @@ def test_sync_shows_what_was_written_elsewhere():
 
 
 def test_multi_through_a_follower():
-    with running(observers=1) as e:
+    with Ensemble(kind=KIND, observers=1).running() as e:
         for server in e.followers()[:1] + e.observers:
             kz = client(server.hosts)
             kz.create('/m', b'')
@@ -162,7 +150,7 @@ def test_multi_through_a_follower():
 
 
 def test_auth_and_acls_through_forwarding():
-    with running(observers=1) as e:
+    with Ensemble(kind=KIND, observers=1).running() as e:
         follower, observer = e.followers()[0], e.observers[0]
         acl = [make_digest_acl('user', 'password', all=True)]
         one = client(follower.hosts, auth_data=[('digest', 'user:password')])
@@ -191,7 +179,7 @@ def test_auth_and_acls_through_forwarding():
 
 
 def test_config_is_shown_by_every_server():
-    with running(observers=1, first_id=0) as e:
+    with Ensemble(kind=KIND, observers=1, first_id=0).running() as e:
         texts = set()
         for server in e.servers:
             kz = client(server.hosts)
@@ -205,7 +193,8 @@ def test_config_is_shown_by_every_server():
 
 def test_linearizable_reads():
     corral_only('linearizableReads')
-    with running(observers=1, config='linearizableReads=all\n') as e:
+    with Ensemble(kind=KIND, observers=1,
+                  config='linearizableReads=all\n').running() as e:
         writer = client(e.leader().hosts)
         readers = [client(m.hosts) for m in e.followers() + e.observers]
         writer.create('/x', b'')
@@ -220,7 +209,7 @@ def test_linearizable_reads():
 def test_linearizable_read_of_a_thawed_leader():
     """It had its client's request in its socket while another one led."""
     corral_only('linearizableReads')
-    with running(config='linearizableReads=all\n') as e:
+    with Ensemble(kind=KIND, config='linearizableReads=all\n').running() as e:
         old = e.leader()
         conn = raw(old)
         call(conn, 1, 'create', path='/x', data=b'old')
@@ -243,7 +232,7 @@ def test_linearizable_read_of_a_thawed_leader():
 
 
 def test_session_moves_and_its_old_connection_is_closed():
-    with running(observers=1, first_id=0) as e:
+    with Ensemble(kind=KIND, observers=1, first_id=0).running() as e:
         first = raw(e.followers()[0])
         call(first, 1, 'create', path='/e', flags=1)
         old = first
@@ -268,7 +257,7 @@ def test_session_moves_and_its_old_connection_is_closed():
 
 def test_wrong_password_is_no_session_anywhere():
     corral_only('a wrong password closes the right connection elsewhere')
-    with running(observers=1) as e:
+    with Ensemble(kind=KIND, observers=1).running() as e:
         conn = raw(e.leader())
         call(conn, 1, 'create', path='/e', flags=1)
         for server in e.servers:
@@ -281,7 +270,7 @@ def test_wrong_password_is_no_session_anywhere():
 
 
 def test_session_survives_the_death_of_its_server():
-    with running() as e:
+    with Ensemble(kind=KIND).running() as e:
         victim = e.followers()[0]
         rest = [m.hosts for m in e.servers if m is not victim]
         kz = client(','.join([victim.hosts] + rest))
@@ -307,7 +296,7 @@ def test_session_survives_the_death_of_its_server():
 
 
 def test_ephemerals_everywhere_and_gone_with_their_session():
-    with running(observers=1) as e:
+    with Ensemble(kind=KIND, observers=1).running() as e:
         for i, server in enumerate(e.servers):
             conn = raw(server)
             path = '/e%d' % i
@@ -321,7 +310,7 @@ def test_ephemerals_everywhere_and_gone_with_their_session():
 
 
 def test_silent_session_expires_and_not_before():
-    with running(observers=1) as e:
+    with Ensemble(kind=KIND, observers=1).running() as e:
         conns = [raw(m, timeout=4000) for m in e.servers]
         timeout_ms = conns[0].timeout
         for i, conn in enumerate(conns):
@@ -352,7 +341,7 @@ def test_silent_session_expires_and_not_before():
 
 
 def test_watches_are_set_again_after_a_move():
-    with running(observers=1) as e:
+    with Ensemble(kind=KIND, observers=1).running() as e:
         victim = e.followers()[0]
         writer = client(e.leader().hosts)
         writer.create('/w', b'')
@@ -380,7 +369,7 @@ def test_watches_are_set_again_after_a_move():
 
 
 def test_change_missed_during_a_move_is_told():
-    with running(observers=1) as e:
+    with Ensemble(kind=KIND, observers=1).running() as e:
         conn = raw(e.followers()[0])
         zxid = call(conn, 1, 'create', path='/w', data=b'')[1]
         call(conn, 2, 'getData', path='/w', watch=True)
@@ -406,7 +395,7 @@ def test_5000_sessions_move_when_their_server_dies():
     if hard != resource.RLIM_INFINITY and hard < SESSIONS + 200:
         raise named_tests.Skip('the limit of open files is %d' % hard)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    with running() as e:
+    with Ensemble(kind=KIND).running() as e:
         victim = e.followers()[0]
         rest = [m.address for m in e.servers if m is not victim]
         crowd = sessions.Crowd(SESSIONS, timeout_ms=30000)
@@ -437,7 +426,7 @@ def not_serving(server):
 
 
 def test_losing_the_quorum():
-    with running() as e:
+    with Ensemble(kind=KIND).running() as e:
         leader = e.leader()
         followers = e.followers()
         kz = client(leader.hosts, timeout=20)
@@ -481,7 +470,7 @@ def test_losing_the_quorum():
 
 
 def test_quorum_lost_by_kills_and_back_by_starts():
-    with running(first_id=0) as e:
+    with Ensemble(kind=KIND, first_id=0).running() as e:
         leader = e.leader()
         followers = e.followers()
         kz = client(e.hosts, timeout=20)
@@ -554,9 +543,7 @@ def test_new_servers_that_all_wait_to_be_added_say_so():
 
 def test_a_machine_is_replaced_before_any_other_change():
     corral_only('a command of ours')
-    with Ensemble(servers=3) as e:
-        e.start()
-        e.wait_serving()
+    with Ensemble(servers=3).running() as e:
         one, _, three = e.servers
         three.kill()
         three.wipe()
@@ -580,9 +567,7 @@ class Few(Ensemble):
 
 def test_new_machines_that_know_few_members_are_no_quorum():
     corral_only('joinEnsemble is ours')
-    with Few(servers=5) as e:
-        e.start()
-        e.wait_serving()
+    with Few(servers=5).running() as e:
         new, others = e.servers[:2], e.servers[2:]
         assert e.leader() is others[-1]
         for member in new:
@@ -603,9 +588,7 @@ def test_new_machines_that_know_few_members_are_no_quorum():
 
 def test_servers_that_all_wait_to_join_say_so():
     corral_only('joinEnsemble is ours')
-    with Ensemble(servers=2) as e:
-        e.start()
-        e.wait_serving()
+    with Ensemble(servers=2).running() as e:
         for member in e.servers:
             member.stop()
             member.config = 'joinEnsemble=true\n'
@@ -629,9 +612,7 @@ def test_a_joining_server_that_knows_nobody_says_so():
 def test_a_joining_server_votes_for_the_others():
     """As with 0.2.0, where the members never changed."""
     corral_only('joinEnsemble is ours')
-    with Ensemble(servers=3) as e:
-        e.start()
-        e.wait_serving()
+    with Ensemble(servers=3).running() as e:
         for member in e.servers:
             member.stop()
         for member in e.servers[:2]:
@@ -644,9 +625,7 @@ def test_a_joining_server_votes_for_the_others():
 
 def test_data_of_another_server_are_refused():
     corral_only('ZooKeeper serves them')
-    with Ensemble(servers=3) as e:
-        e.start()
-        e.wait_serving()
+    with Ensemble(servers=3).running() as e:
         one, two = e.servers[:2]
         one.stop()
         two.stop()
@@ -665,7 +644,8 @@ def test_data_of_another_server_are_refused():
 
 def test_followers_clients_keep_their_connection_through_an_election():
     corral_only('ZooKeeper closes every connection when the leader changes')
-    with running(servers=3, observers=1, first_id=0) as e:
+    with Ensemble(kind=KIND, servers=3, observers=1,
+                  first_id=0).running() as e:
         leader = e.leader()
         clients = [client(m.hosts) for m in e.servers if m is not leader]
         seen = []
@@ -689,7 +669,8 @@ def epoch_of(server):
 
 def test_epoch_changes_in_place_at_the_end_of_the_counter():
     corral_only('ZooKeeper elects anew')
-    with running(observers=1, config='epochCounterMax=1000\n') as e:
+    with Ensemble(kind=KIND, observers=1,
+                  config='epochCounterMax=1000\n').running() as e:
         leader = e.leader()
         first = epoch_of(leader)
         clients = [client(m.hosts) for m in e.servers]
@@ -747,7 +728,7 @@ def test_servers_of_two_versions():
 
 
 def test_read_only_mode():
-    with running(**READ_ONLY) as e:
+    with Ensemble(kind=KIND, **READ_ONLY).running() as e:
         writer = client(e.leader().hosts)
         writer.create('/x', b'kept')
         done(writer)

@@ -9,7 +9,7 @@ import subprocess
 from typing import List
 
 from harness import named_tests
-from harness.corral_server import wait_for
+from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
 from harness.programs import CORRAL, CORRALD
 

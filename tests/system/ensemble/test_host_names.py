@@ -16,12 +16,12 @@ import sys
 import tempfile
 from typing import Any, Dict, Iterator, List
 
-from harness import SOURCE
+from harness import SOURCE, named_tests
+from harness.checks import wait_for
+from harness.ensemble import Ensemble
 
 sys.path.insert(0, os.path.join(SOURCE, 'tests', 'bench'))
-from harness import named_tests  # noqa: E402
 import names  # noqa: E402
-from harness.ensemble import Ensemble, wait_for  # noqa: E402
 
 NAME = 'z%d.example'
 DEADLINE_S = 30.0
@@ -188,7 +188,7 @@ def test_one_with_any_address_becomes_two() -> None:
 
 def test_migrate_runs_commands_on_the_right_machine() -> None:
     """Each of ours knows the ZooKeeper beside it as 0.0.0.0."""
-    with Ensemble(servers=2, kind='corral') as e:
+    with Ensemble(servers=2) as e:
         pages = []
         for member in e.servers:
             port = e.ports.take()

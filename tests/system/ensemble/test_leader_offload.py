@@ -10,9 +10,9 @@ from typing import List, Tuple
 
 from kazoo.client import KazooClient, KazooState
 
-from harness import named_tests
-from harness import zkwire
-from harness.ensemble import Ensemble, Member, wait_for
+from harness import named_tests, zkwire
+from harness.checks import wait_for
+from harness.ensemble import Ensemble, Member
 
 DEADLINE = 60.0
 EPHEMERAL_ON_LOCAL_SESSION = -120
@@ -36,9 +36,8 @@ def counts(member: Member) -> Tuple[int, int]:
 
 
 def test_sessions_of_one_server() -> None:
-    with Ensemble(config=CONFIG + 'localSessionsUpgradingEnabled=true\n') as e:
-        e.start()
-        e.wait_serving()
+    with Ensemble(config=CONFIG +
+                  'localSessionsUpgradingEnabled=true\n').running() as e:
         first = e.followers()[0]
         others = [m for m in e.servers if m is not first]
         hosts = ','.join(m.hosts for m in [first] + others)
@@ -76,9 +75,7 @@ def test_sessions_of_one_server() -> None:
 
 
 def test_leaders_without_clients() -> None:
-    with Ensemble(config=CONFIG + 'leaderServes=no\n') as e:
-        e.start()
-        e.wait_serving()
+    with Ensemble(config=CONFIG + 'leaderServes=no\n').running() as e:
         leader = e.leader()
         conn = zkwire.Conn(leader.address)
         conn.send(zkwire.connect(timeout=10000))

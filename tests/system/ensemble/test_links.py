@@ -7,7 +7,9 @@ import signal
 import time
 
 from harness import named_tests, zkwire
-from harness.ensemble import Ensemble, wait_for
+from harness.checks import wait_for
+from harness.ensemble import Ensemble
+from harness.processes import freeze
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
 
@@ -37,27 +39,11 @@ def others_leader(e, old):
     return wait_for(find, 'another leader')
 
 
-def freeze(server):
-    """Until no thread of it runs any more."""
-    server.pause()
-
-    def stopped():
-        tasks = '/proc/%d/task' % server.pid
-        for tid in os.listdir(tasks):
-            with open('%s/%s/stat' % (tasks, tid)) as stat:
-                if stat.read().rpartition(')')[2].split()[0] != 'T':
-                    return False
-        return True
-    wait_for(stopped, '%r to stop' % server)
-
-
 def thawed_leader_is_not_stale():
     """A read that has waited in the socket of a frozen leader sees what was
     written without it, or is not answered."""
     seen = []
-    with Ensemble(servers=3, kind='corral') as e:
-        e.start()
-        e.wait_serving()
+    with Ensemble(servers=3).running() as e:
         first = session(e.leader())
         call(first, 'create', path='/x', data=b'0')
         value = 0
@@ -65,7 +51,8 @@ def thawed_leader_is_not_stale():
             old = e.leader()
             reader = session(old)
             value += 1
-            freeze(old)
+            old.pause()
+            freeze(old.pid)
             reader.xid += 1
             reader.send_request(reader.xid, 'getData', path='/x', watch=False)
             new = others_leader(e, old)
@@ -102,8 +89,7 @@ def doubts_itself(server, shim):
 
 
 def a_hanging_disk_ends_a_member():
-    with Ensemble(servers=3, kind='corral',
-                  config='tickTime=1000\nsyncLimit=5\n') as e:
+    with Ensemble(servers=3, config='tickTime=1000\nsyncLimit=5\n') as e:
         shims = {}
         for s in e.servers:
             shims[s.id] = ShimDisk(SHIM, s.data_dir, power=False)
@@ -135,7 +121,7 @@ def a_hanging_disk_ends_a_member():
 
 
 def a_hanging_disk_does_not_end_a_lone_server():
-    with Ensemble(servers=1, kind='corral') as e:
+    with Ensemble(servers=1) as e:
         server = e.servers[0]
         shim = ShimDisk(SHIM, server.data_dir, power=False)
         server.env = shim.env
@@ -156,8 +142,7 @@ def a_hanging_disk_does_not_end_a_lone_server():
 
 
 def a_slow_disk_that_moves_ends_nobody():
-    with Ensemble(servers=3, kind='corral',
-                  config='tickTime=1000\nsyncLimit=5\n') as e:
+    with Ensemble(servers=3, config='tickTime=1000\nsyncLimit=5\n') as e:
         follower = None
         shims = {}
         for s in e.servers:
@@ -184,9 +169,7 @@ def a_slow_disk_that_moves_ends_nobody():
 
 def a_second_signal_ends_at_once():
     """A leader without a quorum has nobody to hand over to."""
-    with Ensemble(servers=3, kind='corral') as e:
-        e.start()
-        e.wait_serving()
+    with Ensemble(servers=3).running() as e:
         leader = e.leader()
         for s in e.followers():
             s.pause()

@@ -15,7 +15,8 @@ from typing import List, Union
 from kazoo.client import KazooClient
 
 from harness import named_tests
-from harness.ensemble import Ensemble, Member, wait_for
+from harness.checks import wait_for
+from harness.ensemble import Ensemble, Member
 from harness.programs import CORRALD
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)

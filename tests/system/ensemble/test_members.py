@@ -20,34 +20,12 @@ from kazoo.client import KazooClient
 from kazoo.retry import KazooRetry
 
 from harness import apache_server, named_tests
-from harness.ensemble import Ensemble, Member, wait_for
+from harness.checks import wait_for
+from harness.ensemble import Ensemble, Growing, Member
+from harness.fenced import SUPER, hashed
 from harness.programs import CORRAL
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
-
-SUPER = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='  # of "super:test"
-
-
-class Growing(Ensemble):
-    """The first server is alone at first. Others name it and themselves."""
-
-    alone = True
-
-    def line(self, member: Member, role: str = '') -> str:
-        return '%d=127.0.0.1:%d:%d%s;%d' % (
-            member.id, member.quorum_port, member.election_port, role,
-            member.port)
-
-    def server_lines(self) -> str:
-        return ''
-
-    def config_text(self, member: Member) -> str:
-        text = super().config_text(member).replace('peerType=observer\n', '')
-        if self.alone and member is self.servers[0]:
-            return re.sub('(init|sync)Limit=.*\n', '', text)
-        other = self.servers[1 if member is self.servers[0] else 0]
-        return text + 'joinEnsemble=true\nserver.%s\nserver.%s\n' % (
-            self.line(other), self.line(member))
 
 
 class Writer:
@@ -245,10 +223,8 @@ def zkcli(hosts: str) -> None:
 def test_reconfig() -> None:
     """ZooKeeper's way, with its codes in its order."""
     with Ensemble(servers=3, config='reconfigEnabled=true\n'
-                  'DigestAuthenticationProvider.superDigest=%s\n' % SUPER
-                  ) as e:
-        e.start()
-        e.wait_serving()
+                  'DigestAuthenticationProvider.superDigest=%s\n' %
+                  hashed(SUPER)).running() as e:
         first_change(e)
         kazoos_own(e.hosts)
         anybody = KazooClient(e.hosts)
@@ -349,8 +325,8 @@ class Joining(Ensemble):
 def add_joiner(present: int) -> None:
     with Joining(servers=present + 1,
                  config='reconfigEnabled=true\nstandaloneEnabled=false\n'
-                 'DigestAuthenticationProvider.superDigest=%s\n' % SUPER
-                 ) as e:
+                 'DigestAuthenticationProvider.superDigest=%s\n' %
+                 hashed(SUPER)) as e:
         e.start()
         new = e.servers[-1]
         admin = KazooClient(e.servers[0].hosts,

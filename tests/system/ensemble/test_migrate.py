@@ -20,8 +20,9 @@ from kazoo.exceptions import KazooException
 
 from harness import apache_server, named_tests
 from harness.certificates import Authority
+from harness.checks import wait_for
 from harness.corral_server import CorralServer
-from harness.migration import Migration, wait_for
+from harness.migration import Migration
 from harness.programs import CORRAL, CORRALD
 
 SESSION_S = 15.0
@@ -277,8 +278,7 @@ JAAS = """%s {
 def test_by_hand_with_tls_and_sasl() -> None:
     """A single server that wants TLS and a password of its learners, stopped
     by hand."""
-    if not apache_server.available():
-        raise named_tests.Skip('no Apache ZooKeeper')
+    apache_server.require()
     with tempfile.TemporaryDirectory() as place:
         authority = Authority(place)
         tls = ('sslQuorum=true\nssl.quorum.keyStore.location=%s\n'
@@ -351,8 +351,7 @@ def test_is_known_by_any_name() -> None:
 
 
 def test_clients_keep_their_sessions() -> None:
-    if not apache_server.available():
-        raise named_tests.Skip('no Apache ZooKeeper')
+    apache_server.require()
     with Migration() as m:
         m.old.start().wait_serving()
         zk = connect(m.old.hosts)

@@ -24,7 +24,8 @@ import sys
 import time
 
 from harness import named_tests, zkwire
-from harness.ensemble import Ensemble, wait_for
+from harness.checks import wait_for
+from harness.ensemble import Ensemble
 
 GAP_S_MAX = 0.2
 TRIES = 3

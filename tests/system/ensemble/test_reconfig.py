@@ -16,8 +16,10 @@ import sys
 from typing import List, Tuple
 
 from harness import SOURCE, dropin, named_tests
-from harness.corral_server import next_line, wait_for
+from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
+from harness.fenced import SUPER_CONFIG
+from harness.processes import next_line
 from harness.programs import CORRALD
 
 sys.path.insert(0, os.path.join(SOURCE, 'tests', 'bench'))
@@ -25,8 +27,6 @@ import names  # noqa: E402
 
 OK, NO_AUTH = 0, -102
 RECONFIG = 'reconfigEnabled=true\n'
-SUPER = 'DigestAuthenticationProvider.superDigest=' \
-    'super:D/InIHSb7yEEbrWz8b9l71RjZJU=\n'  # of "super:test"
 
 
 class Client:
@@ -99,9 +99,7 @@ def leave_and_return(client: Client, e: Ensemble) -> None:
 def test_members_change() -> None:
     with dropin.Program(['reconfig.c'], dropin.OUR_HEADERS,
                         link='ours') as program, \
-            Listed(servers=3, config=RECONFIG + SUPER) as e:
-        e.start()
-        e.wait_serving()
+            Listed(servers=3, config=RECONFIG + SUPER_CONFIG).running() as e:
         with Client(program, [e.leader()]) as client:
             client.ok('auth', 'super:test')
             leave_and_return(client, e)
@@ -125,9 +123,7 @@ def test_members_change() -> None:
 def test_nobody_is_superuser() -> None:
     with dropin.Program(['reconfig.c'], dropin.OUR_HEADERS,
                         link='ours') as program, \
-            Listed(servers=3, config=RECONFIG) as e:
-        e.start()
-        e.wait_serving()
+            Listed(servers=3, config=RECONFIG).running() as e:
         with Client(program, e.servers) as client:
             for user in ('x:y', 'super:', 'super:test'):
                 client.ok('auth', user)

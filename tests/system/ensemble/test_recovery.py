@@ -6,28 +6,19 @@ import os
 import re
 import shutil
 import subprocess
-from typing import Any, Union
+from typing import Any
 
 from harness import named_tests, zkwire
-from harness.corral_server import CorralServer, wait_for
+from harness.checks import wait_for
+from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, Member
-from harness.programs import CORRAL, CORRALD
-
-Server = Union[CorralServer, Member]
+from harness.programs import CORRALD
+from harness.server_process import ServerProcess
 
 TOO_OLD = 11  # the exit status of corral follow
 
 
-def run(server: Server, *words: str, status: int = 0) -> str:
-    done = subprocess.run(
-        [CORRAL, '-s', server.hosts, '--auth-file',
-         os.path.join(server.data_dir, 'operator.auth'), *words],
-        capture_output=True, text=True, timeout=120)
-    assert done.returncode == status, done
-    return done.stdout + done.stderr
-
-
-def recover(server: Server, *words: str, status: int = 0) -> str:
+def recover(server: ServerProcess, *words: str, status: int = 0) -> str:
     done = subprocess.run(
         [CORRALD, '--new-ensemble', '--yes', *words,
          os.path.join(server.directory, 'zoo.cfg')],
@@ -36,22 +27,23 @@ def recover(server: Server, *words: str, status: int = 0) -> str:
     return done.stdout + done.stderr
 
 
-def token(server: Server) -> int:
-    return int(run(server, 'lock', '/lock', '--', 'printenv', 'CORRAL_TOKEN'))
+def token(server: ServerProcess) -> int:
+    return int(server.corral('lock', '/lock', '--', 'printenv',
+                             'CORRAL_TOKEN'))
 
 
-def cursor(server: Server) -> str:
+def cursor(server: ServerProcess) -> str:
     """Returns the id with which a subscriber would resume."""
-    return run(server, 'follow', '--once', '/').split()[-1]
+    return server.corral('follow', '--once', '/').split()[-1]
 
 
-def session(server: Server) -> zkwire.Conn:
+def session(server: ServerProcess) -> zkwire.Conn:
     conn = zkwire.Conn(server.address)
     assert conn.handshake(timeout=40000)
     return conn
 
 
-def resume(server: Server, old: zkwire.Conn) -> Any:
+def resume(server: ServerProcess, old: zkwire.Conn) -> Any:
     """Returns the new connection, or None if the session has expired. The
     client reports no zxid, so the server cannot tell what it has seen."""
     conn = zkwire.Conn(server.address)
@@ -87,7 +79,7 @@ def test_a_new_ensemble_closes_all_sessions() -> None:
         one, two, three = e.servers
         holder, bystander = session(one), session(three)
         hold(bystander, '/kept')
-        run(three, 'backup', os.path.join(e.directory, 'backup'))
+        three.corral('backup', os.path.join(e.directory, 'backup'))
         late = session(three)  # it is in the log, after the checkpoint
         three.kill()
         e.leader()
@@ -103,8 +95,8 @@ def test_a_new_ensemble_closes_all_sessions() -> None:
             assert resume(three, old) is None
         assert hold(session(three), '/kept') > lost
         for place in (old_cursor, hex(lost)):
-            run(three, 'follow', '--once', '--from', place, '/',
-                status=TOO_OLD)
+            three.corral('follow', '--once', '--from', place, '/',
+                         status=TOO_OLD)
 
 
 def test_a_waiting_server_logs_its_last_zxid() -> None:
@@ -121,8 +113,7 @@ def test_a_waiting_server_logs_its_last_zxid() -> None:
         server.kill()
         return int(find()[1], 16)
 
-    with Ensemble() as e:
-        e.start().wait_serving()
+    with Ensemble().running() as e:
         one, two, three = e.servers
         three.kill()
         e.leader()
@@ -137,19 +128,19 @@ def test_a_removed_server_can_start_a_new_ensemble() -> None:
     with Ensemble() as e:
         e.start()
         one, two, three = e.servers
-        run(one, 'create', '/kept', 'value')
-        run(one, 'member', 'remove', '3')
+        one.corral('create', '/kept', 'value')
+        one.corral('member', 'remove', '3')
         wait_for(lambda: 'it was removed' in three.log_text(), 'the removal')
         for server in e.servers:
             server.kill()
         recover(three)
         three.start().wait_serving()
-        assert run(three, 'get', '/kept') == 'value'
+        assert three.corral('get', '/kept') == 'value'
         # The former members remain as observers and can be promoted.
         two.wipe()
         two.start()
-        run(three, 'member', 'promote', '--wait', '60s', '2')
-        assert run(two, 'get', '/kept') == 'value'
+        three.corral('member', 'promote', '--wait', '60s', '2')
+        assert two.corral('get', '/kept') == 'value'
 
 
 def test_sessions_can_be_kept_if_nothing_was_lost() -> None:
@@ -160,7 +151,7 @@ def test_sessions_can_be_kept_if_nothing_was_lost() -> None:
         recover(server, '--keep-sessions')
         server.start()
         assert resume(server, holder) is not None
-        run(server, 'stat', '/held')
+        server.corral('stat', '/held')
 
 
 def test_an_older_copy_of_a_standalone_server() -> None:
@@ -177,8 +168,8 @@ def test_an_older_copy_of_a_standalone_server() -> None:
         first = token(server)
         assert first > before
         assert resume(server, holder) is None
-        run(server, 'follow', '--once', '--from', old_cursor, '/',
-            status=TOO_OLD)
+        server.corral('follow', '--once', '--from', old_cursor, '/',
+                      status=TOO_OLD)
 
         # The copy knows nothing about the first recovery.
         put_back(server, copy)
@@ -189,7 +180,7 @@ def test_an_older_copy_of_a_standalone_server() -> None:
 
 def test_a_lost_cursor_is_rejected_even_without_the_command() -> None:
     with CorralServer() as server:
-        run(server, 'create', '/kept')
+        server.corral('create', '/kept')
         server.stop()
         copy = os.path.join(server.directory, 'copy')
         shutil.copytree(server.data_dir, copy, symlinks=True)
@@ -198,10 +189,9 @@ def test_a_lost_cursor_is_rejected_even_without_the_command() -> None:
         put_back(server, copy)
         server.start()
         server.restart()  # the lost epoch stays without transactions
-        run(server, 'create', '/new')
-        assert 'no transaction has that zxid' in run(
-            server, 'follow', '--once', '--from', hex(lost), '/',
-            status=TOO_OLD)
+        server.corral('create', '/new')
+        assert 'no transaction has that zxid' in server.corral(
+            'follow', '--once', '--from', hex(lost), '/', status=TOO_OLD)
 
 
 def test_a_restore_into_another_ensemble() -> None:
@@ -209,19 +199,20 @@ def test_a_restore_into_another_ensemble() -> None:
             CorralServer() as newer:
         backup = os.path.join(old.directory, 'backup')
         # The backup is many epochs later than all of its znodes.
-        run(old, 'create', '/early')
+        old.corral('create', '/early')
         old.stop()
         recover(old)
         old.start()
-        run(old, 'backup', backup)
+        old.corral('backup', backup)
         for _ in range(3):
             old.restart()
         before, old_cursor = token(old), cursor(old)
-        run(new, 'restore', '--yes', backup)
+        new.corral('restore', '--yes', backup)
         first = token(new)
         assert first > before
-        run(new, 'follow', '--once', '--from', old_cursor, '/', status=TOO_OLD)
-        run(newer, 'restore', '--yes', '--min-zxid', hex(first), backup)
+        new.corral('follow', '--once', '--from', old_cursor, '/',
+                   status=TOO_OLD)
+        newer.corral('restore', '--yes', '--min-zxid', hex(first), backup)
         assert token(newer) > first
 
 
@@ -240,26 +231,24 @@ def test_refusals_name_the_next_step() -> None:
 
 
 def test_a_restore_through_a_follower_names_the_next_step() -> None:
-    with Ensemble() as e:
-        e.start().wait_serving()
+    with Ensemble().running() as e:
         follower, backup = e.followers()[0], os.path.join(e.directory, 'copy')
-        run(follower, 'backup', backup)
-        assert 'list all servers' in run(follower, 'restore', '--yes', backup,
-                                         status=7)
+        follower.corral('backup', backup)
+        assert 'list all servers' in follower.corral('restore', '--yes',
+                                                     backup, status=7)
 
 
 def test_an_invalid_zxid_changes_nothing() -> None:
     with CorralServer() as server:
         backup = os.path.join(server.directory, 'backup')
-        run(server, 'backup', backup)
-        run(server, 'create', '/later')
+        server.corral('backup', backup)
+        server.corral('create', '/later')
         for text in ('', '0x', '-1', '12a', '1 ', str(1 << 62), '9' * 30):
-            assert '--min-zxid expects' in run(
-                server, 'restore', '--yes', '--min-zxid', text, backup,
-                status=2)
+            assert '--min-zxid expects' in server.corral(
+                'restore', '--yes', '--min-zxid', text, backup, status=2)
             assert '--min-zxid expects' in recover(server, '--min-zxid', text,
                                                    status=2)
-        run(server, 'stat', '/later')
+        server.corral('stat', '/later')
 
 
 if __name__ == '__main__':

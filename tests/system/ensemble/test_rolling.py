@@ -28,9 +28,10 @@ from kazoo.client import KazooClient, KazooState
 from kazoo.retry import KazooRetry
 
 from harness import named_tests
+from harness.checks import wait_for
 from harness.corral_cli import Cli
-from harness.corral_server import next_line
-from harness.ensemble import Ensemble, Member, wait_for
+from harness.ensemble import Ensemble, Member
+from harness.processes import next_line
 from harness.programs import CORRALD, CORRAL_BENCH
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)

@@ -15,15 +15,17 @@ import uuid
 from typing import Any
 
 from harness import named_tests
-from harness.apache_server import free_port
+from harness.checks import equal, wait_for
 from harness.claim_servers import KINDS, Server, each_server, servers
-from harness.corral_cli import Cli, equal
-from harness.corral_server import RawClient, next_line, wait_for
+from harness.corral_cli import Cli
+from harness.corral_server import RawClient
 from harness.ensemble import Ensemble
 from harness.guard_support import (HOLDER, Guard, holder, process_ids, saved,
-                                   state_file, stop, wait_gone)
+                                   state_file, wait_gone)
+from harness.processes import freeze, next_line
 from harness.programs import CORRAL
 from harness.proxy import Proxy
+from harness.server_process import free_port
 from kazoo.client import KazooClient
 
 CPU = min(os.sched_getaffinity(0))
@@ -225,7 +227,7 @@ def test_stopped(s: Any) -> None:
     path = s.path()
     with state_file() as state, holder(s, state, path) as guard:
         pid = guard.held()
-        stop(pid)
+        freeze(pid)
         assert s.zk.exists(path)
         os.kill(pid, signal.SIGCONT)
         guard.ask()
@@ -283,7 +285,7 @@ def test_taken_over(s: Any) -> None:
             RawClient(s.address) as other:
         pid = guard.held()
         _, password, _ = saved(state)['session'][0].split()
-        stop(pid)
+        freeze(pid)
         given = other.connect(40000, guard.session, bytes.fromhex(password))
         equal(given[1], guard.session)
         os.kill(pid, signal.SIGKILL)
@@ -307,7 +309,7 @@ def test_taken_over_at_another_server() -> None:
                        '/taken') as guard, RawClient(there.address) as other:
                 pid = guard.held()
                 _, password, _ = saved(state)['session'][0].split()
-                stop(pid)
+                freeze(pid)
                 given = other.connect(40000, guard.session,
                                       bytes.fromhex(password))
                 equal(given[1], guard.session)
@@ -439,7 +441,7 @@ def test_other_users_that_hang_up() -> None:
         guard.line()
         port = int(saved(state)['port'][0])
         # So that it sees the connection only after its end.
-        stop(guard.process.pid)
+        freeze(guard.process.pid)
         subprocess.run([sys.executable, '-c', hit, str(port)], check=True)
         guard.process.send_signal(signal.SIGCONT)
         with socket.create_connection(('127.0.0.1', port)) as ours:

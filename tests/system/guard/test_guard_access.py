@@ -17,12 +17,14 @@ from typing import Any, Dict, Iterator, List, Tuple
 
 from harness import apache_server, kerberos, named_tests
 from harness.certificates import Authority
-from harness.corral_cli import equal
-from harness.corral_server import CorralServer, RawClient, next_line, wait_for
+from harness.checks import equal, wait_for
+from harness.corral_server import CorralServer, RawClient
 from harness.guard_support import (Client, Guard, Program, holder, process_ids,
                                    saved, state_file, wait_gone)
+from harness.processes import next_line
 from harness.programs import CORRAL
 from harness.proxy import Proxy
+from harness.server_process import free_port
 from kazoo.client import KazooClient
 
 STACK = contextlib.ExitStack()
@@ -65,7 +67,7 @@ class Strict:
     def __init__(self, kind: str) -> None:
         self.kind = kind
         self.paths = 0
-        self.port = apache_server.free_port()
+        self.port = free_port()
         self.hosts = '127.0.0.1:%d' % self.port
         config = [
             'secureClientPort=%d' % self.port, 'minSessionTimeout=40000',
@@ -84,8 +86,8 @@ class Strict:
                 *config, 'serverCnxnFactory=org.apache.zookeeper.server.'
                 'NettyServerCnxnFactory', 'authProvider.sasl=org.apache.'
                 'zookeeper.server.auth.SASLAuthenticationProvider']).start()
-            STACK.callback(server.stop)
-        self.plain = '%s:%d' % server.address
+            STACK.callback(server.close)
+        self.plain = server.hosts
         self.zk = KazooClient(self.plain, auth_data=[('digest', 'looks:on')])
         self.zk.start(30)
         STACK.callback(self.zk.stop)

@@ -14,10 +14,11 @@ import time
 from typing import Any, List
 
 from harness import named_tests
+from harness.checks import equal, wait_for
 from harness.claim_servers import each_server, servers
-from harness.corral_cli import Cli, equal
-from harness.corral_server import wait_for
-from harness.guard_support import Program, children, lives, stop
+from harness.corral_cli import Cli
+from harness.guard_support import Program, children
+from harness.processes import freeze, lives
 from harness.programs import CORRAL
 from kazoo.exceptions import NoNodeError
 
@@ -113,7 +114,7 @@ def test_a_killed_keeper_proves_nothing() -> None:
     with Holder(s, 'lock', path, '--', *ESCAPES) as holder:
         _, job = holder.started()
         keeper, helper = map(holder.child, ('lock-keeper', 'lock-helper'))
-        stop(holder.process.pid)
+        freeze(holder.process.pid)
         os.kill(keeper, signal.SIGKILL)
         holder.process.kill()
         wait_for(lambda: not lives(helper), 'the end of the helper')

@@ -8,11 +8,12 @@ import signal
 from typing import Any, List
 
 from harness import named_tests
+from harness.checks import equal, wait_for
 from harness.claim_servers import Server, each_server, servers
-from harness.corral_cli import Cli, equal
-from harness.corral_server import RawClient, wait_for
-from harness.guard_support import (Client, Guard, lives, saved, state_file,
-                                   wait_gone)
+from harness.corral_cli import Cli
+from harness.corral_server import RawClient
+from harness.guard_support import Client, Guard, saved, state_file, wait_gone
+from harness.processes import lives
 from harness.programs import CORRAL
 from harness.proxy import Proxy
 

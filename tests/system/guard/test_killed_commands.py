@@ -16,9 +16,8 @@ import time
 from typing import Any
 
 from harness import named_tests
+from harness.checks import equal, wait_for
 from harness.claim_servers import each_server
-from harness.corral_cli import equal
-from harness.corral_server import wait_for
 from harness.programs import CORRAL
 from harness.seeds import SEED
 

@@ -13,9 +13,9 @@ import socket
 from typing import Any, Iterator, Tuple
 
 from harness import named_tests, zkwire
+from harness.checks import equal, wait_for
 from harness.claim_servers import KINDS, each_server
-from harness.corral_cli import equal
-from harness.corral_server import CorralServer, wait_for
+from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 from harness.guard_support import Guard, saved, state_file
 from harness.seeds import SEED

@@ -15,12 +15,12 @@ import sys
 from typing import Any, Iterator, List, Tuple
 
 from harness import named_tests, zkwire
+from harness.checks import equal, wait_for
 from harness.claim_servers import KINDS, each_server
-from harness.corral_cli import equal
-from harness.corral_server import wait_for
 from harness.ensemble import Ensemble
 from harness.guard_support import (HOLDER, Guard, holder, process_ids, saved,
-                                   state_file, stop, wait_gone)
+                                   state_file, wait_gone)
+from harness.processes import freeze
 from harness.proxy import Proxy
 from kazoo.client import KazooClient
 
@@ -36,8 +36,7 @@ logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 def ensembles() -> Iterator[Tuple[Ensemble, KazooClient]]:
     """Each with a client to look with, at its leader."""
     for kind in KINDS if LONG else ['corral']:
-        with Ensemble(kind=kind, config='tickTime=2000') as e:
-            e.start().wait_serving()
+        with Ensemble(kind=kind, config='tickTime=2000').running() as e:
             zk = KazooClient(e.leader().hosts, timeout=40)
             zk.start(30)
             try:
@@ -179,7 +178,7 @@ def test_stopped_for_long(s: Any) -> None:
         pid = guard.held()
         for pids in [pid], [guard.process.pid] + process_ids(state):
             for one in pids:
-                stop(one)
+                freeze(one)
             outlast_a_session()
             for one in pids:
                 os.kill(one, signal.SIGCONT)

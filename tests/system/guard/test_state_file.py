@@ -9,9 +9,8 @@ import subprocess
 from typing import Any, Callable, Dict, Tuple
 
 from harness import named_tests, zkwire
+from harness.checks import equal, wait_for
 from harness.claim_servers import servers
-from harness.corral_cli import equal
-from harness.corral_server import wait_for
 from harness.guard_support import Guard, holder, process_ids, state_file
 from harness.proxy import Proxy
 

@@ -14,11 +14,11 @@ from signal import SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1
 from typing import Sequence
 
 from harness import named_tests
-from harness.corral_cli import equal
-from harness.corral_server import wait_for
+from harness.checks import equal, wait_for
+from harness.processes import state_of
 from harness.programs import CORRAL
 from harness.supervised import (DEADLINE_S, SHELL, WRAPPERS, Case, Worker,
-                                run_table, state_of, wait_state)
+                                run_table, wait_state)
 
 COMMON_SIGNALS = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, signal.SIGUSR2,
                   signal.SIGALRM, signal.SIGPIPE]

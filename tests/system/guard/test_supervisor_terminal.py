@@ -9,10 +9,10 @@ import signal
 from typing import Sequence
 
 from harness import named_tests
-from harness.corral_cli import equal
-from harness.corral_server import wait_for
+from harness.checks import equal, wait_for
+from harness.processes import state_of
 from harness.supervised import (DEADLINE_S, SHELL, WRAPPERS, Case, Worker,
-                                run_table, state_of, wait_state)
+                                run_table, wait_state)
 
 WITH_FLOCK = ('flock', *WRAPPERS)
 MAIN = ('flock', 'lock', 'guard')

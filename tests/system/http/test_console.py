@@ -3,8 +3,6 @@
 Apache's: looks around, changes things, meets somebody else who does."""
 
 import atexit
-import base64
-import hashlib
 import json
 import os
 import tempfile
@@ -13,10 +11,11 @@ from urllib.parse import quote
 
 from harness import apache_server, named_tests
 from harness.browser import Browser
-from harness.corral_cli import equal
+from harness.checks import equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from harness.ensemble import Ensemble
+from harness.fenced import hashed
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
 from harness.web_proxy import WebProxy
@@ -192,10 +191,9 @@ def log_in(desk: Desk) -> None:
     page.type('dialog input[name=password]', 'secret')
     page.press(Keys.ENTER)
     page.see('bob', '#login')
-    proof = base64.b64encode(hashlib.sha1(b'bob:secret').digest()).decode()
     desk.other('POST', '/node/app/bobs', b'for his eyes')
     desk.other('PUT', '/acl/app/bobs', json.dumps(
-        [{'scheme': 'digest', 'id': 'bob:' + proof, 'perms': 'cdrwa'}]))
+        [{'scheme': 'digest', 'id': hashed('bob:secret'), 'perms': 'cdrwa'}]))
     page.go('/app/bobs')
     page.see('for his eyes', 'pre')
     page.click('#login')
@@ -247,9 +245,7 @@ def test_with_apache() -> None:
 def test_without_a_quorum() -> None:
     """The page opens, says what is wrong and what helps, and begins when it
     can; what somebody types meanwhile stays."""
-    with Ensemble(3, config='4lw.commands.whitelist=*') as ensemble:
-        ensemble.start()
-        ensemble.wait_serving()
+    with Ensemble(3, config='4lw.commands.whitelist=*').running() as ensemble:
         for member in ensemble.servers[1:]:
             member.kill()
         with Web('--servers', ensemble.hosts) as web:

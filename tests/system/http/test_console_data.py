@@ -9,7 +9,8 @@ from typing import Any, Dict, Iterator, List
 
 from harness import named_tests
 from harness.browser import Browser, console
-from harness.corral_cli import Cli, equal
+from harness.checks import equal
+from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
 

@@ -11,7 +11,7 @@ from typing import Callable, Iterator, List
 
 from harness import named_tests
 from harness.browser import Browser, console
-from harness.corral_cli import equal
+from harness.checks import equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from harness.seeds import SEED

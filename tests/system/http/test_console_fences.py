@@ -7,7 +7,8 @@ from urllib.parse import quote
 
 from harness import named_tests
 from harness.browser import Browser, console
-from harness.corral_cli import Cli, equal
+from harness.checks import equal
+from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from harness.fenced import SHOP, SHOP_ACL, SUPER, SUPER_CONFIG, basic

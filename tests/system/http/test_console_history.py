@@ -9,7 +9,8 @@ from selenium.webdriver.common.keys import Keys
 
 from harness import named_tests
 from harness.browser import Browser, console
-from harness.corral_cli import CONFIG, Cli, equal
+from harness.checks import equal
+from harness.corral_cli import CONFIG, Cli
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from harness.fenced import SUPER, SUPER_CONFIG, basic

@@ -8,7 +8,7 @@ from urllib.parse import quote
 
 from harness import apache_server, named_tests
 from harness.browser import Browser, console
-from harness.corral_cli import equal
+from harness.checks import equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from harness.fenced import SUPER, SUPER_CONFIG
@@ -108,10 +108,9 @@ def test_a_form_finds_nodes() -> None:
 
 
 def test_servers_without_figures_are_named() -> None:
-    if not apache_server.available():
-        raise named_tests.Skip('no Apache ZooKeeper')
+    apache_server.require()
     with apache_server.ApacheServer() as apache:
-        with Web('--servers', '%s:%d' % apache.address) as other:
+        with Web('--servers', apache.hosts) as other:
             page.driver.get(other.url + '/#ensemble')
             page.see('No server has figures(?s:.*)Apache', '.load')
             page.find('.chart', 'Requests a second')

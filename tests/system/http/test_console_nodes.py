@@ -7,7 +7,8 @@ from typing import Iterator, List
 
 from harness import named_tests
 from harness.browser import Browser, console
-from harness.corral_cli import Cli, Follower, equal
+from harness.checks import equal
+from harness.corral_cli import Cli, Follower
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
 from selenium.webdriver.common.keys import Keys

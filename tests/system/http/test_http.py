@@ -18,9 +18,11 @@ import urllib.request
 from typing import Any, Iterator, List
 
 from harness import SOURCE, apache_server, named_tests
-from harness.corral_cli import Cli, equal
-from harness.corral_server import CorralServer, wait_for
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli
+from harness.corral_server import CorralServer
 from harness.corral_web import Api, Web, server_and_web
+from harness.server_process import free_port, listens
 
 server: CorralServer = named_tests.UNSET
 web: Web = named_tests.UNSET
@@ -77,11 +79,10 @@ def test_every_call_of_the_page() -> None:
 
 
 def test_every_call_of_the_page_on_apache() -> None:
-    if not apache_server.available():
-        raise named_tests.Skip('no Apache ZooKeeper')
+    apache_server.require()
     with apache_server.ApacheServer(
             properties=['zookeeper.extendedTypesEnabled=true']) as apache, \
-            Web('--servers', '%s:%d' % apache.address) as other:
+            Web('--servers', apache.hosts) as other:
         make_every_call_of_the_page(other, has_history=False)
         for url in ('log', 'history', 'node?at=1m', 'undelete/app'):
             answer = other('GET', '/v1/' + url)
@@ -362,14 +363,14 @@ def test_events_come_through_nginx_as_it_is_installed() -> None:
     nginx = shutil.which('nginx', path=os.environ['PATH'] + ':/usr/sbin')
     if nginx is None:
         raise named_tests.Skip('no nginx')
-    port = apache_server.free_port()
+    port = free_port()
     with tempfile.TemporaryDirectory() as place:
         with open(os.path.join(place, 'nginx.conf'), 'w') as config:
             config.write(NGINX % (port, web.url))
         proxy = subprocess.Popen([nginx, '-p', place, '-c', 'nginx.conf'],
                                  stderr=subprocess.DEVNULL)
         try:
-            wait_for(lambda: answers(port), 'nginx')
+            wait_for(lambda: listens(('127.0.0.1', port)), 'nginx')
             events = Api('127.0.0.1', port).events('/v1/watch?path=/proxied')
             equal(next(events), ('ready', {}))
             cli('create', '/proxied')
@@ -383,14 +384,6 @@ def test_events_come_through_nginx_as_it_is_installed() -> None:
         finally:
             proxy.terminate()
             proxy.wait(30)
-
-
-def answers(port: int) -> bool:
-    try:
-        socket.create_connection(('127.0.0.1', port)).close()
-        return True
-    except OSError:
-        return False
 
 
 def watches_of(word: str) -> int:
@@ -430,7 +423,7 @@ def test_identities() -> None:
 
 
 def test_clients_that_wait_to_be_asked_for_a_password() -> None:
-    port = apache_server.free_port()
+    port = free_port()
     with tempfile.NamedTemporaryFile('w') as jaas:
         jaas.write('Server { org.apache.zookeeper.server.auth.'
                    'DigestLoginModule required user_bob="secret"; };')
@@ -462,7 +455,7 @@ def test_a_wrong_method_is_told_the_right_ones() -> None:
     equal([web(method, path).headers.get('Allow') for method, path in
            (('PATCH', '/v1/node/'), ('PUT', '/v1/watch'), ('POST', '/'))],
           ['GET, HEAD, POST, PUT, DELETE', 'GET, HEAD', 'GET, HEAD'])
-    port = apache_server.free_port()
+    port = free_port()
     with CorralServer('admin.serverPort=%d\n' % port):
         api = Api('127.0.0.1', port)
         equal([api(method, path).headers.get('Allow') for method, path in
@@ -523,7 +516,7 @@ def ask_several(none: str) -> None:
 
 
 def test_inside_corrald() -> None:
-    port = apache_server.free_port()
+    port = free_port()
     config = 'admin.serverPort=%d\nmaxClientCnxns=3\n' % port
     with CorralServer(config) as own:
         api = Api('127.0.0.1', port)

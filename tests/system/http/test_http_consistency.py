@@ -5,7 +5,8 @@ import json
 from typing import Any, Iterator
 
 from harness import named_tests
-from harness.corral_cli import Cli, equal
+from harness.checks import equal
+from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 from harness.corral_web import Web, server_and_web
 

@@ -13,7 +13,7 @@ from typing import (Any, Dict, Generator, Iterator, List, NamedTuple, Tuple,
 from urllib.parse import quote
 
 from harness import SOURCE, named_tests
-from harness.corral_cli import equal
+from harness.checks import equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Answer, Web, server_and_web
 from harness.fenced import SUPER, SUPER_CONFIG, basic

@@ -10,8 +10,9 @@ from typing import Any, Dict, Iterator, List, Tuple
 from urllib.parse import quote
 
 from harness import named_tests
-from harness.corral_cli import CONFIG, Cli, equal
-from harness.corral_server import CorralServer, wait_for
+from harness.checks import equal, wait_for
+from harness.corral_cli import CONFIG, Cli
+from harness.corral_server import CorralServer
 from harness.corral_web import Answer, Api, Web, server_and_web
 from harness.ensemble import NamedPorts
 from harness.fenced import SUPER, SUPER_CONFIG, basic, hashed

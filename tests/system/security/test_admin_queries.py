@@ -12,12 +12,14 @@ import tempfile
 import threading
 from typing import Any, Dict, Iterator, List, Tuple
 
-from harness import apache_server, named_tests, zkwire
-from harness.corral_cli import Cli, equal
+from harness import named_tests, zkwire
+from harness.checks import equal
+from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 from harness.corral_web import Api
 from harness.fenced import basic, hashed
 from harness.programs import CORRAL
+from harness.server_process import free_port
 
 NO_AUTH, NO_NODE, NEEDS_SASL = -102, -101, -124
 BAD_ARGUMENTS, BEGIN_AGAIN = -8, -7
@@ -50,12 +52,11 @@ def ask(link: zkwire.Conn, op: str, **fields: Any) -> Any:
 
 def case_fixture() -> Iterator[None]:
     global server, api, somebody, administrator, owner, LOGIN, BASIC
-    port = apache_server.free_port()
+    port = free_port()
     with CorralServer('maxClientCnxns=0\nadmin.serverPort=%d\n' %
                       port) as server:
-        with open(os.path.join(server.data_dir, 'operator.auth')) as operator:
-            LOGIN = operator.read().strip()
-        BASIC = basic(LOGIN.partition(':')[2])['Authorization']
+        LOGIN = 'digest:' + server.operator_login()
+        BASIC = basic(server.operator_login())['Authorization']
         api = Api('127.0.0.1', port)
         somebody = Cli(server.hosts)
         administrator = Cli(server.hosts, CORRAL_AUTH=LOGIN)
@@ -129,7 +130,7 @@ def test_where_clients_have_to_log_in() -> None:
         jaas.write('Server { org.apache.zookeeper.server.auth.'
                    'DigestLoginModule required user_bob="secret"; };')
         jaas.flush()
-        port = apache_server.free_port()
+        port = free_port()
         with CorralServer('sessionRequireClientSASLAuth=true\n'
                           'java.security.auth.login.config=%s\n'
                           'admin.serverPort=%d\n' % (jaas.name, port)) as one:

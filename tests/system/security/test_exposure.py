@@ -15,8 +15,9 @@ from typing import Dict, List, Optional
 
 from harness import named_tests
 from harness.certificates import Authority
-from harness.corral_cli import Cli, equal
-from harness.corral_server import CorralServer, wait_for
+from harness.checks import equal
+from harness.corral_cli import Cli
+from harness.corral_server import CorralServer
 from harness.corral_web import Api
 from harness.ensemble import Ports
 from harness.fenced import SUPER, SUPER_CONFIG, basic, hashed
@@ -48,10 +49,7 @@ class Server(CorralServer):
         return [CORRALD, path]
 
     def api(self, host: str = '127.0.0.1') -> Api:
-        found = wait_for(lambda: re.search(
-            r'event=http_open what=admin .*port=(\d+)', self.log_text()),
-            'the HTTP port')
-        return Api(host, int(found[1]))
+        return Api(host, self.http_port())
 
     def https(self, path: str, certificate: Optional[str] = None) -> int:
         """Returns the status of a POST request."""

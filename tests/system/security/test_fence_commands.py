@@ -12,7 +12,8 @@ import subprocess
 from typing import Any, Iterator, List, Tuple
 
 from harness import SOURCE, apache_server, named_tests
-from harness.corral_cli import CONFIG, Cli, equal
+from harness.checks import equal
+from harness.corral_cli import CONFIG, Cli
 from harness.corral_server import CorralServer
 from harness.corral_web import Api, Web
 from harness.ensemble import Ensemble, NamedPorts
@@ -162,8 +163,7 @@ def test_operators_at_the_same_time() -> None:
 
 
 def test_refusals_are_summed_over_the_servers() -> None:
-    with NamedPorts(config='admin.serverPort=0\n') as servers:
-        servers.start().wait_serving()
+    with NamedPorts(config='admin.serverPort=0\n').running() as servers:
         first = servers.followers()[0]
         first.corral('fence', 'set', '/shop', SHOP_ACL)
         for server in servers.servers:
@@ -175,10 +175,8 @@ def test_refusals_are_summed_over_the_servers() -> None:
         equal(json.loads(first.corral('--json', 'fence', 'list'))['clients'],
               wanted)
 
-        port = re.findall(r'event=http_open .*port=(\d+)', first.log_text())[0]
-        with open(os.path.join(first.data_dir, 'operator.auth')) as file:
-            login = basic(file.read().strip().partition(':')[2])
-        api = Api('127.0.0.1', int(port))
+        login = basic(first.operator_login())
+        api = Api('127.0.0.1', first.http_port())
         answer = api('GET', '/v1/fences?refused', **login).json
         equal((answer['whole'], answer['fences'][0]['clients']),
               (True, wanted))
@@ -363,11 +361,10 @@ def test_the_ways_back_warn() -> None:
 
 def test_apache_before_and_after() -> None:
     """It has no fences, whatever its tree has."""
-    if not apache_server.available():
-        raise named_tests.Skip('no Apache ZooKeeper')
+    apache_server.require()
     apache = apache_server.ApacheServer(
         properties=['zookeeper.' + SUPER_CONFIG.strip()])
-    theirs = People('%s:%d' % apache.address)
+    theirs = People(apache.hosts)
     data = os.path.join(apache.dir, 'data')
     with alone() as (server, people):
         people.root('fence', 'set', '/shop', SHOP_ACL)

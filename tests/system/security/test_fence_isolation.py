@@ -22,7 +22,7 @@ from typing import (Any, Callable, Dict, Iterator, List, NamedTuple, Optional,
                     Set, Tuple)
 
 from harness import SOURCE, history_wire as h, named_tests, zkwire
-from harness.corral_cli import equal
+from harness.checks import equal
 from harness.corral_web import Web
 from harness.outsider_worlds import (ABOVE, ADMINISTRATOR, ANONYMOUS, BELL,
                                      CLOSED, COUNTER, FENCE, FENCED, FENCES,

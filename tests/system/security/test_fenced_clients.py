@@ -11,13 +11,11 @@ import tempfile
 import threading
 from typing import Iterator, List
 
-from harness import apache_server
-from harness import named_tests
-from harness.corral_cli import Cli, Follower, equal
-from harness.corral_server import wait_for
+from harness import apache_server, named_tests
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli, Follower
 from harness.fenced import SHOP, Team
-from interop.test_client_curator import Curators, new
-from interop.test_java import JavaClient
+from harness.java_clients import JavaClient, curator_agent, curator_new
 
 from kazoo.client import KazooClient
 from kazoo.recipe.cache import TreeCache
@@ -116,7 +114,6 @@ def java_works(team: Team, java: JavaClient) -> None:
 
 def test_java() -> None:
     needs_java()
-    JavaClient.compile(place.name)
     with Team() as team, contextlib.closing(
             JavaClient(team.hosts + '/shop')) as java:
         java.ask('auth ' + SHOP)
@@ -128,15 +125,14 @@ def test_java() -> None:
 
 def test_curator() -> None:
     needs_java()
-    Curators.compile(place.name)
     kinds = ('lock', 'write', 'semaphore', 'leader')
-    with Team() as team, Curators(team).agent(SHOP) as curator:
+    with Team() as team, curator_agent(team.hosts, SHOP) as curator:
         def nodes() -> int:
             return int(team.root(stdin=b'sync\ncount /shop'))
 
         for kind in kinds:
             for name in (kind + '0', kind + '1'):
-                new(curator, name, kind, '/shop/recipes/' + kind)
+                curator_new(curator, name, kind, '/shop/recipes/' + kind)
             curator.ask('acquire %s0 -1' % kind)
             equal(curator.wait('acquired %s0' % kind), 'CORRAL_OK')
             # One who waits for a semaphore holds its lock, too.

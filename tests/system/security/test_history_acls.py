@@ -10,8 +10,7 @@ import os
 from typing import Any, Iterator, List, Sequence
 
 from harness import history_wire as h, named_tests
-from harness.corral_cli import equal
-from harness.corral_server import wait_for
+from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, Member
 from harness.fenced import SHOP, SUPER, SUPER_CONFIG, basic, hashed
 from harness.zkwire import OPEN_ACL
@@ -32,8 +31,7 @@ def case_fixture() -> Iterator[None]:
             'forceSync=no\ntickTime=500\nmaxSessionTimeout=600000\n'
             'administrators=digest:%s\n' % hashed(ADMINISTRATOR))) as ensemble:
         server, = ensemble.servers
-        HTTP_PORT = ensemble.ports.take()
-        server.config += 'admin.serverPort=%d\n' % HTTP_PORT
+        HTTP_PORT = server.enable_http()
         ensemble.start().wait_serving()
         root = h.Wire(server.address, SUPER, timeout_ms=600000)
         root.must('create', path=FENCES, acl=[(31, 'super', 'fences')])

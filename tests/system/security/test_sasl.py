@@ -14,7 +14,8 @@ import subprocess
 from typing import Any, Iterator, List, Optional, Sequence
 
 from harness import apache_server, kerberos, named_tests, zkwire
-from harness.corral_server import CorralServer, wait_for
+from harness.checks import wait_for
+from harness.corral_server import CorralServer
 from harness.corral_web import Answer, Web
 from harness.programs import CORRAL
 

@@ -18,8 +18,9 @@ from typing import Any, Dict, List
 
 from harness import named_tests
 from harness.certificates import Authority
-from harness.corral_server import next_line
-from harness.ensemble import Ensemble, Member, wait_for
+from harness.checks import wait_for
+from harness.ensemble import Ensemble, Member
+from harness.processes import next_line
 from harness.programs import CORRAL_BENCH
 
 SESSIONS = 6

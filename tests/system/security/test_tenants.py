@@ -2,7 +2,6 @@
 """Quotas and fences on an ensemble of three, by bytes on the wire: they hold
 against pipelined requests, on each server, and after all were killed."""
 
-import os
 from typing import Any, Dict, Iterator, List, Tuple
 
 from kazoo.security import make_digest_acl_credential
@@ -42,8 +41,7 @@ class Client:
 
 
 def operator(member: Member) -> Client:
-    with open(os.path.join(member.data_dir, 'operator.auth')) as file:
-        return Client(member, file.read().strip().split(':', 1)[1])
+    return Client(member, member.operator_login())
 
 
 def limit(path: str, nodes: int) -> None:
@@ -126,9 +124,7 @@ def test_a_fence_holds_after_a_crash_and_on_a_new_disk() -> None:
 
 def script_fixture() -> Iterator[None]:
     global ENSEMBLE
-    with Ensemble(servers=3, kind='corral') as ENSEMBLE:
-        ENSEMBLE.start()
-        ENSEMBLE.wait_serving()
+    with Ensemble(servers=3).running() as ENSEMBLE:
         yield
 
 

@@ -16,8 +16,10 @@ from typing import Any, Iterator, List, Optional
 
 from harness import SOURCE, apache_server, named_tests
 from harness.certificates import Authority
-from harness.corral_server import CorralServer, RawClient, wait_for
+from harness.checks import wait_for
+from harness.corral_server import CorralServer, RawClient
 from harness.programs import BUILD, CORRAL, CORRALD
+from harness.server_process import free_port
 
 from kazoo.client import KazooClient
 from kazoo.security import make_acl
@@ -46,7 +48,7 @@ def start(scene: Scene, directory: str) -> None:
     scene.certificate = authority.issue('server')
     scene.alice = authority.issue('alice', '/C=DE/O=Acme, Inc./CN=alice')
     authority.issue('root')
-    scene.secure_port = apache_server.free_port()
+    scene.secure_port = free_port()
     scene.server = CorralServer({
         'client.portUnification': 'true',
         'logLevel': 'debug',
@@ -400,8 +402,7 @@ def test_the_page() -> None:
     with open(page) as file:
         text = file.read().split('\n## TLS for clients\n')[1]
     block = text[text.index('\n    '):]
-    block = block[:block.index('\n\n', 1)].replace(
-        '2281', str(apache_server.free_port()))
+    block = block[:block.index('\n\n', 1)].replace('2281', str(free_port()))
     here = tempfile.mkdtemp(dir=scene.directory)
     path = BUILD + ':' + os.environ['PATH']
     ran = subprocess.run(

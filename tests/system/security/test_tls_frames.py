@@ -17,14 +17,12 @@ import tempfile
 import threading
 from typing import Any, Iterator, Tuple
 
-from harness import SOURCE
-from harness import apache_c_client
-from harness import apache_server
-from harness import named_tests
+from harness import SOURCE, apache_c_client, apache_server, named_tests
 from harness.certificates import Authority
 from harness.corral_server import CorralServer
+from harness.java_clients import JavaClient
+from harness.server_process import free_port
 from kazoo.client import KazooClient
-from interop.test_java import JavaClient
 
 TIMEOUT_MS = 3600000
 DEADLINE_S = 30
@@ -37,7 +35,7 @@ def tls_server(threads: int = 0) -> Iterator[Tuple[int, Authority]]:
     with tempfile.TemporaryDirectory(prefix='tls-frames-') as directory:
         authority = Authority(directory)
         authority.issue('client')
-        port = apache_server.free_port()
+        port = free_port()
         with CorralServer({
                 'clientThreads': threads,
                 'maxSessionTimeout': TIMEOUT_MS,
@@ -74,7 +72,6 @@ def test_java_client() -> None:
     if not apache_server.available() or shutil.which('javac') is None:
         raise named_tests.Skip("ZooKeeper's jars or javac are not installed")
     with tls_server() as (port, authority):
-        JavaClient.compile(authority.directory)
         properties = {
             'client.secure': 'true',
             'clientCnxnSocket': 'org.apache.zookeeper.ClientCnxnSocketNetty',

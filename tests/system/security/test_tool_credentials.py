@@ -13,6 +13,7 @@ from typing import Dict, Iterator, List, Tuple
 
 from harness import apache_server, corral_cli, corral_server, named_tests
 from harness.programs import CORRAL, CORRAL_BENCH, built_test
+from harness.server_process import free_port
 
 DEADLINE_S = 60
 JAAS = '''Server {
@@ -45,7 +46,7 @@ class Place:
             self.certify(name)
         self.openssl('pkey -in me.key -aes256 -passout pass:hush '
                      '-out locked.key')
-        self.port = apache_server.free_port()
+        self.port = free_port()
         self.server = apache_server.ApacheServer(
             properties=(
                 'java.security.auth.login.config=' + self.path('jaas.conf'),
@@ -57,7 +58,7 @@ class Place:
                     'authProvider.sasl=org.apache.zookeeper.server.auth.'
                     'SASLAuthenticationProvider'))
         self.server.start()
-        our_port = apache_server.free_port()
+        our_port = free_port()
         self.ours = corral_server.CorralServer({
             'secureClientPort': our_port,
             'ssl.keyStore.location': self.path('server.pem'),
@@ -99,7 +100,7 @@ class Place:
             self.write(name + '.pem', certificate.read() + key.read())
 
     def close(self) -> None:
-        self.server.stop()
+        self.server.close()
         self.ours.close()
         shutil.rmtree(self.dir, ignore_errors=True)
 
@@ -109,8 +110,7 @@ class Place:
 
 @named_tests.shared
 def place() -> Iterator[Place]:
-    if not apache_server.available():
-        raise named_tests.Skip('no Apache ZooKeeper here')
+    apache_server.require()
     with contextlib.closing(Place()) as made:
         for _, plain in made.both:
             assert made.corral('-s', plain, 'create', '/access')[0] == 0

@@ -10,7 +10,8 @@ import subprocess
 import threading
 
 from harness import named_tests, zkwire
-from harness.corral_server import CorralServer, wait_for
+from harness.checks import wait_for
+from harness.corral_server import CorralServer
 from harness.programs import CORRALD
 
 LONG = 'x' * 1000

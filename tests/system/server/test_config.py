@@ -11,6 +11,7 @@ from harness import named_tests
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 from harness.programs import CORRALD
+from harness.server_process import listens
 
 SECRETS = ('D/InIHSb7yEEbrWz8b9l71RjZJU=', 'quietpassword', 'quietname')
 
@@ -307,19 +308,9 @@ def test_found_configurations_serve_but_not_their_data() -> None:
         assert 'Mode: standalone' in server.word('srvr')
 
 
-def can_connect(host, port):
-    try:
-        socket.create_connection((host, port), 5).close()
-        return True
-    except ConnectionRefusedError:
-        return False
-
-
 def test_one_voter_may_have_observers_when_told_so():
     with Ensemble(servers=1, observers=1,
-                  config='standaloneEnabled=false\n') as e:
-        e.start()
-        e.wait_serving()
+                  config='standaloneEnabled=false\n').running() as e:
         assert [s.mode() for s in e.servers] == ['leader', 'observer']
 
 
@@ -327,12 +318,10 @@ def test_ports_for_servers_are_on_the_own_host_unless_on_all():
     for key, elsewhere in (('', False),
                            ('quorumListenOnAllIPs=true\n', True)):
         with Ensemble(servers=1, observers=1,
-                      config='standaloneEnabled=false\n' + key) as e:
-            e.start()
-            e.wait_serving()
+                      config='standaloneEnabled=false\n' + key).running() as e:
             for port in (e.servers[0].quorum_port, e.servers[0].election_port):
-                assert can_connect('127.0.0.1', port)
-                assert can_connect('127.0.0.2', port) == elsewhere, key
+                assert listens(('127.0.0.1', port))
+                assert listens(('127.0.0.2', port)) == elsewhere, key
 
 
 def test_port_in_use_is_tried_again_and_named():

@@ -17,10 +17,12 @@ import tempfile
 import time
 from typing import Iterator, List
 
-from harness import apache_server, named_tests, zkwire
+from harness import named_tests, zkwire
 from harness.certificates import Authority
-from harness.corral_server import CorralServer, wait_for
+from harness.checks import wait_for
+from harness.corral_server import CorralServer
 from harness.programs import CORRALD
+from harness.server_process import free_port
 
 COUNT, FILES = (2000, 1024) if os.environ.get('LONG') else (300, 400)
 MEMORY = 1 << 30
@@ -46,8 +48,7 @@ crowd: List[socket.socket] = []
 def script_fixture() -> Iterator[None]:
     """The cases share one server, so that the crowds add up."""
     global server, other, context, login, web_port, tls_port
-    client_port, web_port, tls_port = [apache_server.free_port()
-                                       for _ in range(3)]
+    client_port, web_port, tls_port = [free_port() for _ in range(3)]
     with tempfile.TemporaryDirectory() as directory:
         authority = Authority(directory)
         context = ssl.create_default_context(cafile=authority.file)
@@ -63,10 +64,8 @@ def script_fixture() -> Iterator[None]:
             'java.security.auth.login.config': jaas.name, 'maxClientCnxns': 0,
             'preAllocSize': 64, 'checkpointRecords': 50}, preexec=limit)
         with server:
-            with open(os.path.join(server.data_dir, 'operator.auth'),
-                      'rb') as operator:
-                login = b'Authorization: Basic ' + base64.b64encode(
-                    operator.read().strip().partition(b':')[2]) + b'\r\n'
+            login = b'Authorization: Basic %s\r\n' % base64.b64encode(
+                server.operator_login().encode())
             other = zkwire.Conn(server.address)
             assert other.handshake()
             other.call(-9, 'create', path='/big', data=b'x' * 200000)

@@ -8,9 +8,11 @@ import sys
 import tempfile
 from typing import List
 
-from harness import SOURCE, apache_server, named_tests
-from harness.corral_server import wait_for
+from harness import SOURCE, named_tests
+from harness.checks import wait_for
+from harness.processes import lives
 from harness.programs import BUILD, CORRALD
+from harness.server_process import free_port
 from kazoo.client import KazooClient
 
 COMMAND = [CORRALD, '--ephemeral']
@@ -87,15 +89,6 @@ def test_what_a_killed_server_leaves_goes_with_the_next_start() -> None:
         other.terminate()
 
 
-def has_ended(pid: int) -> bool:
-    """Whoever adopted it may be slow to ask for its status."""
-    try:
-        with open('/proc/%d/stat' % pid) as stat:
-            return stat.read().rpartition(')')[2].split()[0] == 'Z'
-    except FileNotFoundError:
-        return True
-
-
 def started_by_a_shell(script: str) -> int:
     """The pid of a server whose starter has ended."""
     done = subprocess.run(['sh', '-c', script], check=True, text=True,
@@ -110,7 +103,7 @@ def test_it_ends_with_the_program_that_reads_its_address() -> None:
         pid = started_by_a_shell(
             '%s --ephemeral >%s & read address <%s; echo $!' % (
                 CORRALD, pipe, pipe))
-        wait_for(lambda: has_ended(pid), 'its end')
+        wait_for(lambda: not lives(pid), 'its end')
 
 
 def test_it_ends_with_a_program_that_reads_from_a_socket() -> None:
@@ -122,7 +115,7 @@ def test_it_ends_with_a_program_that_reads_from_a_socket() -> None:
               'print(server.pid)\n')
     done = subprocess.run([sys.executable, '-c', script, *COMMAND],
                           check=True, text=True, stdout=subprocess.PIPE)
-    wait_for(lambda: has_ended(int(done.stdout)), 'its end')
+    wait_for(lambda: not lives(int(done.stdout)), 'its end')
 
 
 def test_it_outlives_a_shell_that_wrote_its_address_to_a_file() -> None:
@@ -147,7 +140,7 @@ def test_suites_that_call_java_get_corral() -> None:
     with tempfile.TemporaryDirectory() as place:
         config, jaas = [os.path.join(place, name) for name in
                         ('zoo.cfg', 'jaas.conf')]
-        port = apache_server.free_port()
+        port = free_port()
         with open(config, 'w') as file:
             file.write('clientPort=%d\ndataDir=%s' % (port, place))
         with open(jaas, 'w') as file:

@@ -7,10 +7,9 @@ import os
 import threading
 from typing import List, Optional, Tuple
 
-from harness import expensive_requests as table
-from harness import history_wire as history
-from harness import named_tests
-from harness.corral_server import wait_for
+from harness import (expensive_requests as table, history_wire as history,
+                     named_tests)
+from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
 
 MARSHALLING_ERROR = -5

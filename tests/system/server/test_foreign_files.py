@@ -10,9 +10,11 @@ import tempfile
 from typing import Dict, Tuple
 
 from harness import named_tests
-from harness.corral_cli import Cli, equal
-from harness.corral_server import CorralServer, next_line, wait_for
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli
+from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, NamedPorts
+from harness.processes import next_line
 from harness.programs import BUILD, CORRALD
 
 SMALL = 'diskReserve=0\npreAllocSize=1024\n'
@@ -78,8 +80,7 @@ def test_an_import_refuses_to_destroy_files() -> None:
 
 
 def test_an_export_keeps_the_myid_of_another_server() -> None:
-    with Ensemble(config=SMALL) as ensemble:
-        ensemble.start().wait_serving()
+    with Ensemble(config=SMALL).running() as ensemble:
         Cli(ensemble.hosts)('create', '/a')
         member = ensemble.leader()
         member.stop()
@@ -91,8 +92,7 @@ def test_an_export_keeps_the_myid_of_another_server() -> None:
 
 
 def test_setting_data_aside_moves_only_the_servers_files() -> None:
-    with Ensemble(config=SMALL) as ensemble:
-        ensemble.start().wait_serving()
+    with Ensemble(config=SMALL).running() as ensemble:
         member = ensemble.followers()[0]
         member.stop()
         path = plant(member.data_dir, 'log.1')
@@ -101,8 +101,7 @@ def test_setting_data_aside_moves_only_the_servers_files() -> None:
 
 
 def test_a_membership_change_keeps_unrelated_files() -> None:
-    with NamedPorts(config=SMALL) as ensemble:
-        ensemble.start().wait_serving()
+    with NamedPorts(config=SMALL).running() as ensemble:
         member = ensemble.leader()
         paths = [plant(member.data_dir, 'members'),
                  plant(member.config_path + '.tmp')]

@@ -10,9 +10,9 @@ import select
 import struct
 from typing import Any, Dict, List
 
-from harness import named_tests
-from harness import zkwire
-from harness.corral_server import CorralServer, wait_for
+from harness import named_tests, zkwire
+from harness.checks import wait_for
+from harness.corral_server import CorralServer
 
 LOG, STATE, CHANGES, CHAPTERS, FORGET = range(1, 6)
 VALUES, WATCH = 2, 16

@@ -6,10 +6,10 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, List, Tuple
 
-from harness import history_wire as h
-from harness import named_tests
-from harness.corral_cli import Cli, equal
-from harness.corral_server import CorralServer, wait_for
+from harness import history_wire as h, named_tests
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli
+from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, Member, NamedPorts
 from harness.fenced import SUPER, SUPER_CONFIG
 
@@ -64,8 +64,7 @@ def return_by_snapshot(ensemble: Ensemble, member: Member) -> None:
 
 
 def test_one_request_reaches_running_stopped_and_emptied_servers() -> None:
-    with Ensemble(3, observers=1, config=CONFIG) as ensemble:
-        ensemble.start().wait_serving()
+    with Ensemble(3, observers=1, config=CONFIG).running() as ensemble:
         leader, (stopped, asked) = ensemble.leader(), ensemble.followers()[:2]
         observer, = ensemble.observers
         leak(leader.address, '/key')
@@ -81,8 +80,7 @@ def test_one_request_reaches_running_stopped_and_emptied_servers() -> None:
 
 
 def test_a_server_that_returns_by_snapshot_redacts_its_old_chapters() -> None:
-    with Ensemble(3, config=CONFIG) as ensemble:
-        ensemble.start().wait_serving()
+    with Ensemble(3, config=CONFIG).running() as ensemble:
         leader, away = ensemble.leader(), ensemble.followers()[0]
         for path in '/key', '/other', '/last':
             leak(leader.address, path)
@@ -95,8 +93,8 @@ def test_a_server_that_returns_by_snapshot_redacts_its_old_chapters() -> None:
 
 
 def test_concurrent_redactions_go_on_beyond_what_the_tree_keeps() -> None:
-    with Ensemble(3, config=CONFIG + 'preAllocSize=1024\n') as ensemble:
-        ensemble.start().wait_serving()
+    with Ensemble(3,
+                  config=CONFIG + 'preAllocSize=1024\n').running() as ensemble:
         leader, (away, other) = ensemble.leader(), ensemble.followers()
         for path in '/key', '/other':
             leak(leader.address, path)
@@ -117,8 +115,7 @@ def test_concurrent_redactions_go_on_beyond_what_the_tree_keeps() -> None:
 
 
 def test_a_restore_keeps_the_redactions() -> None:
-    with Ensemble(3, config=CONFIG) as ensemble:
-        ensemble.start().wait_serving()
+    with Ensemble(3, config=CONFIG).running() as ensemble:
         leader, away = ensemble.leader(), ensemble.followers()[0]
         root = Cli(leader.hosts, CORRAL_AUTH='digest:' + SUPER)
         for path in '/first', '/key', '/last':
@@ -161,8 +158,7 @@ def test_a_redaction_survives_a_server_without_a_history() -> None:
 
 
 def test_a_redaction_by_time_is_replicated_as_a_zxid() -> None:
-    with Ensemble(2, config=CONFIG) as ensemble:
-        ensemble.start().wait_serving()
+    with Ensemble(2, config=CONFIG).running() as ensemble:
         first, second = ensemble.servers
         leak(first.address, '/key')
         redact(first.address, '/key', zxid=0, options=h.BY_TIME, time=2**50)

@@ -10,10 +10,10 @@ import subprocess
 import tempfile
 from typing import Any, Dict, List
 
-from harness import history_wire as h
-from harness import named_tests
-from harness.corral_cli import Cli, equal
-from harness.corral_server import CorralServer, wait_for
+from harness import history_wire as h, named_tests
+from harness.checks import equal, wait_for
+from harness.corral_cli import Cli
+from harness.corral_server import CorralServer
 
 MB = 1 << 20
 

@@ -14,7 +14,8 @@ import subprocess
 import time
 
 from harness import named_tests, zkwire
-from harness.corral_server import CorralServer, wait_for
+from harness.checks import wait_for
+from harness.corral_server import CorralServer
 from harness.programs import CORRAL_DUMP
 
 CONFIG = ('tickTime=2000\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n'

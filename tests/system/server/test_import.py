@@ -19,6 +19,7 @@ import time
 from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
 
 from harness import SOURCE, apache_server, ensemble, named_tests, zkwire
+from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.programs import CORRALD
 
@@ -276,7 +277,7 @@ def test_two_at_once() -> None:
         with subprocess.Popen([CORRALD, '--import', slow, place.config],
                               stdout=subprocess.DEVNULL, text=True,
                               stderr=subprocess.PIPE) as late:
-            ensemble.wait_for(is_read, 'the import to read its last log')
+            wait_for(is_read, 'the import to read its last log')
             corrald('--import', sample, place.config)
             os.close(writers[0])
             said = late.communicate(timeout=60)[1]
@@ -331,20 +332,13 @@ def apache(compression: str) -> apache_server.ApacheServer:
         heap='128m')
 
 
-def end(server: apache_server.ApacheServer) -> None:
-    """As a machine that fails: its files stay as they are."""
-    server.process.kill()
-    server.process.wait()
-
-
 def resume(call: Caller) -> Dict[str, Any]:
     return {'session': call.conn.session, 'password': call.conn.password}
 
 
 def test_there_and_back() -> None:
     """From ZooKeeper to Corral and back to ZooKeeper, with an open session."""
-    if not apache_server.available():
-        raise named_tests.Skip('there is no ZooKeeper')
+    apache_server.require()
     old = apache('gz')
     with Place() as place:
         try:
@@ -352,14 +346,14 @@ def test_there_and_back() -> None:
             call = Caller(old.address)
             fill(call)
             before = tree_of(old.address, **resume(call))
-            end(old)
+            old.kill()
             wrote = os.path.join(old.dir, 'data')
             said = corrald('--import', wrote, place.config)
             assert 'digest of the whole tree is the same' in said, said
             damage(wrote)
             three(wrote, before, resume(call))
         finally:
-            old.stop()
+            old.close()
         with place.serve() as server:
             session = resume(call)
             same(before, tree_of(server.address, **session))
@@ -383,7 +377,7 @@ def back(place: Place, there: Tree, session: Dict[str, Any]) -> None:
         corrald('--export', data, place.config, status=1)
         new.start()
         same(there, tree_of(new.address, **session))
-        end(new)
+        new.kill()
         # It has written the same again, compressed.
         for path in glob.glob(os.path.join(data, 'version-2/snapshot.*')):
             if not path.endswith('.snappy'):
@@ -392,7 +386,7 @@ def back(place: Place, there: Tree, session: Dict[str, Any]) -> None:
                        place.config)
         assert '.snappy, ' in said and 'damaged' not in said, said
     finally:
-        new.stop()
+        new.close()
 
 
 def kill_export(out: str, config: str) -> None:
@@ -470,8 +464,7 @@ def three(wrote: str, before: Tree, session: Dict[str, Any]) -> None:
 
 def test_ensembles() -> None:
     """From three servers of Corral to three of ZooKeeper and back."""
-    if not apache_server.available():
-        raise named_tests.Skip('there is no ZooKeeper')
+    apache_server.require()
     if not os.environ.get('LONG'):
         raise named_tests.Skip('only with LONG=yes in the environment')
     ours = '%s=%s\nsessionPasswords=zookeeper\n' % (SUPER, SUPER_ID)

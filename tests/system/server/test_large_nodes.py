@@ -13,10 +13,10 @@ import tempfile
 from typing import Any, Dict, Optional, Tuple
 
 from harness import named_tests, zkwire
+from harness.checks import wait_for
 from harness.corral_server import CorralServer
-from harness.ensemble import Ensemble, Member, wait_for
+from harness.ensemble import Ensemble, Member
 from harness.programs import CORRALD
-from system.server.test_web_admin import http_port
 
 LIMIT = 10485760
 AROUND = 200  # of the data in a request
@@ -120,7 +120,7 @@ def test_an_import_names_what_nobody_could_read() -> None:
 
 def test_by_http() -> None:
     with CorralServer('admin.serverPort=0\n' + CONFIG) as server:
-        api = http.client.HTTPConnection('127.0.0.1', http_port(server), 30)
+        api = http.client.HTTPConnection('127.0.0.1', server.http_port(), 30)
 
         def ask(method: str, body: Optional[bytes] = None) -> Tuple[int, int]:
             api.request(method, '/v1/node/a?raw' if method == 'GET' else

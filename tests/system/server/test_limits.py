@@ -8,10 +8,10 @@ import struct
 import time
 from typing import Iterator
 
-from harness import named_tests
-from harness import zkwire
+from harness import named_tests, zkwire
+from harness.checks import wait_for
 from harness.corral_cli import Cli
-from harness.corral_server import CorralServer, wait_for
+from harness.corral_server import CorralServer
 
 HELD_MAX = 24 << 20
 ARRIVING = 1 << 16  # threads count what they read before somebody is closed

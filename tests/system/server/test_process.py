@@ -9,7 +9,8 @@ import time
 from typing import Iterator
 
 from harness import named_tests
-from harness.corral_server import CorralServer, wait_for
+from harness.checks import wait_for
+from harness.corral_server import CorralServer
 
 
 def leave_children() -> None:

@@ -14,13 +14,13 @@ from typing import Any, Dict, Iterator, List, Set
 
 from kazoo.client import KazooClient
 
-from harness import SOURCE
-from harness import apache_server
-from harness import named_tests
+from harness import SOURCE, named_tests
 from harness.certificates import Authority
-from harness.corral_server import wait_for
+from harness.checks import wait_for
+from harness.corral_server import ADMIN
+from harness.corral_web import ask
 from harness.ensemble import Ensemble
-from system.server.test_web_admin import ADMIN, ask, http_port
+from harness.server_process import free_port
 
 CONTRIB = os.path.join(SOURCE, 'contrib')
 ALERTS = os.path.join(CONTRIB, 'prometheus', 'alerts.yml')
@@ -63,7 +63,7 @@ class Prometheus:
 
     def __init__(self, ports: List[int]) -> None:
         self.directory = tempfile.mkdtemp(prefix='prometheus-')
-        self.port = apache_server.free_port()
+        self.port = free_port()
         config = os.path.join(self.directory, 'prometheus.yml')
         with open(config, 'w') as file:
             file.write('''
@@ -101,7 +101,7 @@ scrape_configs:
             return []
         if answer.status == 503:
             return []
-        told = answer.json()
+        told = answer.json
         assert told['status'] == 'success', (expr, told)
         result = told['data']['result']
         assert isinstance(result, list)
@@ -125,7 +125,7 @@ def test_every_name_is_served() -> None:
 def served_by_a_leader(config: str) -> str:
     with Ensemble(3, config=ADMIN + config) as ensemble:
         ensemble.start()
-        return ask(http_port(ensemble.leader()), '/metrics').text
+        return ask(ensemble.leader().http_port(), '/metrics').text
 
 
 def test_rules_with_promtool() -> None:
@@ -146,7 +146,7 @@ def test_expressions_of_contrib() -> None:
                    stdout=subprocess.DEVNULL, timeout=60)
     with Ensemble(3, config=ADMIN) as ensemble:
         ensemble.start()
-        ports = [http_port(m) for m in ensemble.servers]
+        ports = [m.http_port() for m in ensemble.servers]
         client = KazooClient(ensemble.leader().hosts, timeout=20)
         client.start(timeout=30)
         client.create('/a', b'')

@@ -7,12 +7,9 @@ aborts the process if the reply has no body."""
 import subprocess
 from typing import List
 
-from harness import dropin
-from harness import libcorral
-from harness import named_tests
-from harness import zkwire
-from harness.corral_cli import equal
-from harness.corral_server import CorralServer, wait_for
+from harness import dropin, libcorral, named_tests, zkwire
+from harness.checks import equal, wait_for
+from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 from harness.libcorral import BAD_ARGUMENTS, MARSHALLING_ERROR, OK
 
@@ -56,8 +53,8 @@ def test_too_expensive() -> None:
 
 
 def test_read_only_server() -> None:
-    with Ensemble(config='readonlymode.enabled=true\ntickTime=200\n') as e:
-        e.start().wait_serving()
+    with Ensemble(
+            config='readonlymode.enabled=true\ntickTime=200\n').running() as e:
         survivor = e.servers[0]
         for member in e.servers[1:]:
             member.kill()

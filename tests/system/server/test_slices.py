@@ -10,7 +10,8 @@ import threading
 import time
 
 from harness import named_tests, zkwire
-from harness.corral_server import CorralServer, wait_for
+from harness.checks import wait_for
+from harness.corral_server import CorralServer
 
 SHORT = bool(os.environ.get('ASAN_OPTIONS'))
 NAMES = 100000 if SHORT else 1000000

@@ -14,7 +14,8 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError, NodeExistsError
 
 from harness import named_tests
-from harness.corral_server import CorralServer, RawClient, wait_for
+from harness.checks import wait_for
+from harness.corral_server import CorralServer, RawClient
 from harness.programs import CORRALD
 
 OPEN_ACL = struct.pack(">ii", 1, 31) + b"\0\0\0\5world\0\0\0\6anyone"

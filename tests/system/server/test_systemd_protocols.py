@@ -14,9 +14,10 @@ import tempfile
 from typing import Dict, Iterator, List
 
 from harness import named_tests
-from harness.corral_server import CorralServer, next_line
+from harness.corral_server import CorralServer
+from harness.notify_socket import Manager
+from harness.processes import next_line
 from harness.programs import CORRAL, CORRALD
-from system.server.test_service import Manager
 
 UNIT = {'INVOCATION_ID': '1', 'MANAGERPID': str(os.getpid())}
 # Reports each SIGTERM, and exits at the end of its standard input.

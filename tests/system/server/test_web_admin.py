@@ -13,65 +13,25 @@ import ssl
 import subprocess
 import tempfile
 import threading
-from typing import (Any, Dict, Iterator, List, NamedTuple, Optional, Protocol,
-                    Set, Tuple)
+from typing import Any, Dict, Iterator, List, Optional, Set, Tuple
 
 from kazoo.client import KazooClient
 
 from harness import apache_server, named_tests
 from harness.certificates import Authority
-from harness.corral_server import CorralServer, RawClient, wait_for
+from harness.checks import wait_for
+from harness.corral_server import ADMIN, CorralServer, RawClient
+from harness.corral_web import ask
 from harness.ensemble import Ensemble
 from harness.programs import CORRAL
+from harness.server_process import free_port
 
-ADMIN = 'admin.serverPort=0\n'
 WORDS = '4lw.commands.whitelist=*\n'
 # What only Apache's process has, and what its answer holds by accident: the
 # state of a Java object.
 NOT_OURS = re.compile(
     r'environment\.(java|jvm|os|user|zookeeper|host)\.|system_properties\.|'
     r'monitor\.|.*reachable|.*wildcard_addresses')
-
-
-class Answer(NamedTuple):
-    status: int
-    type: Optional[str]
-    text: str
-
-    def json(self) -> Dict[str, Any]:
-        value = json.loads(self.text)
-        assert isinstance(value, dict)
-        return value
-
-
-def ask(port: int, path: str, method: str = 'GET',
-        headers: Optional[Dict[str, str]] = None,
-        body: Optional[str] = None) -> Answer:
-    connection = http.client.HTTPConnection('127.0.0.1', port, timeout=30)
-    try:
-        connection.request(method, path, body, headers or {})
-        response = connection.getresponse()
-        return Answer(response.status, response.getheader('Content-Type'),
-                      response.read().decode())
-    finally:
-        connection.close()
-
-
-class Logs(Protocol):
-    def log_text(self) -> str: ...
-
-
-def http_port(server: Logs) -> int:
-    """Which it says after it serves."""
-    ports: List[str] = []
-
-    def said() -> bool:
-        ports[:] = re.findall(r'event=http_open what=admin .*port=(\d+)',
-                              server.log_text())
-        return bool(ports)
-
-    wait_for(said, 'the port of its pages')
-    return int(ports[-1])
 
 
 def fields(value: Any, path: str) -> Iterator[str]:
@@ -97,9 +57,9 @@ def all_fields(port: int) -> Set[str]:
                           '/migrate_order')):
             continue
         answer = ask(port, link + '?traceMask=306')
-        assert answer.status == 200 and \
-            answer.type == 'application/json', (link, answer)
-        found.update(fields(answer.json(), link.rpartition('/')[2]))
+        assert answer.status == 200 and answer.headers['Content-Type'] == \
+            'application/json', (link, answer)
+        found.update(fields(answer.json, link.rpartition('/')[2]))
     return found
 
 
@@ -121,13 +81,13 @@ def test_fields_are_apaches() -> None:
     if not apache_server.available():
         print('skipped: Apache ZooKeeper is not installed')
         return
-    port = apache_server.free_port()
+    port = free_port()
     with apache_server.ApacheServer(config=(
             'admin.enableServer=true', 'admin.serverPort=%d' % port,
             'admin.serverAddress=127.0.0.1')) as apache:
         theirs = with_clients('127.0.0.1:%d' % apache.port, port)
     with CorralServer(ADMIN) as server:
-        ours = with_clients(server.hosts, http_port(server))
+        ours = with_clients(server.hosts, server.http_port())
     missing = {name for name in theirs - ours if not NOT_OURS.match(name)}
     assert not missing, missing
     for name in ('monitor.znode_count', 'monitor.avg_latency',
@@ -141,7 +101,7 @@ def test_fields_are_apaches() -> None:
 def test_commands_that_change_something() -> None:
     with CorralServer(ADMIN + WORDS +
                       'administrators=ip:127.0.0.1\n') as server:
-        port = http_port(server)
+        port = server.http_port()
         shed = '/commands/shed_connections'
         body = '{"percentage": 50}'
         client = KazooClient(server.hosts, timeout=20)
@@ -152,16 +112,16 @@ def test_commands_that_change_something() -> None:
         assert ask(port, shed, 'POST', None, body).status == 401
         assert ask(port, shed, 'POST', {'Authorization': 'x509'},
                    body).status == 401
-        wait_for(lambda: len(ask(port, '/commands/cons').json()
+        wait_for(lambda: len(ask(port, '/commands/cons').json
                              ['connections']) == 4, 'all connections')
         answer = ask(port, shed, 'POST', {'Authorization': 'ip'}, body)
-        assert answer.json()['connections_shed'] == 2, answer
+        assert answer.json['connections_shed'] == 2, answer
         wait_for(lambda: client.connected and client.exists('/') is not None,
                  'the client to come back')
         assert client.client_id == session
         answer = ask(port, shed, 'POST', {'Authorization': 'digest a:b'}, body)
         assert answer.status == 403, answer
-        assert ask(port, '/commands/stmk?traceMask=5').json()['tracemask'] == 5
+        assert ask(port, '/commands/stmk?traceMask=5').json['tracemask'] == 5
         assert server.word('gtmk') == '5'
         assert ask(port, '/commands/ruok', 'DELETE').status == 405
         assert ask(port, '/commands/snapshot', 'GET',
@@ -176,7 +136,7 @@ def test_pages_of_other_sites_change_nothing() -> None:
     """By GET, as an image's address; a link that somebody follows may."""
     changes = ('stat_reset', 'crst', 'orst', 'stmk?traceMask=7')
     with CorralServer(ADMIN + WORDS) as server:
-        port = http_port(server)
+        port = server.http_port()
         for path in changes + ('snapshot',):
             for name, value in (('Sec-Fetch-Site', 'cross-site'),
                                 ('Sec-Fetch-Site', 'same-site'),
@@ -224,7 +184,7 @@ def test_tls() -> None:
                 authority.issue('server'), authority.file)
         config += 'administrators=x509:CN=alice\n'
         with CorralServer(config + 'admin.portUnification=true\n') as server:
-            port = http_port(server)
+            port = server.http_port()
             assert ask(port, '/livez').text == 'ok'
             told = ask_tls(port, authority)
             assert told['error'] == 'Not authenticated', told
@@ -235,7 +195,7 @@ def test_tls() -> None:
                      told['serial'], 'the new certificate')
         with CorralServer(config + 'admin.forceHttps=true\n'
                           'admin.needClientAuth=true\n') as server:
-            port = http_port(server)
+            port = server.http_port()
             assert ask_tls(port, authority, alice)['command'] == \
                 'shed_connections'
             for refused in (lambda: ask_tls(port, authority),
@@ -264,7 +224,7 @@ def test_dump_for_a_slow_reader_is_whole() -> None:
     name = 'x' * 1000
     with CorralServer(ADMIN + 'jute.maxbuffer=16777216\n') as server, \
             RawClient(server.address) as watcher:
-        port = http_port(server)
+        port = server.http_port()
         client = KazooClient(server.hosts, timeout=20)
         client.start(timeout=30)
         watcher.connect(30000)
@@ -284,8 +244,7 @@ def test_dump_for_a_slow_reader_is_whole() -> None:
         paths = json.loads(slow.getresponse().read())['path_to_session_ids']
         assert len(paths) == count
         thread.join(60)
-        assert answers and len(answers[0].json()['path_to_session_ids']) == \
-            count
+        assert answers and len(answers[0].json['path_to_session_ids']) == count
         assert server.slow_steps() == []
         client.stop()
         client.close()
@@ -327,10 +286,10 @@ def test_how_servers_are_that_speak_tls_alone() -> None:
                 ADMIN + 'admin.unrestrictedApi=true\n'
                 'secureClientPort=%d\nssl.keyStore.location=%s\n'
                 'ssl.keyStore.passwordPath=%s\nssl.trustStore.location=%s\n' %
-                (apache_server.free_port(), store, password,
+                (free_port(), store, password,
                  authority.file)) as server:
-            port = http_port(server)
-            told = ask(port, '/v1/ensemble').json()
+            port = server.http_port()
+            told = ask(port, '/v1/ensemble').json
             assert told['servers'][0]['role'] == 'standalone', told
             assert ask(port, '/v1/node/').status == 200
 
@@ -346,17 +305,17 @@ def test_pages_and_status_of_an_ensemble() -> None:
     with Ensemble(3, config=ADMIN) as ensemble:
         ensemble.start()
         leader = ensemble.leader()
-        ports = {m.id: http_port(m) for m in ensemble.servers}
+        ports = {m.id: m.http_port() for m in ensemble.servers}
         for member in ensemble.servers:
             port = ports[member.id]
             wait_for(lambda: ask(port, '/readyz').status == 200, 'readiness')
-            told = ask(port, '/commands/leader').json()
+            told = ask(port, '/commands/leader').json
             assert told['leader_id'] == leader.id, told
             assert told['is_leader'] == (member is leader), told
-            state = ask(port, '/commands/zabstate').json()
+            state = ask(port, '/commands/zabstate').json
             assert state['zabstate'] == 'broadcast', state
             assert state['myid'] == member.id, state
-            assert len(ask(port, '/commands/voting_view').json()
+            assert len(ask(port, '/commands/voting_view').json
                        ['current_config']) == 3
             text = ask(port, '/metrics').text
             role = 'leader' if member is leader else 'follower'
@@ -377,7 +336,7 @@ def test_pages_and_status_of_an_ensemble() -> None:
         # Alone it knows how many others there are, but not where.
         status, told = corral_status(followers[1].hosts)
         assert (status, told['whole'], told['missing']) == (1, False, 2), told
-        told = ask(ports[followers[1].id], '/v1/ensemble').json()
+        told = ask(ports[followers[1].id], '/v1/ensemble').json
         assert (told['whole'], told['missing']) == (False, 2), told
         followers[1].pause()
         wait_for(lambda: corral_status(leader.hosts)[0] == 7, 'no quorum')
@@ -396,7 +355,7 @@ def test_pages_and_status_of_an_ensemble() -> None:
         assert max(len(line) for line in wide.splitlines()) <= 120, wide
         # Without a quorum it says what helps; the API does, too.
         status, told = corral_status(hosts)
-        api = ask(port, '/v1/ensemble').json()
+        api = ask(port, '/v1/ensemble').json
         assert status == 7, told
         assert told['voters'] == api['voters'] == 3, (told, api)
         for answer in (told, api):

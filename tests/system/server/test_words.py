@@ -10,9 +10,9 @@ import threading
 
 from kazoo.client import KazooClient
 
-from harness import apache_server
-from harness import named_tests
-from harness.corral_server import CorralServer, RawClient, wait_for
+from harness import apache_server, named_tests
+from harness.checks import wait_for
+from harness.corral_server import CorralServer, RawClient
 from harness.ensemble import Ensemble
 
 WORDS = ('ruok isro srvr stat cons crst srst conf envi dump wchs wchc wchp dirs '
@@ -263,9 +263,7 @@ def words_of_roles(kind):
     """{role: {word: answer}}, each checked against the forms."""
     got = {}
     with Ensemble(servers=3, observers=1, kind=kind,
-                  config='tickTime=2000\n') as ensemble:
-        ensemble.start()
-        ensemble.wait_serving()
+                  config='tickTime=2000\n').running() as ensemble:
         for role, server in role_of_each(ensemble):
             wait_for(lambda: server.metrics()['zk_global_sessions'] == '0',
                      'the sessions of the last role to go')
@@ -354,9 +352,7 @@ def test_words_without_a_quorum():
         if kind == 'apache' and not apache_server.available():
             print('not compared: Apache ZooKeeper is not installed')
             return
-        with Ensemble(servers=3, kind=kind) as ensemble:
-            ensemble.start()
-            ensemble.wait_serving()
+        with Ensemble(servers=3, kind=kind).running() as ensemble:
             last = ensemble.servers[1]
             for server in ensemble.servers:
                 if server is not last:
@@ -382,9 +378,7 @@ def test_words_of_a_read_only_server():
             return
         how = {'config': 'readonlymode.enabled=true\n'} if kind == 'corral' \
             else {'args': ['-Dreadonlymode.enabled=true']}
-        with Ensemble(servers=3, kind=kind, **how) as ensemble:
-            ensemble.start()
-            ensemble.wait_serving()
+        with Ensemble(servers=3, kind=kind, **how).running() as ensemble:
             last = ensemble.servers[2]
             for server in ensemble.servers[:2]:
                 server.kill()
@@ -404,9 +398,7 @@ def test_words_of_a_read_only_server():
 
 
 def test_peers_in_mntr():
-    with Ensemble(servers=3, observers=1, first_id=0) as ensemble:
-        ensemble.start()
-        ensemble.wait_serving()
+    with Ensemble(servers=3, observers=1, first_id=0).running() as ensemble:
         leader = ensemble.leader()
         follower = ensemble.followers()[0]
 
@@ -426,7 +418,7 @@ def test_peers_in_mntr():
 
 
 def quota_metrics(server):
-    client = KazooClient(hosts='%s:%d' % server.address, timeout=10)
+    client = KazooClient(hosts=server.hosts, timeout=10)
     client.start(timeout=20)
     for path, limits in (('/q', b'count=5,bytes=-1'),
                          ('/deep/er', b'count=5,bytes=77=;byteHardLimit=88;'

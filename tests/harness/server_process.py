@@ -1,0 +1,185 @@
+"""What every server under test has in common, whether it is a standalone
+corrald, a member of an ensemble, or Apache ZooKeeper."""
+
+import os
+import re
+import signal
+import socket
+import subprocess
+import time
+from pathlib import Path
+from typing import Any, Dict, List, Optional, Tuple
+
+from harness import processes
+from harness.checks import ServerFailed, wait_for
+from harness.programs import CORRAL
+
+
+def free_port() -> int:
+    with socket.socket() as s:
+        s.bind(('127.0.0.1', 0))
+        return int(s.getsockname()[1])
+
+
+def listens(address: Tuple[str, int]) -> bool:
+    try:
+        socket.create_connection(address, 5).close()
+        return True
+    except OSError:
+        return False
+
+
+class ServerProcess:
+    """A subclass starts the process, and sets the attributes below."""
+
+    host = '127.0.0.1'
+    port = 0
+    directory: str
+    data_dir: str
+    log_path: str
+    process: Any = None
+    paused = False
+    word_deadline_s = 20.0
+
+    @property
+    def address(self) -> Tuple[str, int]:
+        return self.host, self.port
+
+    @property
+    def hosts(self) -> str:
+        """The connection string for clients, such as "127.0.0.1:2181"."""
+        return '%s:%d' % self.address
+
+    @property
+    def pid(self) -> int:
+        return int(self.process.pid)
+
+    def alive(self) -> bool:
+        return self.process is not None and self.process.poll() is None
+
+    def stop(self, deadline_s: float = 20.0) -> Optional[int]:
+        """Sends SIGTERM. Corral exits with 0 after a clean shutdown."""
+        return self.signal(signal.SIGTERM, deadline_s)
+
+    def kill(self) -> Optional[int]:
+        return self.signal(signal.SIGKILL)
+
+    def signal(self, number: int, deadline_s: float = 20.0) -> Optional[int]:
+        """Terminates the server with a signal. Returns the exit status, or
+        None if the server was never started."""
+        if self.process is None:
+            return None
+        if self.alive():
+            if number != signal.SIGKILL:
+                self.resume()
+            self.process.send_signal(number)
+        return self.wait_exit(deadline_s)
+
+    def wait_exit(self, deadline_s: float = 20.0) -> int:
+        try:
+            status: int = self.process.wait(deadline_s)
+        except subprocess.TimeoutExpired:
+            processes.end_hard(self.process)
+            raise self.failure('did not exit within %.0f s' % deadline_s)
+        self.paused = False
+        return status
+
+    def wait_until(self, condition: Any, what: str, deadline_s: float) -> Any:
+        """Works like wait_for(), but fails as soon as the server exits, and
+        includes the end of the log in the error."""
+        def poll() -> Any:
+            value = condition()
+            if not value and not self.alive():
+                raise ServerFailed('exited with status %s' % (
+                    self.process and self.process.returncode))
+            return value
+
+        try:
+            return wait_for(poll, what, deadline_s)
+        except ServerFailed as e:
+            raise self.failure(str(e))
+
+    def failure(self, text: str) -> ServerFailed:
+        return ServerFailed('%r: %s\n%s' % (self, text,
+                                            self.log_text()[-4000:]))
+
+    def pause(self) -> None:
+        self.process.send_signal(signal.SIGSTOP)
+        self.paused = True
+
+    def resume(self) -> None:
+        self.process.send_signal(signal.SIGCONT)
+        self.paused = False
+
+    def word(self, word: str, deadline_s: Optional[float] = None) -> str:
+        """Returns the reply to a four-letter command, or raises OSError."""
+        deadline_s = deadline_s or self.word_deadline_s
+        end = time.monotonic() + deadline_s
+        parts: List[bytes] = []
+        with socket.create_connection(self.address, deadline_s) as s:
+            s.sendall(word.encode())
+            while (left := end - time.monotonic()) > 0:
+                s.settimeout(left)
+                parts.append(s.recv(65536))
+                if not parts[-1]:
+                    return b''.join(parts).decode('utf-8', 'replace')
+        raise socket.timeout('%r: no reply to %s' % (self, word))
+
+    def _fields(self, word: str, pattern: str,
+                deadline_s: Optional[float] = None) -> Dict[str, str]:
+        if not self.alive() or self.paused:
+            return {}
+        try:
+            return dict(re.findall(pattern, self.word(word, deadline_s), re.M))
+        except OSError:
+            return {}
+
+    def info(self, deadline_s: float = 1.0) -> Dict[str, str]:
+        """Returns the fields of srvr, or {} unless the server is serving."""
+        return self._fields('srvr', r'^([^:\n]+): (.*)$', deadline_s)
+
+    def metrics(self) -> Dict[str, str]:
+        """Returns the fields of mntr, or {} unless the server is serving."""
+        return self._fields('mntr', r'^([^\t\n]*)\t(.*)$')
+
+    def mode(self) -> Optional[str]:
+        """Returns the role, such as "leader" or "standalone", or None."""
+        return self.info().get('Mode')
+
+    def http_port(self) -> int:
+        """Waits until Corral has logged its HTTP port, and returns it."""
+        return int(wait_for(
+            lambda: re.findall(r'event=http_open what=admin .*port=(\d+)',
+                               self.log_text()), 'the HTTP port')[-1])
+
+    @property
+    def operator_file(self) -> str:
+        return os.path.join(self.data_dir, 'operator.auth')
+
+    def operator_login(self) -> str:
+        """Returns the operator credentials as USER:PASSWORD."""
+        return Path(self.operator_file).read_text().strip().partition(':')[2]
+
+    def corral(self, *words: str, status: int = 0) -> str:
+        """Runs corral with the operator credentials. Returns its output."""
+        done = processes.capture([CORRAL, '-s', self.hosts, '--auth-file',
+                                  self.operator_file, *words], status,
+                                 timeout=120)
+        return done.stdout + done.stderr
+
+    def log_text(self) -> str:
+        try:
+            return Path(self.log_path).read_text(errors='replace')
+        except FileNotFoundError:
+            return ''
+
+    def cpu_s(self) -> float:
+        """Returns the CPU seconds that the process has used so far."""
+        fields = processes.stat_fields(self.pid)
+        return (int(fields[11]) + int(fields[12])) / os.sysconf('SC_CLK_TCK')
+
+    def rss_bytes(self) -> int:
+        return processes.rss_bytes(self.pid)
+
+    def fd_count(self) -> int:
+        return len(os.listdir('/proc/%d/fd' % self.pid))
