@@ -31,8 +31,7 @@ STEP = 100
 
 def fill(server, prefix='/n'):
     """A few thousand records; the last ones are in the log only."""
-    conn = zkwire.Conn(server.address)
-    assert conn.handshake(timeout=40000)
+    conn = zkwire.open_session(server.address, timeout=40000)
     requests = [('create', dict(path=prefix + '%d' % i, data=b'd%d' % i * 40))
                 for i in range(3000)]
     requests += [('setData', dict(path=prefix + '%d' % i, data=b's%d' % i * 50))
@@ -43,16 +42,15 @@ def fill(server, prefix='/n'):
         for xid, (op, fields) in enumerate(part, at + 1):
             conn.send_request(xid, op, **fields)
         for _ in part:
-            assert conn.read_reply()[2] == 0
+            assert conn.read_reply().err == 0
     conn.close()
 
 
 def contents(server):
     """Everything below /, as the server serves it."""
-    conn = zkwire.Conn(server.address)
-    assert conn.handshake(timeout=40000)
-    reply, _ = conn.call(1, 'getChildren', path='/')
-    names = sorted(n.decode() for n in reply[3]['names'])
+    conn = zkwire.open_session(server.address, timeout=40000)
+    reply = conn.ask('getChildren', path='/')
+    names = sorted(n.decode() for n in reply.body['names'])
     found = {}
     for at in range(0, len(names), 100):
         part = names[at:at + 100]
@@ -63,7 +61,7 @@ def contents(server):
             assert err == 0, (name, err)
             found[name] = (body['data'], body['stat']['version'],
                            body['stat']['czxid'], body['stat']['mzxid'])
-    conn.call(1, 'closeSession')
+    conn.ask('closeSession')
     conn.close()
     return found
 

@@ -47,11 +47,11 @@ def walk(wire: h.Wire, top: bytes) -> Tuple[Optional[int], Tree]:
     while paths:
         replies = wire.each([(op, {'path': path}) for path in paths
                              for op in ('getData', 'getACL', 'getChildren')])
-        zxids |= {zxid for zxid, _, _ in replies}
+        zxids |= {reply.zxid for reply in replies}
         below = []
         for i, path in enumerate(paths):
-            (_, error, node), (_, _, acl), (_, _, names) = replies[3 * i:][:3]
-            if not error and acl and names:
+            node, acl, names = (reply.body for reply in replies[3 * i:][:3])
+            if node and acl and names:
                 tree[path] = node['data'], node['stat'], acl['acl']
                 below += [path.rstrip(b'/') + b'/' + name
                           for name in names['names']]
@@ -90,7 +90,7 @@ class Follower:
                 return False
             elif not entry['flags'] & h.NAME_ONLY:
                 self.nodes[path] = self.kept(entry['data'], entry['stat'])
-            if entry['kind'] == h.APPEARED and not self.apply(wire, wire.ask(
+            if entry['kind'] == h.APPEARED and not self.apply(wire, wire.query(
                     h.STATE, path, zxid=entry['zxid'], depth=h.ALL,
                     options=h.VALUES)):
                 return False
@@ -99,14 +99,14 @@ class Follower:
     def step(self, wire: h.Wire) -> str:
         if self.place is None:
             self.nodes = {}
-            self.place = wire.must('sync', path='/')[0]
-            answer = wire.ask(h.STATE, self.path, zxid=self.place,
-                              depth=h.ALL, options=h.VALUES)
+            self.place = wire.must('sync', path='/').zxid
+            answer = wire.query(h.STATE, self.path, zxid=self.place,
+                                depth=h.ALL, options=h.VALUES)
             if not self.apply(wire, answer):
                 self.place = None
             return 'followers that read all'
-        answer = wire.ask(h.CHANGES, self.path, zxid=self.place, depth=h.ALL,
-                          options=h.VALUES, limit=40)
+        answer = wire.query(h.CHANGES, self.path, zxid=self.place, depth=h.ALL,
+                            options=h.VALUES, limit=40)
         if not self.apply(wire, answer):
             self.place = None
             return self.step(wire)
@@ -166,18 +166,20 @@ class Run:
         with h.Wire(member.address, SUPER, source, 4000) as wire:
             self.note(wire.each(requests[:WRITES // 2]), who)
             wire.must('auth', scheme='digest', auth=name + ':pw')
-            wire.send(requests[WRITES // 2:])
+            wire.send_each(requests[WRITES // 2:])
             yield
             try:
                 for op, _ in requests[WRITES // 2:]:
                     reply = wire.take(op)
-                    assert may_fail or reply[1] in (0, -101, -108, -110, -111)
+                    assert may_fail or reply.err in (
+                        0, zkwire.NO_NODE, zkwire.NO_CHILDREN_FOR_EPHEMERALS,
+                        zkwire.NODE_EXISTS, zkwire.NOT_EMPTY)
                     self.note([reply], who + ',digest:' + name)
             except OSError:
                 assert may_fail
 
-    def note(self, replies: List[h.Reply], who: str) -> None:
-        for zxid, _, body in replies:
+    def note(self, replies: List[zkwire.Reply], who: str) -> None:
+        for _, zxid, _, body in replies:
             if body.get('stat', {}).get('mzxid') == zxid:
                 self.whos[zxid] = who.encode()
                 self.times[zxid] = body['stat']['mtime']
@@ -241,7 +243,7 @@ class Run:
         def takes_writes() -> bool:
             self.start_all()
             with h.Wire(self.ensemble.leader().address, SUPER) as wire:
-                return wire.each([('setData', {'path': '/'})])[0][1] == 0
+                return wire.each([('setData', {'path': '/'})])[0].err == 0
 
         wait_for(takes_writes, 'writes to be taken again', 60)
 
@@ -317,8 +319,8 @@ class Run:
     # ---- questions
 
     def check_state(self, member: Member, wire: h.Wire, zxid: int) -> None:
-        answer = wire.ask(h.STATE, '/', zxid=zxid, depth=h.ALL,
-                          options=h.VALUES | h.EXACT_ACLS)
+        answer = wire.query(h.STATE, '/', zxid=zxid, depth=h.ALL,
+                            options=h.VALUES | h.EXACT_ACLS)
         assert answer['error'] == 0, answer
         if answer['outcome'] != h.ANSWERED:
             self.counts['states unknown'] += 1

@@ -123,30 +123,24 @@ class Client:
         if not self.conn.handshake(timeout=40000):
             raise Lost('a new session was refused')
         self.session = (self.conn.session, self.conn.password)
-        self.xid = 0
-        reply, _ = self.call('create', path=self.root)
-        if reply[2] not in (0, -110):
+        reply = self.conn.ask('create', path=self.root)
+        if reply.err not in (0, zkwire.NODE_EXISTS):
             raise Lost('%s: %r' % (self.root, reply))
-        reply, _ = self.call('create', path='/e%s-%x' % (
+        reply = self.conn.ask('create', path='/e%s-%x' % (
             self.root[1:], self.conn.session), flags=1)
-        if reply[2] != 0:
+        if reply.err != 0:
             raise Lost('ephemeral: %r' % (reply,))
-        self.ephemeral = reply[3]['path']
-        self.first_xid = self.xid + 1
+        self.ephemeral = reply.body['path']
+        self.first_xid = self.conn.xid + 1
         self.conn.sock.setblocking(False)
-
-    def call(self, op, **fields):
-        self.xid += 1
-        return self.conn.call(self.xid, op, **fields)
 
     def push(self):
         """Sends until DEPTH requests are on their way."""
         out = b''
         while len(self.sent) - self.acked < DEPTH:
             op, fields, change = self.ahead.next()
-            self.xid += 1
-            self.conn.ops[self.xid] = op
-            out += zkwire.request(self.xid, op, **fields)
+            self.conn.ops[self.conn.next_xid()] = op
+            out += zkwire.request(self.conn.xid, op, **fields)
             self.sent.append(change)
         if out:
             self.conn.sock.setblocking(True)
@@ -201,15 +195,15 @@ class Client:
                               password=self.session[1]):
             raise Lost('%s: its session is gone' % self.root)
         found = {}
-        reply, _ = conn.call(1, 'getChildren2', path=self.root)
-        if reply[2] != 0:
+        reply = conn.ask('getChildren2', path=self.root)
+        if reply.err != 0:
             raise Lost('%s: %r' % (self.root, reply))
-        stat = reply[3]['stat']
-        names = [name.decode() for name in reply[3]['names']]
+        stat = reply.body['stat']
+        names = [name.decode() for name in reply.body['names']]
         for xid, name in enumerate(names):
             reply, _ = conn.call(2 + xid, 'getData',
                                  path=self.root + '/' + name)
-            found[name] = [reply[3]['data'], reply[3]['stat']['version']]
+            found[name] = [reply.body['data'], reply.body['stat']['version']]
         sequence = (stat['cversion'] + stat['numChildren']) // 2
         k = 0
         while not (k >= self.acked and found == self.behind.nodes and
@@ -221,10 +215,10 @@ class Client:
             self.behind.apply(self.sent[k])
             k += 1
         # The ephemeral lives as its session does, and goes with it.
-        reply, _ = conn.call(1, 'exists', path=self.ephemeral)
-        if reply[2] != 0:
+        reply = conn.ask('exists', path=self.ephemeral)
+        if reply.err != 0:
             raise Lost('%s: its ephemeral is gone' % self.root)
-        conn.call(2, 'closeSession')
+        conn.ask('closeSession')
         conn.close()
         behind = self.behind
         behind.random.setstate(self.ahead.random.getstate())
@@ -379,26 +373,25 @@ def disk_full():
     with World(reserve=reserve, sync_delay_us=0) as world:
         world.disk.free_bytes(160 << 20)
         world.server.start()
-        conn = zkwire.Conn(world.server.address)
-        conn.handshake(timeout=40000)
+        conn = zkwire.open_session(world.server.address, timeout=40000)
         xid, made, refused = 0, 0, None
         data = bytes(100000)
         while refused is None and made < 2000:
             xid += 1
             reply, _ = conn.call(xid, 'create', path='/n%d' % made, data=data)
-            if reply[2] == 0:
+            if reply.err == 0:
                 made += 1
             else:
-                refused = reply[2]
-        if refused != -125:
+                refused = reply.err
+        if refused != zkwire.QUOTA_EXCEEDED:
             raise Lost('a full disk answers %r after %d creates' % (refused,
                                                                     made))
         reply, _ = conn.call(xid + 1, 'getData', path='/n0')
-        if reply[2] != 0:
+        if reply.err != 0:
             raise Lost('no reads on a full disk: %r' % (reply,))
         for i in range(min(made, 50)):
             reply, _ = conn.call(xid + 2 + i, 'delete', path='/n%d' % i)
-            if reply[2] != 0:
+            if reply.err != 0:
                 raise Lost('no deletes on a full disk: %r' % (reply,))
         xid += 100
         world.disk.free_bytes(1 << 40)
@@ -408,28 +401,27 @@ def disk_full():
             nonlocal xid
             xid += 1
             reply, _ = conn.call(xid, 'create', path='/m%d' % xid, data=data)
-            if reply[2] == 0:
+            if reply.err == 0:
                 paths.append('/m%d' % xid)
-            return reply[2]
+            return reply.err
 
         wait_for(lambda: create() == 0, 'writes after space came back')
         # And a start on a full disk.
         world.server.kill()
         world.disk.free_bytes(0)
         world.server.start()
-        conn = zkwire.Conn(world.server.address)
-        conn.handshake(timeout=40000)
-        reply, _ = conn.call(1, 'getData', path='/n50')
-        if reply[2] != 0:
+        conn = zkwire.open_session(world.server.address, timeout=40000)
+        reply = conn.ask('getData', path='/n50')
+        if reply.err != 0:
             raise Lost('after a start on a full disk: %r' % (reply,))
         # The start can free space by dropping the history and obsolete
         # checkpoint files, so fill the disk again before deleting everything.
-        if not any(create() == -125 for _ in range(2000)):
+        if not any(create() == zkwire.QUOTA_EXCEEDED for _ in range(2000)):
             raise Lost('no write was refused after a start on a full disk')
         for path in list(paths):
             xid += 1
             reply, _ = conn.call(xid, 'delete', path=path)
-            if reply[2] != 0:
+            if reply.err != 0:
                 raise Lost('no deletes on a full disk: %r' % (reply,))
         wait_for(lambda: create() == 0, 'room by deletes')
         world.disk.free_bytes(1 << 40)

@@ -74,7 +74,7 @@ class Writer:
                 self.number += 1
             for name in names:
                 reply = conn.read_reply(DEADLINE_S)
-                check(reply is not None and reply[2] == 0,
+                check(reply is not None and reply.err == 0,
                       'not written: %s: %r' % (name, reply))
                 self.acknowledged.add(name)
         conn.call(count + 1, 'closeSession')

@@ -31,7 +31,7 @@ def _dump(conn, timeout_s):
         raise Unreadable('no session')
     xid = 1
     reply, _ = conn.call(xid, 'sync', path='/')
-    if reply is None or reply[2] != 0:
+    if reply is None or reply.err != 0:
         raise Unreadable('sync: %r' % (reply,))
     tree = {}
     todo = collections.deque(['/'])
@@ -46,14 +46,14 @@ def _dump(conn, timeout_s):
         first = min(waiting)
         path = waiting.pop(first)
         replies = [conn.read_reply(timeout_s) for _ in range(3)]
-        if None in replies or [r[0] for r in replies] != [first, first + 1,
-                                                         first + 2]:
+        if None in replies or [r.xid for r in replies] != [first, first + 1,
+                                                           first + 2]:
             raise Unreadable('%s: %r' % (path, replies))
-        if any(r[2] == -101 for r in replies):
+        if any(r.err == zkwire.NO_NODE for r in replies):
             continue  # it went while we looked
-        if any(r[2] != 0 for r in replies):
+        if any(r.err != 0 for r in replies):
             raise Unreadable('%s: %r' % (path, replies))
-        data, acl, children = (r[3] for r in replies)
+        data, acl, children = (r.body for r in replies)
         names = sorted(name.decode('utf-8', 'replace')
                        for name in children['names'])
         tree[path] = (data['data'], sorted(acl['acl']),

@@ -193,12 +193,12 @@ def dump(address, top='/', deadline_s=DUMP_DEADLINE_S, changing=False):
     try:
         if not conn.handshake(timeout=30000):
             raise ConnectionError('%s:%d gives no session' % address)
-        if conn.call(1, 'sync', path='/')[0] is None:
+        if conn.ask('sync', path='/') is None:
             raise ConnectionError('%s:%d closed' % address)
         return walk(conn, top, time.monotonic() + deadline_s, changing)
     finally:
         try:
-            conn.call(2, 'closeSession')
+            conn.ask('closeSession')
         except OSError:
             pass
         conn.close()
@@ -220,19 +220,19 @@ def walk(conn, top, deadline, changing):
         reply = conn.read_reply(max(0.01, deadline - time.monotonic()))
         if reply is None:
             raise ConnectionError('closed while the tree was read')
-        path, op = flying.pop(reply[0]), conn.ops.pop(reply[0])
-        if reply[2] == NO_NODE and changing:
+        path, op = flying.pop(reply.xid), conn.ops.pop(reply.xid)
+        if reply.err == NO_NODE and changing:
             continue
-        if reply[2] != 0:
-            raise ConnectionError('%s %s: %d' % (op, path, reply[2]))
+        if reply.err != 0:
+            raise ConnectionError('%s %s: %d' % (op, path, reply.err))
         if op == 'getData':
-            stat = reply[3]['stat']
-            tree[path] = [workload_loop.text(reply[3]['data'])] + [
+            stat = reply.body['stat']
+            tree[path] = [workload_loop.text(reply.body['data'])] + [
                 stat[name] for name in ('czxid', 'mzxid', 'pzxid', 'version',
                                         'cversion', 'aversion',
                                         'ephemeralOwner')]
         else:
-            for name in reply[3]['names']:
+            for name in reply.body['names']:
                 below = path.rstrip('/') + '/' + name.decode()
                 if below != '/zookeeper':
                     todo.append(below)

@@ -14,8 +14,6 @@ When a test fails, server.log_text() is what the server said."""
 import os
 import re
 import shutil
-import socket
-import struct
 import subprocess
 import tempfile
 import threading
@@ -147,81 +145,3 @@ class CorralServer(ServerProcess):
     def _read_stdout(self, process):
         for line in process.stdout:
             self.stdout_lines.append(line.decode(errors="replace").rstrip())
-
-
-class RawClient:
-    """The protocol by hand: frames as bytes. For tests of what no client
-    library sends."""
-
-    def __init__(self, address, timeout_s=20.0):
-        self.socket = socket.create_connection(address, timeout_s)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.buffer = b""
-
-    def send(self, body):
-        self.socket.sendall(struct.pack(">i", len(body)) + body)
-
-    def send_bytes(self, data):
-        self.socket.sendall(data)
-
-    def receive(self):
-        """The body of the next packet; None when the server closed."""
-        head = self._take(4)
-        if head is None:
-            return None
-        return self._take(struct.unpack(">i", head)[0])
-
-    def reply(self):
-        """The next packet as (xid, zxid, err, rest)."""
-        body = self.receive()
-        if body is None:
-            return None
-        return struct.unpack(">iqi", body[:16]) + (body[16:],)
-
-    def connect(self, timeout_ms=10000, session_id=0, password=b"\0" * 16,
-                last_zxid=0):
-        """Handshake: (timeout_ms, session_id, password), None when closed."""
-        self.send(struct.pack(">iqiqi", 0, last_zxid, timeout_ms, session_id,
-                              len(password)) + password + b"\0")
-        body = self.receive()
-        if body is None:
-            return None
-        _, timeout_ms, session_id, size = struct.unpack(">iiqi", body[:20])
-        return timeout_ms, session_id, body[20:20 + size]
-
-    def watch_new(self, paths):
-        """Watches nodes that do not exist, all by one setWatches."""
-        body = struct.pack(">iiq", -8, 101, 1 << 62)
-        for part in ([], paths, []):
-            body += struct.pack(">i", len(part))
-            body += b"".join(struct.pack(">i", len(p)) + p for p in part)
-        self.send(body)
-        assert self.reply()[2] == 0
-
-    def closed(self):
-        """True when the server closes without another byte."""
-        try:
-            return self.socket.recv(1) == b""
-        except ConnectionResetError:
-            return True
-
-    def close(self):
-        self.socket.close()
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.close()
-
-    def _take(self, size):
-        while len(self.buffer) < size:
-            try:
-                part = self.socket.recv(1 << 18)
-            except ConnectionResetError:
-                return None
-            if not part:
-                return None
-            self.buffer += part
-        taken, self.buffer = self.buffer[:size], self.buffer[size:]
-        return taken

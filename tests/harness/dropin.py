@@ -178,7 +178,7 @@ class Door(Proxy):
         conn = zkwire.Conn(self.target)
         conn.handshake()
         deadline = time.monotonic() + ANSWER_S
-        while conn.call(1, 'exists', path='/every/brief')[0][2] == 0:
+        while conn.ask('exists', path='/every/brief').err == 0:
             if time.monotonic() > deadline:
                 raise AssertionError('the session does not end')
             time.sleep(0.05)  # polling for a condition, under a deadline

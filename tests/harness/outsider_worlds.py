@@ -60,11 +60,8 @@ class Client:
     """A session on the wire. It keeps its events."""
 
     def __init__(self, server: Any, login: str) -> None:
-        self.link = zkwire.Conn(server.address)
+        self.link = zkwire.open_session(server.address, login)
         self.events: List[Any] = []
-        assert self.link.handshake()
-        if login:
-            self.must('auth', scheme='digest', auth=login)
 
     def send(self, op: str, body: bytes) -> Tuple[int, bytes]:
         """The error and the body of the reply; error 1: closed."""

@@ -1,7 +1,8 @@
 """ZooKeeper's client protocol at byte level, for tests: builds request frames
-(valid or broken), takes replies apart into plain tuples. Knows nothing of a
+(valid or broken), takes replies apart into named tuples. Knows nothing of a
 server. Python's standard library only."""
 
+import collections
 import socket
 import struct
 import time
@@ -20,9 +21,33 @@ OPS = {
 }
 NAMES = {number: name for name, number in OPS.items()}
 
+# The error codes of replies.
+RUNTIME_INCONSISTENCY = -2
+MARSHALLING_ERROR = -5
+UNIMPLEMENTED = -6
+OPERATION_TIMEOUT = -7
+BAD_ARGUMENTS = -8
+NO_NODE = -101
+NO_AUTH = -102
+BAD_VERSION = -103
+NO_CHILDREN_FOR_EPHEMERALS = -108
+NODE_EXISTS = -110
+NOT_EMPTY = -111
+INVALID_ACL = -114
+AUTH_FAILED = -115
+SESSION_MOVED = -118
+NOT_READ_ONLY = -119
+EPHEMERAL_ON_LOCAL_SESSION = -120
+NO_WATCHER = -121
+SESSION_CLOSED_REQUIRE_AUTH = -124
+QUOTA_EXCEEDED = -125
+
 MULTI_END = b'\xff\xff\xff\xff\1\xff\xff\xff\xff'
 OPEN_ACL = [(31, 'world', 'anyone')]
 MOST = (1 << 63) - 1
+
+# The xid of a notification is -1.
+Reply = collections.namedtuple('Reply', 'xid zxid err body')
 
 
 class Malformed(Exception):
@@ -251,7 +276,7 @@ def parse_multi(r):
 
 
 def parse_reply(data, op_of_xid):
-    """(xid, zxid, err, body); op_of_xid gives the op's name for an xid."""
+    """A Reply; op_of_xid gives the op's name for an xid."""
     r = Reader(data)
     xid, zxid, err = r.i32(), r.i64(), r.i32()
     if xid == -1:
@@ -269,7 +294,7 @@ def parse_reply(data, op_of_xid):
     else:
         body = parse_body(op_of_xid(xid), r)
     r.end()
-    return xid, zxid, err, body
+    return Reply(xid, zxid, err, body)
 
 
 class Conn:
@@ -279,7 +304,10 @@ class Conn:
         self.sock = socket.create_connection(address, timeout_s, source)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.buffer = b''
+        self.timeout_s = max(timeout_s, 20)  # for reads
         self.ops = {}
+        self.xid = 0
+        self.events = []  # the notifications that ask() has passed
         self.session = 0
         self.password = b'\0' * 16
         self.timeout = 0
@@ -292,9 +320,9 @@ class Conn:
         self.ops[xid] = op
         self.send(request(xid, op, **fields))
 
-    def read_frame(self, timeout_s=20):
+    def read_frame(self, timeout_s=None):
         """The next frame, or None when the peer closed."""
-        deadline = time.monotonic() + timeout_s
+        deadline = time.monotonic() + (timeout_s or self.timeout_s)
         while True:
             if len(self.buffer) >= 4:
                 n = struct.unpack('>i', self.buffer[:4])[0]
@@ -330,11 +358,22 @@ class Conn:
         self.response_size = len(data)
         return self.timeout > 0
 
-    def read_reply(self, timeout_s=20):
+    def read_reply(self, timeout_s=None):
         data = self.read_frame(timeout_s)
         if data is None:
             return None
         return parse_reply(data, lambda xid: self.ops.get(xid, 'ping'))
+
+    def read_raw_reply(self):
+        """The next reply with an unparsed body; None when the peer closed."""
+        data = self.read_frame()
+        if data is None:
+            return None
+        return Reply(*struct.unpack('>iqi', data[:16]), data[16:])
+
+    def at_end(self):
+        """True if the peer closes the connection without another byte."""
+        return self.read_frame() is None and not self.buffer
 
     def call(self, xid, op, **fields):
         """One request and its reply; notifications before it are returned."""
@@ -349,6 +388,45 @@ class Conn:
             else:
                 return reply, events
 
+    def next_xid(self):
+        self.xid += 1
+        return self.xid
+
+    def ask(self, op, **fields):
+        """The reply to one request, or None when the peer closed."""
+        reply, events = self.call(self.next_xid(), op, **fields)
+        self.events += events
+        return reply
+
+    def must(self, op, **fields):
+        """The reply to one request, which must succeed."""
+        reply = self.ask(op, **fields)
+        if reply is None:
+            raise ConnectionResetError('the server closed the connection')
+        assert reply.err == 0, (op, fields, reply)
+        return reply
+
+    def watch_new(self, paths):
+        """Watches znodes that do not exist, with one setWatches request."""
+        reply, events = self.call(-8, 'setWatches', zxid=1 << 62, exist=paths)
+        assert reply.err == 0 and not events, (reply, events)
+
     def close(self):
         self.closed = True
         self.sock.close()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.close()
+
+
+def open_session(address, login='', timeout_s=20, source=None, **fields):
+    """A connection whose handshake has succeeded. The login is USER:PASSWORD
+    for the digest scheme, and the fields are those of connect()."""
+    conn = Conn(address, timeout_s, source)
+    assert conn.handshake(**fields), 'the session was refused'
+    if login:
+        conn.must('auth', scheme='digest', auth=login)
+    return conn

@@ -44,8 +44,7 @@ def check_items(server: Any) -> None:
 def test_standalone_server() -> None:
     with CorralServer(config=ADMIN + 'snapCount=100\n') as server:
         check_items(server)
-        conn = zkwire.Conn(server.address)
-        conn.handshake()
+        conn = zkwire.open_session(server.address)
         page = ask(server.http_port(), '/commands/connections').json
         assert set(CONNECTION) <= set(page['connections'][0]), page
         assert page['secure_connections'] == []
@@ -57,14 +56,14 @@ def test_standalone_server() -> None:
 
         def checkpoint_is_counted() -> bool:
             for _ in range(100):
-                conn.call(2, 'create', path='/n', data=b'x' * 100000, flags=2)
+                conn.ask('create', path='/n', data=b'x' * 100000, flags=2)
             return bool(monitor(server)['cnt_snapshottime'] > 0)
 
         wait_for(checkpoint_is_counted, 'a checkpoint', 60)
         metrics = monitor(server)
         assert metrics['cnt_snapshottime'] == metrics['checkpoints']
         assert 0 < metrics['max_snapshottime'] <= metrics['uptime']
-        conn.call(3, 'closeSession')
+        conn.ask('closeSession')
         conn.close()
         wait_for(lambda: monitor(server)['num_alive_connections'] == 0,
                  'the connection to close')
@@ -79,14 +78,13 @@ def test_session_that_moves_in_an_ensemble() -> None:
         for server in ensemble.servers:
             check_items(server)
         dropped = monitor(first)['connection_drop_count']
-        conn = zkwire.Conn(first.address)
-        assert conn.handshake()
+        conn = zkwire.open_session(first.address)
         session, password = conn.session, conn.password
         conn.close()
         wait_for(lambda: monitor(first)['connection_drop_count'] ==
                  dropped + 1, 'the dropped connection')
-        conn = zkwire.Conn(second.address)
-        assert conn.handshake(session=session, password=password)
+        conn = zkwire.open_session(second.address, session=session,
+                                   password=password)
         counts = [(monitor(server)['connection_revalidate_count'],
                    monitor(server)['revalidate_count'])
                   for server in (leader, first, second)]

@@ -188,7 +188,7 @@ def test_a_gap_of_one_server_is_left_to_another() -> None:
                 for _ in range(21):  # so far behind the leader's checkpoint
                     link.send(zkwire.request(1, 'setData', path='/') * 1000)
                     assert all(link.read_frame() for _ in range(1000))
-                link.call(2, 'setData', path='/', data=b'x' * 300000)
+                link.ask('setData', path='/', data=b'x' * 300000)
             copied.start().wait_serving()
             return is_too_old(Cli(copied.hosts), place)
 

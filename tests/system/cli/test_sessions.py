@@ -17,8 +17,7 @@ from harness.corral_web import Api, Web
 from harness.ensemble import Ensemble, Member, NamedPorts
 from harness.fenced import basic
 from harness.server_process import free_port
-
-NO_AUTH = -102
+from harness.zkwire import NO_AUTH
 
 # Of all tests.
 ENSEMBLE: Ensemble = named_tests.UNSET
@@ -90,8 +89,7 @@ def test_all_are_there_once() -> None:
 
 def test_without_a_connection() -> None:
     member = ENSEMBLE.followers()[0]
-    link = zkwire.Conn(member.address)
-    assert link.handshake(timeout=8000)
+    link = zkwire.open_session(member.address, timeout=8000)
     session = '0x%x' % link.session
     link.sock.close()
 
@@ -136,11 +134,10 @@ def test_who_may_not() -> None:
     status, _, error = Cli(
         ENSEMBLE.hosts, CORRAL_AUTH='digest:super:old').result('sessions')
     assert status == 6 and b'Each start of a server' in error, error
-    link = zkwire.Conn(ENSEMBLE.servers[0].address)
-    assert link.handshake()
+    link = zkwire.open_session(ENSEMBLE.servers[0].address)
     for xid, op in enumerate(('sessions', 'endSession')):
         link.send_request(xid, op, session=1)
-        equal(link.read_reply()[2], NO_AUTH)
+        equal(link.read_reply().err, NO_AUTH)
     link.sock.close()
 
 
@@ -228,8 +225,7 @@ def test_local_sessions() -> None:
     """Only their server knows them, and any ends them."""
     with NamedPorts(kind='corral', config='administrators=ip:127.0.0.1\n'
                     'localSessionsEnabled=true\n').running() as e:
-        link = zkwire.Conn(e.servers[2].address)
-        assert link.handshake(timeout=30000)
+        link = zkwire.open_session(e.servers[2].address)
         session = '0x%x' % (link.session & (2 ** 64 - 1))
         cli = Cli(e.servers[0].hosts)
         line = find(cli.json('sessions'), session)

@@ -54,10 +54,9 @@ def every_workload():
         rated = bench(server, 'set -r 1000')
         assert 100 <= rated['operations'] <= 500, rated['operations']
         # What was made is gone again.
-        conn = zkwire.Conn(server.address)
-        assert conn.handshake()
-        reply, _ = conn.call(1, 'getChildren', path='/corral-bench')
-        assert reply[3]['names'] == [], reply
+        conn = zkwire.open_session(server.address)
+        reply = conn.ask('getChildren', path='/corral-bench')
+        assert reply.body['names'] == [], reply
         assert not server.slow_steps()
 
 
@@ -119,15 +118,14 @@ class Gap:
 
 def all_write(server, keys):
     """Waits until each key is written; a connection."""
-    conn = zkwire.Conn(server.address)
-    assert conn.handshake()
+    conn = zkwire.open_session(server.address)
     before = {}
 
     def rose():
         for key in range(keys):
-            reply, _ = conn.call(1, 'exists', path='/corral-bench/d000/'
-                                 'k%07d' % key)
-            version = reply[3]['stat']['version']
+            reply = conn.ask('exists', path='/corral-bench/d000/'
+                             'k%07d' % key)
+            version = reply.body['stat']['version']
             if version <= before.setdefault(key, version):
                 return False
         return True
@@ -156,8 +154,8 @@ def gap():
             assert m['all_resumed_ms'] > 0
         assert result['operations'] == \
             sum(m['acknowledged'] for m in result['marks']) > 0
-        reply, _ = conn.call(1, 'getChildren', path='/corral-bench')
-        assert reply[3]['names'] == [], reply
+        reply = conn.ask('getChildren', path='/corral-bench')
+        assert reply.body['names'] == [], reply
 
 
 class Liar:
@@ -256,11 +254,10 @@ def wrong_arguments():
 
 def dump():
     with CorralServer('preAllocSize=1024\n') as server:
-        conn = zkwire.Conn(server.address)
-        assert conn.handshake()
-        conn.call(1, 'create', path='/shown', data=b'some\ndata')
-        conn.call(2, 'create', path='/shown/here', flags=1)
-        conn.call(3, 'setData', path='/shown', data=b'more')
+        conn = zkwire.open_session(server.address)
+        conn.ask('create', path='/shown', data=b'some\ndata')
+        conn.ask('create', path='/shown/here', flags=1)
+        conn.ask('setData', path='/shown', data=b'more')
         # A running server's directory is not torn out of its hands.
         assert server.stop() == 0
         out, _ = run(CORRAL_DUMP, server.data_dir)
@@ -340,21 +337,20 @@ def serves_released_data(server, release):
     run(CORRAL_DUMP, '--verify', server.data_dir)
     for _ in range(2):
         server.start()
-        conn = zkwire.Conn(server.address)
-        assert conn.handshake()
-        reply, _ = conn.call(1, 'getChildren', path='/')
-        names = set(reply[3]['names'])
+        conn = zkwire.open_session(server.address)
+        reply = conn.ask('getChildren', path='/')
+        names = set(reply.body['names'])
         if release == '0.3.0':
             names.remove(b'shop')
             has_history_and_subtree_acl(server)
         assert names == {name for name in expected if b'/' not in name} | \
             {b'e', b'zookeeper'}, names
         for name, data in expected.items():
-            reply, _ = conn.call(2, 'getData', path='/' + name.decode())
-            assert reply[3]['data'] == data, (name, reply)
+            reply = conn.ask('getData', path='/' + name.decode())
+            assert reply.body['data'] == data, (name, reply)
         if release == '0.2.0':
-            reply, _ = conn.call(3, 'getData', path='/kinds/secret')
-            assert reply[2] == -102, reply  # NoAuth
+            reply = conn.ask('getData', path='/kinds/secret')
+            assert reply.err == zkwire.NO_AUTH, reply
         assert server.stop() == 0
     run(CORRAL_DUMP, '--verify', server.data_dir)
 

@@ -4,12 +4,11 @@ GET /v1/load on an ensemble with a loud client."""
 
 import fcntl
 import json
-import socket
 import struct
 import subprocess
 import tempfile
 import termios
-from typing import Any, Iterator
+from typing import Iterator
 
 from harness import apache_server, named_tests, zkwire
 from harness.checks import equal, wait_for
@@ -38,24 +37,16 @@ def script_fixture() -> Iterator[None]:
         yield
 
 
-class From(zkwire.Conn):  # type: ignore[misc]
-    """A connection from another address of this machine."""
-
-    def __init__(self, address: Any, source: str) -> None:
-        super().__init__(address)
-        self.sock.close()
-        self.sock = socket.create_connection(address, 20, (source, 0))
-        assert self.handshake()
-
-
 def make_noise() -> None:
     """Nine of ten requests, all to a follower."""
-    loud = From(servers.followers()[0].address, LOUD)
-    quiet = From(servers.leader().address, '127.0.0.1')
-    quiet.call(1, 'create', path='/app', data=b'')
-    quiet.call(2, 'create', path='/app/jobs', data=b'')
-    quiet.call(3, 'create', path='/app/jobs/1', data=b'x' * 100)
-    loud.call(1, 'sync', path='/')
+    loud = zkwire.open_session(servers.followers()[0].address,
+                               source=(LOUD, 0))
+    quiet = zkwire.open_session(servers.leader().address,
+                                source=('127.0.0.1', 0))
+    quiet.ask('create', path='/app', data=b'')
+    quiet.ask('create', path='/app/jobs', data=b'')
+    quiet.ask('create', path='/app/jobs/1', data=b'x' * 100)
+    loud.ask('sync', path='/')
     for xid in range(10, 9010):
         loud.call(xid, 'getData', path='/app/jobs/1')
         if xid % 9 == 0:

@@ -139,7 +139,7 @@ def test_others_are_refused() -> None:
     status, out, error = Cli(servers.hosts).result('usage')
     equal((status, out), (6, b''))
     assert b'administrator' in error, error
-    equal(idle.ask('load', query='usage /'), -102)
+    equal(idle.ask('load', query='usage /'), zkwire.NO_AUTH)
 
 
 def test_below_a_chroot() -> None:
@@ -162,7 +162,8 @@ def test_slips() -> None:
     for query, after in (('usage', None), ('usage ', None), ('usage a', None),
                          ('usage /', 'x0'), ('usage /', 'w-1'),
                          ('usage /', 's' + '9' * 30)):
-        equal(client.ask('load', query=query, after=after), -8)
+        equal(client.ask('load', query=query, after=after),
+              zkwire.BAD_ARGUMENTS)
     for part in 'swf':
         equal(client.must('load', query='usage /',
                           after=part + '9' * 18)['lines'] or b'', b'')

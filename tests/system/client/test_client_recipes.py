@@ -9,12 +9,11 @@ import socket
 import threading
 import time
 
-from harness import named_tests
+from harness import named_tests, zkwire
 from harness.checks import wait_for
 from harness.claim_agent import Agent
 from harness.claim_servers import (KINDS, PATIENT_MS, TIMEOUT_MS, Contest,
                                    Server, each_server, expect)
-from harness.corral_server import RawClient
 from harness.programs import built_test
 from harness.proxy import Proxy
 from harness.recipe_servers import pressed
@@ -467,13 +466,12 @@ def end_session(s, agent):
     number, password = agent.ask('session').split(' ')[1:]
 
     def ended():
-        with RawClient(s.address) as raw:
-            answer = raw.connect(TIMEOUT_MS, int(number, 16),
-                                 bytes.fromhex(password))
-            if answer is not None and answer[1] != 0:
-                raw.send(b'\0\0\0\1\xff\xff\xff\xf5')
-                raw.receive()
-            return answer is not None and answer[1] == 0
+        with zkwire.Conn(s.address) as raw:
+            if raw.handshake(timeout=TIMEOUT_MS, session=int(number, 16),
+                             password=bytes.fromhex(password)):
+                raw.ask('closeSession')
+                return False
+            return not raw.closed
 
     wait_for(ended, 'the session to end')
 

@@ -15,10 +15,10 @@ import tempfile
 import threading
 from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional
 
-from harness import SOURCE, libcorral, named_tests
+from harness import SOURCE, libcorral, named_tests, zkwire
 from harness.checks import equal, wait_for
 from harness.corral_cli import CONFIG, Cli
-from harness.corral_server import CorralServer, RawClient
+from harness.corral_server import CorralServer
 from harness.fenced import SUPER, SUPER_CONFIG
 from harness.libcorral import (EXPIRED, LOST, NO_AUTH, OK, QUOTA, Client, call,
                                check, create, reason)
@@ -398,24 +398,24 @@ def test_withheld_event_precedes_the_next_read() -> None:
 
 
 def test_watches_that_are_set_again_behind_a_subtree_acl() -> None:
-    with new_world() as world, RawClient(world.server.address) as client:
+    with new_world() as world, zkwire.Conn(world.server.address) as client:
         world.root('fence', 'set', '/t', CLOSED)
-        client.connect(30000)
+        assert client.handshake(timeout=30000)
         client.watch_new([b'/t/during', b'/t/after'])
         world.root('create', '/t/during')
         world.root('fence', 'remove', '/t')
-        assert client.reply()[3].endswith(b'/t/during')
+        assert client.read_raw_reply().body.endswith(b'/t/during')
         world.root('create', '/t/after')
-        assert client.reply()[3].endswith(b'/t/after')
+        assert client.read_raw_reply().body.endswith(b'/t/after')
 
 
 def test_too_many_withheld_watches_close_the_connection() -> None:
-    with new_world() as world, RawClient(world.server.address) as client:
+    with new_world() as world, zkwire.Conn(world.server.address) as client:
         world.root('fence', 'set', '/t', CLOSED)
-        client.connect(30000)
+        assert client.handshake(timeout=30000)
         client.watch_new([b'/t/%d' % i for i in range(5000)])
         world.root('fence', 'remove', '/t')
-        assert client.closed()
+        assert client.at_end()
 
 
 def test_cache_catches_up_after_a_subtree_acl() -> None:
@@ -568,8 +568,9 @@ def test_reasons_name_the_cause() -> None:
         equal(call('connect', world.hosts, -1, other), libcorral.BAD_ARGUMENTS)
         assert 'timeout' in reason(), reason()
         call('add_auth_wait', client.handle, 'unknown', 'x', 1)
-        wait_for(lambda: call('sync_wait', client.handle, '/') == -115 and
-                 'credentials' in reason(), 'the reason of AUTH_FAILED')
+        wait_for(lambda: call('sync_wait', client.handle, '/') ==
+                 zkwire.AUTH_FAILED and 'credentials' in reason(),
+                 'the reason of AUTH_FAILED')
         world.server.stop()
         equal(call('connect', world.hosts, 500, other),
               libcorral.CONNECTION_LOSS)

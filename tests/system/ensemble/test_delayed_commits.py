@@ -16,28 +16,27 @@ from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
+from harness.zkwire import NODE_EXISTS
 
 RELEASED = os.environ.get('CORRALD_RELEASED')
 BURST = 5
-NODE_EXISTS = -110
-xids = itertools.count(1)
 
 
 def call(conn: zkwire.Conn, op: str, err: int = 0,
          **fields: Any) -> Dict[str, Any]:
-    reply, events = conn.call(next(xids), op, **fields)
-    assert reply is not None and reply[2] == err and not events, (
+    reply, events = conn.call(conn.next_xid(), op, **fields)
+    assert reply is not None and reply.err == err and not events, (
         op, reply, events)
-    return dict(reply[3])
+    return dict(reply.body)
 
 
 def burst(conn: zkwire.Conn) -> int:
     """Writes that come so close together that the last COMMIT waits. Gives the
     version that they leave."""
     for _ in range(BURST):
-        conn.send_request(next(xids), 'setData', path='/a')
+        conn.send_request(conn.next_xid(), 'setData', path='/a')
     replies = [conn.read_reply() for _ in range(BURST)]
-    assert all(reply and reply[2] == 0 for reply in replies), replies
+    assert all(reply and reply.err == 0 for reply in replies), replies
     return int(replies[-1][3]['stat']['version'])
 
 

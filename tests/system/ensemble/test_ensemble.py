@@ -20,6 +20,7 @@ from kazoo.security import make_digest_acl
 from harness import named_tests, sessions, zkwire
 from harness.checks import wait_for
 from harness.ensemble import Ensemble
+from harness.zkwire import SESSION_MOVED
 
 KIND = os.environ.get('ENSEMBLE_KIND', 'corral')
 DEADLINE = 30
@@ -27,7 +28,6 @@ DEADLINE = 30
 READ_ONLY = {'config': 'readonlymode.enabled=true\n'} if KIND == 'corral' \
     else {'config': 'localSessionsEnabled=true\n',
           'args': ['-Dreadonlymode.enabled=true']}
-SESSION_MOVED = -118
 
 
 def corral_only(why):
@@ -70,22 +70,15 @@ def resume(server, conn, **fields):
     return other
 
 
-def call(conn, xid, op, **fields):
-    """The reply; it must not be an error."""
-    reply, _ = conn.call(xid, op, **fields)
-    assert reply is not None and reply[2] == 0, (op, fields, reply)
-    return reply
-
-
 def seen_by(server, path):
     """Whether a fresh session of that server sees path, after a sync."""
     conn = raw(server)
-    call(conn, 1, 'sync', path='/')
-    reply, _ = conn.call(2, 'exists', path=path)
-    call(conn, 3, 'closeSession')
+    conn.must('sync', path='/')
+    reply = conn.ask('exists', path=path)
+    conn.must('closeSession')
     conn.close()
-    assert reply[2] in (0, -101), reply
-    return reply[2] == 0
+    assert reply.err in (0, zkwire.NO_NODE), reply
+    return reply.err == 0
 
 
 # Reads and writes
@@ -212,8 +205,8 @@ def test_linearizable_read_of_a_thawed_leader():
     with Ensemble(kind=KIND, config='linearizableReads=all\n').running() as e:
         old = e.leader()
         conn = raw(old)
-        call(conn, 1, 'create', path='/x', data=b'old')
-        call(conn, 2, 'getData', path='/x')
+        conn.must('create', path='/x', data=b'old')
+        conn.must('getData', path='/x')
         old.pause()
         new = wait_for(lambda: next((m for m in e.servers if m is not old and
                                      m.mode() == 'leader'), None),
@@ -224,7 +217,7 @@ def test_linearizable_read_of_a_thawed_leader():
         old.resume()
         reply = conn.read_reply(DEADLINE)
         # Closed is well: the client asks again.
-        assert reply is None or reply[3]['data'] == b'new', reply
+        assert reply is None or reply.body['data'] == b'new', reply
         done(writer)
 
 
@@ -234,23 +227,23 @@ def test_linearizable_read_of_a_thawed_leader():
 def test_session_moves_and_its_old_connection_is_closed():
     with Ensemble(kind=KIND, observers=1, first_id=0).running() as e:
         first = raw(e.followers()[0])
-        call(first, 1, 'create', path='/e', flags=1)
+        first.must('create', path='/e', flags=1)
         old = first
         for server in e.observers + [e.leader()] + e.followers():
             conn = resume(server, old)
-            owner = call(conn, 1, 'exists', path='/e')[3]['stat']
+            owner = conn.must('exists', path='/e').body['stat']
             assert owner['ephemeralOwner'] == conn.session
-            call(conn, 2, 'setData', path='/e', data=b'%d' % server.id)
+            conn.must('setData', path='/e', data=b'%d' % server.id)
             if KIND == 'corral':
                 assert old.read_frame(DEADLINE) is None, 'it was not closed'
             else:  # learns of it by its next write
-                reply, _ = old.call(9, 'create', path='/late')
-                assert reply is None or reply[2] == SESSION_MOVED, reply
+                reply = old.ask('create', path='/late')
+                assert reply is None or reply.err == SESSION_MOVED, reply
             old.close()
             old = conn
         assert not seen_by(e.leader(), '/late')
         assert seen_by(e.leader(), '/e')
-        call(old, 4, 'closeSession')
+        old.must('closeSession')
         for server in e.servers:
             assert not seen_by(server, '/e')
 
@@ -259,13 +252,13 @@ def test_wrong_password_is_no_session_anywhere():
     corral_only('a wrong password closes the right connection elsewhere')
     with Ensemble(kind=KIND, observers=1).running() as e:
         conn = raw(e.leader())
-        call(conn, 1, 'create', path='/e', flags=1)
+        conn.must('create', path='/e', flags=1)
         for server in e.servers:
             other = zkwire.Conn(server.address)
             assert not other.handshake(timeout=10000, session=conn.session,
                                        password=b'guess' + bytes(11))
             other.close()
-        assert call(conn, 2, 'exists', path='/e')
+        assert conn.must('exists', path='/e')
         conn.close()
 
 
@@ -279,8 +272,8 @@ def test_session_survives_the_death_of_its_server():
         kz.create('/e', b'', ephemeral=True)
         session = kz.client_id[0]
         watcher = raw(e.leader())
-        call(watcher, 1, 'sync', path='/')
-        call(watcher, 2, 'exists', path='/e', watch=True)
+        watcher.must('sync', path='/')
+        watcher.must('exists', path='/e', watch=True)
         victim.kill()
         # SUSPENDED, then CONNECTED through another server.
         wait_for(lambda: states[-1:] == [KazooState.CONNECTED], 'the move',
@@ -300,10 +293,10 @@ def test_ephemerals_everywhere_and_gone_with_their_session():
         for i, server in enumerate(e.servers):
             conn = raw(server)
             path = '/e%d' % i
-            call(conn, 1, 'create', path=path, flags=1)
+            conn.must('create', path=path, flags=1)
             for other in e.servers:
                 assert seen_by(other, path), (server, other)
-            call(conn, 2, 'closeSession')
+            conn.must('closeSession')
             for other in e.servers:
                 assert not seen_by(other, path), (server, other)
             conn.close()
@@ -314,7 +307,7 @@ def test_silent_session_expires_and_not_before():
         conns = [raw(m, timeout=4000) for m in e.servers]
         timeout_ms = conns[0].timeout
         for i, conn in enumerate(conns):
-            call(conn, 1, 'create', path='/e%d' % i, flags=1)
+            conn.must('create', path='/e%d' % i, flags=1)
         silent_since = time.monotonic()
         kz = client(e.leader().hosts)
         # One goes on pinging, through its server, and stays.
@@ -347,21 +340,21 @@ def test_watches_are_set_again_after_a_move():
         writer.create('/w', b'')
         writer.create('/w/child', b'')
         conn = raw(victim)
-        call(conn, 1, 'sync', path='/')
-        zxid = call(conn, 2, 'getData', path='/w', watch=True)[1]
-        call(conn, 3, 'getChildren', path='/w', watch=True)
-        reply, _ = conn.call(4, 'exists', path='/later', watch=True)
-        assert reply[2] == -101, reply
+        conn.must('sync', path='/')
+        zxid = conn.must('getData', path='/w', watch=True).zxid
+        conn.must('getChildren', path='/w', watch=True)
+        reply = conn.ask('exists', path='/later', watch=True)
+        assert reply.err == zkwire.NO_NODE, reply
         victim.kill()
         assert conn.read_frame(DEADLINE) is None
         other = resume(e.observers[0], conn, last_zxid=zxid)
         reply, events = other.call(-8, 'setWatches', zxid=zxid, data=['/w'],
                                    child=['/w'], exist=['/later'])
-        assert reply[2] == 0 and not events, (reply, events)
+        assert reply.err == 0 and not events, (reply, events)
         writer.retry(writer.set, '/w', b'x')
         writer.create('/w/other', b'')
         writer.create('/later', b'')
-        events = [other.read_reply()[3] for _ in range(3)]
+        events = [other.read_reply().body for _ in range(3)]
         got = [(event['path'], event['type']) for event in events]
         assert got == [(b'/w', 3), (b'/w', 4), (b'/later', 1)], got
         done(writer)
@@ -371,15 +364,15 @@ def test_watches_are_set_again_after_a_move():
 def test_change_missed_during_a_move_is_told():
     with Ensemble(kind=KIND, observers=1).running() as e:
         conn = raw(e.followers()[0])
-        zxid = call(conn, 1, 'create', path='/w', data=b'')[1]
-        call(conn, 2, 'getData', path='/w', watch=True)
+        zxid = conn.must('create', path='/w', data=b'').zxid
+        conn.must('getData', path='/w', watch=True)
         conn.close()
         writer = client(e.leader().hosts)
         writer.set('/w', b'x')
         other = resume(e.observers[0], conn, last_zxid=zxid)
-        call(other, 1, 'sync', path='/')
+        other.must('sync', path='/')
         reply, events = other.call(-8, 'setWatches', zxid=zxid, data=['/w'])
-        assert reply[2] == 0, reply
+        assert reply.err == 0, reply
         if not events:
             events = [other.read_reply()]
         assert events[0][3] == {'type': 3, 'state': 3, 'path': b'/w'}, events
@@ -707,8 +700,8 @@ def test_servers_of_two_versions():
         e.start()
         e.wait_serving()
         mover = raw(e.servers[0])
-        call(mover, 1, 'create', path='/own', data=b'', acl=zkwire.OPEN_ACL,
-             flags=1)
+        mover.must('create', path='/own', data=b'', acl=zkwire.OPEN_ACL,
+                   flags=1)
         for upgraded in old:  # one after the other, as an operator does
             for member in e.servers:
                 kz = client(member.hosts)
@@ -716,7 +709,7 @@ def test_servers_of_two_versions():
                 done(kz)
                 assert all(seen_by(other, path) for other in e.servers)
             mover = resume(e.servers[2], mover)
-            call(mover, 1, 'setData', path='/own', data=b'1', version=-1)
+            mover.must('setData', path='/own', data=b'1', version=-1)
             assert version_of(e.servers[1], upgraded) == '1'
             assert upgraded.stop() == 0
             upgraded.config = e.config

@@ -13,9 +13,9 @@ from kazoo.client import KazooClient, KazooState
 from harness import named_tests, zkwire
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
+from harness.zkwire import EPHEMERAL_ON_LOCAL_SESSION
 
 DEADLINE = 60.0
-EPHEMERAL_ON_LOCAL_SESSION = -120
 CONFIG = 'localSessionsEnabled=true\nadmin.serverPort=0\n'
 
 
@@ -86,11 +86,10 @@ def test_leaders_without_clients() -> None:
         with urllib.request.urlopen('http://127.0.0.1:%s/v1/node/?raw' %
                                     port[0], timeout=DEADLINE) as answer:
             assert answer.status == 200
-        conn = zkwire.Conn(e.followers()[0].address)
-        assert conn.handshake(timeout=10000)
-        reply, _ = conn.call(1, 'create', path='/e', data=b'', flags=1,
-                             acl=zkwire.OPEN_ACL)
-        assert reply[2] == EPHEMERAL_ON_LOCAL_SESSION, reply
+        conn = zkwire.open_session(e.followers()[0].address, timeout=10000)
+        reply = conn.ask('create', path='/e', data=b'', flags=1,
+                         acl=zkwire.OPEN_ACL)
+        assert reply.err == EPHEMERAL_ON_LOCAL_SESSION, reply
         conn.close()
 
         # Who leads next sends its clients away; they find another server.

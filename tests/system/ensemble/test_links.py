@@ -16,19 +16,6 @@ from harness.shim_disk import ShimDisk
 STALL_S = 5  # syncLimit 5 of tickTime 1000
 
 
-def session(server):
-    conn = zkwire.Conn(server.address)
-    assert conn.handshake(timeout=30000)
-    conn.xid = 0
-    return conn
-
-
-def call(conn, op, **fields):
-    conn.xid += 1
-    reply, _ = conn.call(conn.xid, op, **fields)
-    return reply
-
-
 def others_leader(e, old):
     """The one that the rest follows."""
     def find():
@@ -44,21 +31,20 @@ def thawed_leader_is_not_stale():
     written without it, or is not answered."""
     seen = []
     with Ensemble(servers=3).running() as e:
-        first = session(e.leader())
-        call(first, 'create', path='/x', data=b'0')
+        first = zkwire.open_session(e.leader().address)
+        first.ask('create', path='/x', data=b'0')
         value = 0
         for pause_s in (0.0, 0.0, 1.0, 3.0):
             old = e.leader()
-            reader = session(old)
+            reader = zkwire.open_session(old.address)
             value += 1
             old.pause()
             freeze(old.pid)
-            reader.xid += 1
-            reader.send_request(reader.xid, 'getData', path='/x', watch=False)
+            reader.send_request(reader.next_xid(), 'getData', path='/x',
+                                watch=False)
             new = others_leader(e, old)
-            writer = session(new)
-            assert call(writer, 'setData', path='/x', data=b'%d' % value,
-                        version=-1)[2] == 0
+            writer = zkwire.open_session(new.address)
+            writer.must('setData', path='/x', data=b'%d' % value, version=-1)
             time.sleep(pause_s)  # shorter and longer than links stand it
             old.resume()
             try:
@@ -77,12 +63,12 @@ def thawed_leader_is_not_stale():
 def doubts_itself(server, shim):
     """Behind a suspend of the machine others may lead: clients wait until the
     other servers had their say, for 200 ms."""
-    conn = session(server)
+    conn = zkwire.open_session(server.address)
     waited = []
     for _ in range(5):  # a read that comes too late does not wait
         shim.suspend(10000)
         began = time.monotonic()
-        call(conn, 'getData', path='/x', watch=False)
+        conn.ask('getData', path='/x', watch=False)
         waited.append(time.monotonic() - began)
     assert max(waited) > 0.1, waited
     conn.close()
@@ -97,16 +83,16 @@ def a_hanging_disk_ends_a_member():
         e.start()
         e.wait_serving()
         old = e.leader()
-        conn = session(old)
-        call(conn, 'create', path='/x', data=b'')
+        conn = zkwire.open_session(old.address)
+        conn.ask('create', path='/x', data=b'')
         doubts_itself(old, shims[old.id])
         shims[old.id].hold_syncs(True)
         began = time.monotonic()
         conn.send_request(77, 'setData', path='/x', data=b'1', version=-1)
         new = others_leader(e, old)
         led = time.monotonic() - began
-        assert call(session(new), 'setData', path='/x', data=b'2',
-                    version=-1)[2] == 0
+        assert zkwire.open_session(new.address).ask(
+            'setData', path='/x', data=b'2', version=-1).err == 0
         status = old.wait_exit(4 * STALL_S)
         ended = time.monotonic() - began
         assert status == -signal.SIGABRT, status
@@ -127,8 +113,8 @@ def a_hanging_disk_does_not_end_a_lone_server():
         server.env = shim.env
         e.start()
         e.wait_serving()
-        conn = session(server)
-        call(conn, 'create', path='/x', data=b'')
+        conn = zkwire.open_session(server.address)
+        conn.ask('create', path='/x', data=b'')
         shim.hold_syncs(True)
         conn.send_request(77, 'setData', path='/x', data=b'1', version=-1)
         wait_for(lambda: server.log_text().count('event=stalled') >= 1 or
@@ -151,14 +137,13 @@ def a_slow_disk_that_moves_ends_nobody():
         e.start()
         e.wait_serving()
         follower = e.followers()[0]
-        conn = session(e.leader())
-        call(conn, 'create', path='/x', data=b'')
+        conn = zkwire.open_session(e.leader().address)
+        conn.ask('create', path='/x', data=b'')
         shims[follower.id].delay_syncs(900000, 900000)
         end = time.monotonic() + 2 * STALL_S
         count = 0
         while time.monotonic() < end:
-            assert call(conn, 'setData', path='/x', data=b'1',
-                        version=-1)[2] == 0
+            conn.must('setData', path='/x', data=b'1', version=-1)
             count += 1
         assert follower.alive(), 'it ended'
         assert 'stalled' not in follower.log_text()

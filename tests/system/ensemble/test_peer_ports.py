@@ -39,14 +39,13 @@ LINES_PER_S_MAX = 15
 
 def write_on(address, path):
     """Sets a znode again and again; the time of each answer goes to path."""
-    conn = zkwire.Conn(address)
-    assert conn.handshake(timeout=30000)
-    conn.call(1, 'create', path='/w', data=b'', flags=0)
+    conn = zkwire.open_session(address)
+    conn.ask('create', path='/w', data=b'', flags=0)
     with open(path, 'wb', buffering=0) as out:
         for xid in range(2, 1 << 30):
             reply, _ = conn.call(xid, 'setData', path='/w', data=b'%d' % xid,
                                  version=-1)
-            assert reply is not None and reply[2] == 0, reply
+            assert reply is not None and reply.err == 0, reply
             out.write(struct.pack('d', time.monotonic()))
 
 

@@ -38,9 +38,7 @@ def cursor(server: ServerProcess) -> str:
 
 
 def session(server: ServerProcess) -> zkwire.Conn:
-    conn = zkwire.Conn(server.address)
-    assert conn.handshake(timeout=40000)
-    return conn
+    return zkwire.open_session(server.address, timeout=40000)
 
 
 def resume(server: ServerProcess, old: zkwire.Conn) -> Any:
@@ -50,13 +48,6 @@ def resume(server: ServerProcess, old: zkwire.Conn) -> Any:
     resumed = conn.handshake(timeout=40000, session=old.session,
                              password=old.password)
     return conn if resumed else None
-
-
-def hold(conn: zkwire.Conn, path: str) -> int:
-    """Creates an ephemeral znode and returns its zxid."""
-    reply, _ = conn.call(1, 'create', path=path, flags=1)
-    assert reply[2] == 0, reply
-    return reply[1]
 
 
 def copy_data(server: CorralServer) -> str:
@@ -78,12 +69,12 @@ def test_a_new_ensemble_closes_all_sessions() -> None:
         e.start()
         one, two, three = e.servers
         holder, bystander = session(one), session(three)
-        hold(bystander, '/kept')
+        bystander.must('create', path='/kept', flags=1)
         three.corral('backup', os.path.join(e.directory, 'backup'))
         late = session(three)  # it is in the log, after the checkpoint
         three.kill()
         e.leader()
-        lost = hold(resume(one, holder), '/lost')
+        lost = resume(one, holder).must('create', path='/lost', flags=1).zxid
         old_cursor = cursor(one)
         one.kill()
         two.kill()
@@ -93,7 +84,7 @@ def test_a_new_ensemble_closes_all_sessions() -> None:
         three.start().wait_serving()
         for old in (holder, bystander, late):
             assert resume(three, old) is None
-        assert hold(session(three), '/kept') > lost
+        assert session(three).must('create', path='/kept', flags=1).zxid > lost
         for place in (old_cursor, hex(lost)):
             three.corral('follow', '--once', '--from', place, '/',
                          status=TOO_OLD)
@@ -117,7 +108,7 @@ def test_a_waiting_server_logs_its_last_zxid() -> None:
         one, two, three = e.servers
         three.kill()
         e.leader()
-        written = hold(session(one), '/late')
+        written = session(one).must('create', path='/late', flags=1).zxid
         one.kill()
         two.kill()
         assert logged_zxid(three) < written == logged_zxid(two)
@@ -146,7 +137,7 @@ def test_a_removed_server_can_start_a_new_ensemble() -> None:
 def test_sessions_can_be_kept_if_nothing_was_lost() -> None:
     with CorralServer() as server:
         holder = session(server)
-        hold(holder, '/held')
+        holder.must('create', path='/held', flags=1)
         server.stop()
         recover(server, '--keep-sessions')
         server.start()
@@ -158,7 +149,7 @@ def test_an_older_copy_of_a_standalone_server() -> None:
     with CorralServer() as server:
         holder = session(server)
         copy = copy_data(server)
-        hold(resume(server, holder), '/lost')
+        resume(server, holder).must('create', path='/lost', flags=1)
         for _ in range(3):
             server.restart()
         before, old_cursor = token(server), cursor(server)
@@ -185,7 +176,7 @@ def test_a_lost_cursor_is_rejected_even_without_the_command() -> None:
         copy = os.path.join(server.directory, 'copy')
         shutil.copytree(server.data_dir, copy, symlinks=True)
         server.start()
-        lost = hold(session(server), '/lost')
+        lost = session(server).must('create', path='/lost', flags=1).zxid
         put_back(server, copy)
         server.start()
         server.restart()  # the lost epoch stays without transactions

@@ -14,11 +14,10 @@ import time
 import uuid
 from typing import Any
 
-from harness import named_tests
+from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
 from harness.claim_servers import KINDS, Server, each_server, servers
 from harness.corral_cli import Cli
-from harness.corral_server import RawClient
 from harness.ensemble import Ensemble
 from harness.guard_support import (HOLDER, Guard, holder, process_ids, saved,
                                    state_file, wait_gone)
@@ -171,16 +170,11 @@ def test_release_delay(s: Any) -> None:
 # Each with an ephemeral node of its own: create "/hang-up-N".
 HANG_UP = """
 import os, sys
-from harness.corral_server import RawClient
+from harness import zkwire
 host, port = os.environ['CORRAL_SERVERS'].split(',')[0].split(':')
 for i in range(int(sys.argv[1])):
-    with RawClient((host, int(port))) as client:
-        assert client.connect(40000)
-        path = b'/hang-up-%02d' % i
-        client.send(b'\\0\\0\\0\\1\\0\\0\\0\\1\\0\\0\\0\\x0b' + path +
-                    bytes(4) + b'\\0\\0\\0\\1\\0\\0\\0\\x1f\\0\\0\\0\\5world'
-                    b'\\0\\0\\0\\6anyone\\0\\0\\0\\1')
-        assert client.reply()[2] == 0
+    with zkwire.open_session((host, int(port)), timeout=40000) as client:
+        client.must('create', path='/hang-up-%02d' % i, flags=1)
 print('done', flush=True)
 sys.stdin.readline()
 """
@@ -282,18 +276,19 @@ def test_taken_over(s: Any) -> None:
     """By another program, while the first one cannot take it back."""
     path = s.path()
     with state_file() as state, holder(s, state, path) as guard, \
-            RawClient(s.address) as other:
+            zkwire.Conn(s.address) as other:
         pid = guard.held()
         _, password, _ = saved(state)['session'][0].split()
         freeze(pid)
-        given = other.connect(40000, guard.session, bytes.fromhex(password))
-        equal(given[1], guard.session)
+        assert other.handshake(timeout=40000, session=guard.session,
+                               password=bytes.fromhex(password))
+        equal(other.session, guard.session)
         os.kill(pid, signal.SIGKILL)
         equal(guard.wait(), 128 + signal.SIGKILL)
         assert 'session' not in saved(state)
         equal(s.zk.exists(path).ephemeralOwner, guard.session)
         other.send(PING)
-        equal(other.reply()[2], 0)
+        equal(other.read_raw_reply().err, 0)
 
 
 def test_taken_over_at_another_server() -> None:
@@ -306,17 +301,17 @@ def test_taken_over_at_another_server() -> None:
             zk.start(30)
             here, there = e.followers()
             with Guard(here.hosts, state, sys.executable, HOLDER,
-                       '/taken') as guard, RawClient(there.address) as other:
+                       '/taken') as guard, zkwire.Conn(there.address) as other:
                 pid = guard.held()
                 _, password, _ = saved(state)['session'][0].split()
                 freeze(pid)
-                given = other.connect(40000, guard.session,
-                                      bytes.fromhex(password))
-                equal(given[1], guard.session)
+                assert other.handshake(timeout=40000, session=guard.session,
+                                       password=bytes.fromhex(password))
+                equal(other.session, guard.session)
                 os.kill(pid, signal.SIGKILL)
                 equal(guard.wait(), 128 + signal.SIGKILL)
                 other.send(PING)
-                equal(other.reply()[2], 0)
+                equal(other.read_raw_reply().err, 0)
                 equal(zk.exists('/taken').ephemeralOwner, guard.session)
             zk.stop()
             zk.close()
@@ -380,10 +375,10 @@ def test_stalled_server() -> None:
             deaf.hosts, state, 'sh', '-c', 'echo; read end') as guard:
         guard.line()
         port = int(saved(state)['port'][0])
-        with RawClient(('127.0.0.1', port), 60) as client:
-            client.send(bytes(24) + b'\0\0\0\x10' + bytes(17))
+        with zkwire.Conn(('127.0.0.1', port), 60) as client:
+            client.send(zkwire.connect(timeout=0))
             server = deaf.accept()
-            sender = threading.Thread(target=send, args=(client.socket,),
+            sender = threading.Thread(target=send, args=(client.sock,),
                                       daemon=True)
             sender.start()
             before = -1
@@ -534,8 +529,8 @@ def test_servers_that_cannot_be_reached() -> None:
                 options=('--listen', str(port))) as guard:
             guard.line()
             for _ in range(3):
-                with RawClient(('127.0.0.1', port)) as client:
-                    equal(client.connect(), None)
+                with zkwire.Conn(('127.0.0.1', port)) as client:
+                    assert not client.handshake() and client.closed
             guard.tell('end')
             equal(guard.errors(), 'corral: guard: no server can be reached '
                   '(%s: %s)\n' % (hosts, wanted))

@@ -15,10 +15,10 @@ import sys
 import tempfile
 from typing import Any, Dict, Iterator, List, Tuple
 
-from harness import apache_server, kerberos, named_tests
+from harness import apache_server, kerberos, named_tests, zkwire
 from harness.certificates import Authority
 from harness.checks import equal, wait_for
-from harness.corral_server import CorralServer, RawClient
+from harness.corral_server import CorralServer
 from harness.guard_support import (Client, Guard, Program, holder, process_ids,
                                    saved, state_file, wait_gone)
 from harness.processes import next_line
@@ -187,17 +187,15 @@ def test_what_passes() -> None:
                 result.get()
             zk.stop()
             zk.close()
-            with RawClient(('127.0.0.1', port)) as client:
-                client.send_bytes(b''.join(
-                    struct.pack('>i', len(body)) + body for body in [
-                        struct.pack('>iqiqi', 0, 0, 40000, 0, 16) + bytes(17),
-                        *(struct.pack('>i', xid) + get
-                          for xid in range(1, 21))]))
-                assert client.receive()
+            with zkwire.Conn(('127.0.0.1', port)) as client:
+                client.send(zkwire.connect(timeout=40000) +
+                            b''.join(zkwire.frame(zkwire.i32(xid) + get)
+                                     for xid in range(1, 21)))
+                assert client.read_frame()
                 for xid in range(1, 21):
-                    reply = client.reply()
-                    equal((reply[0], reply[2]), (xid, 0))
-                    assert reply[3][4:4 + len(data)] == data
+                    reply = client.read_raw_reply()
+                    equal((reply.xid, reply.err), (xid, 0))
+                    assert reply.body[4:4 + len(data)] == data
             with socket.create_connection(('127.0.0.1', port), 30) as one:
                 one.sendall(b'srvr')
                 one.shutdown(socket.SHUT_WR)
@@ -221,8 +219,8 @@ def test_failures_are_named() -> None:
                 (s.plain, ('--auth', 'none:such'), 'cannot log in')):
             with relay(hosts, options) as (guard, port):
                 for _ in range(3):
-                    with RawClient(('127.0.0.1', port)) as client:
-                        equal(client.connect(), None)
+                    with zkwire.Conn(('127.0.0.1', port)) as client:
+                        assert not client.handshake() and client.closed
                 line = next_line(guard.process, wanted,
                                  stream=guard.process.stderr).decode()
                 assert hosts in line and wanted in line, line
@@ -234,8 +232,8 @@ def test_past_a_server_with_a_wrong_certificate() -> None:
     with relay(hosts.replace('127.0.0.1', 'localhost') + ',' + hosts,
                place().tls + AUTH) as (_, port):
         for _ in range(2):
-            with RawClient(('127.0.0.1', port)) as client:
-                assert client.connect()
+            with zkwire.Conn(('127.0.0.1', port)) as client:
+                assert client.handshake(timeout=10000)
 
 
 def test_past_a_server_that_is_silent_in_tls() -> None:
@@ -244,18 +242,19 @@ def test_past_a_server_that_is_silent_in_tls() -> None:
     proxies = [Proxy(('127.0.0.1', s.port)) for _ in range(3)]
     with relay(','.join(proxy.hosts for proxy in proxies),
                place().tls + AUTH) as (_, port):
-        with RawClient(('127.0.0.1', port)) as first:
-            _, session, password = first.connect(40000)
+        with zkwire.Conn(('127.0.0.1', port)) as first:
+            assert first.handshake(timeout=40000)
         used, = [i for i, proxy in enumerate(proxies) if proxy.bytes['up']]
         silent = proxies[(used + 1) % 3]
         silent.hold()
-        with RawClient(('127.0.0.1', port)) as second:
-            second.send(struct.pack('>iqiqi', 0, 0, 40000, session, 16) +
-                        password + b'\0')
+        with zkwire.Conn(('127.0.0.1', port)) as second:
+            second.send(zkwire.connect(40000, first.session, first.password))
             wait_for(lambda: silent.bytes['up'], 'its TLS')
         sent = silent.bytes['up']
-        with RawClient(('127.0.0.1', port)) as third:
-            equal(third.connect(40000, session, password)[1], session)
+        with zkwire.Conn(('127.0.0.1', port)) as third:
+            assert third.handshake(timeout=40000, session=first.session,
+                                   password=first.password)
+            equal(third.session, first.session)
         equal(silent.bytes['up'], sent)
     for proxy in proxies:
         proxy.close()

@@ -7,11 +7,10 @@ import os
 import signal
 from typing import Any, List
 
-from harness import named_tests
+from harness import named_tests, zkwire
 from harness.checks import equal, wait_for
 from harness.claim_servers import Server, each_server, servers
 from harness.corral_cli import Cli
-from harness.corral_server import RawClient
 from harness.guard_support import Client, Guard, saved, state_file, wait_gone
 from harness.processes import lives
 from harness.programs import CORRAL
@@ -167,7 +166,7 @@ def test_a_session_that_is_left_is_not_ended() -> None:
     s = servers('corral')
     for execs in (False, True):
         path = s.path()
-        with state_file() as state, RawClient(s.address) as other, \
+        with state_file() as state, zkwire.Conn(s.address) as other, \
                 Client(s.hosts, path, state_file=state) as client:
             pid = client.held()
             session = client.session
@@ -181,8 +180,9 @@ def test_a_session_that_is_left_is_not_ended() -> None:
             equal(client.errors(), '')
             with Client(s.hosts, path, state_file=state) as second:
                 equal(second.line(), 'exists')
-            given = other.connect(40000, session, bytes.fromhex(password))
-            equal(given[1], session)
+            assert other.handshake(timeout=40000, session=session,
+                                   password=bytes.fromhex(password))
+            equal(other.session, session)
 
 
 def test_killed_after_an_exec() -> None:

@@ -174,7 +174,7 @@ def test_crowd() -> None:
             conn.send_request(1, 'create', path='/crowd/%d' % number, flags=1)
         for conn in conns:
             assert conn.read_connect_response()
-            equal(conn.read_reply()[2], 0)
+            equal(conn.read_reply().err, 0)
         equal(answer(relay.address, b'srvr').split()[0], b'Zookeeper')
         for conn in conns:
             conn.close()

@@ -57,16 +57,14 @@ def relay_of(state: str) -> Tuple[str, int]:
 
 def with_node(address: Tuple[str, int], path: str,
               timeout_ms: int = 40000) -> Any:
-    conn = zkwire.Conn(address)
-    assert conn.handshake(timeout=timeout_ms)
-    equal(conn.call(1, 'create', path=path, flags=EPHEMERAL)[0][2], 0)
+    conn = zkwire.open_session(address, timeout=timeout_ms)
+    equal(conn.ask('create', path=path, flags=EPHEMERAL).err, 0)
     return conn
 
 
 def resumed(address: Tuple[str, int], old: Any) -> Any:
-    conn = zkwire.Conn(address)
-    assert conn.handshake(timeout=old.timeout, session=old.session,
-                          password=old.password)
+    conn = zkwire.open_session(address, timeout=old.timeout,
+                               session=old.session, password=old.password)
     equal(conn.session, old.session)
     return conn
 
@@ -112,7 +110,7 @@ def test_clients_hang_up() -> None:
                     old.close()
                 conn = resumed(relay_of(state), old)
                 old.close()
-                equal(conn.call(1, 'setData', path='/held')[0][2], 0)
+                equal(conn.ask('setData', path='/held').err, 0)
             equal(owner(zk, '/held'), conn.session)
             conn.close()
             guard.tell('end')

@@ -44,9 +44,8 @@ MISTAKES: Dict[str, Callable[[str, str], str]] = {
 def start_with(s: Any, write: Callable[[str, str], str]) -> Tuple[bool, str]:
     """Whether the session in such a file is ended, and the guard's errors."""
     path = s.path()
-    conn = zkwire.Conn(s.address)
-    assert conn.handshake(timeout=40000)
-    equal(conn.call(1, 'create', path=path, flags=1)[0][2], 0)
+    conn = zkwire.open_session(s.address, timeout=40000)
+    equal(conn.ask('create', path=path, flags=1).err, 0)
     conn.close()
     with state_file() as state:
         with open(state, 'wb') as file:

@@ -20,9 +20,10 @@ from harness.corral_web import Api
 from harness.fenced import basic, hashed
 from harness.programs import CORRAL
 from harness.server_process import free_port
+from harness.zkwire import (BAD_ARGUMENTS, NO_AUTH, NO_NODE,
+                            SESSION_CLOSED_REQUIRE_AUTH)
 
-NO_AUTH, NO_NODE, NEEDS_SASL = -102, -101, -124
-BAD_ARGUMENTS, BEGIN_AGAIN = -8, -7
+BEGIN_AGAIN = zkwire.OPERATION_TIMEOUT  # The cursor is no longer valid.
 SECRET = b'what nobody else may read'
 server: CorralServer = named_tests.UNSET
 api: Api = named_tests.UNSET
@@ -34,18 +35,13 @@ BASIC: str = named_tests.UNSET  # the same as an HTTP header
 
 
 def client(name: bytes = b'') -> zkwire.Conn:
-    link = zkwire.Conn(server.address)
-    assert link.handshake()
-    if name:
-        equal(link.call(1, 'auth', scheme='digest',
-                        auth=name + b':pw')[0][2], 0)
-    return link
+    return zkwire.open_session(server.address, name and name + b':pw')
 
 
 def ask(link: zkwire.Conn, op: str, **fields: Any) -> Any:
     """The reply's error, or its body."""
-    reply = link.call(1, op, **fields)[0]
-    return reply[2] or reply[3]
+    reply = link.ask(op, **fields)
+    return reply.err or reply.body
 
 
 # ---- who may ask -----------------------------------------------------------
@@ -135,9 +131,9 @@ def test_where_clients_have_to_log_in() -> None:
                           'java.security.auth.login.config=%s\n'
                           'admin.serverPort=%d\n' % (jaas.name, port)) as one:
             for op in ('sessions', 'load', 'find', 'endSession'):
-                link = zkwire.Conn(one.address)
-                assert link.handshake()
-                equal(ask(link, op, path='/', session=1), NEEDS_SASL)
+                link = zkwire.open_session(one.address)
+                equal(ask(link, op, path='/', session=1),
+                      SESSION_CLOSED_REQUIRE_AUTH)
                 equal(link.read_frame(), None)
             for page in ('sessions', 'load', 'find', 'du'):
                 equal(Api('127.0.0.1', port)('GET', '/v1/' + page).status, 401)
@@ -187,8 +183,7 @@ def test_long_names_are_cut() -> None:
 def test_a_command_to_copy_does_what_it_says() -> None:
     """It is made of the names of others' nodes."""
     with tempfile.TemporaryDirectory() as place, CorralServer() as one:
-        link = zkwire.Conn(one.address)
-        assert link.handshake()
+        link = zkwire.open_session(one.address)
         name = '/a $(touch odd)`touch odd`;touch odd&touch odd|*\'"\\'
         for path in (name, name + '/b', name + '/c', name + '/d', name + '/e'):
             equal(ask(link, 'create', path=path, data=b'x' * 2000),
@@ -278,8 +273,8 @@ def test_many_searches() -> None:
             link.send_request(1, 'find', path='/part', walk=walk, name='none')
         for link in list(crowd):
             reply = link.read_reply()
-            equal(reply[2], 0)
-            crowd[link] = reply[3]['walk']
+            equal(reply.err, 0)
+            crowd[link] = reply.body['walk']
             if crowd[link] == 0:
                 del crowd[link]
 

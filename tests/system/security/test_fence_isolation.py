@@ -183,7 +183,7 @@ def history(question: int, *options: int) -> Ask:
     """About the moments before and after changes. Earlier ones have seen both
     worlds, so only the secret is looked for in a log of them."""
     def told(wire: h.Wire, path: str, **fields: Any) -> Any:
-        answer = wire.ask(question, path, **fields)
+        answer = wire.query(question, path, **fields)
         return answer['error'], answer['outcome'], answer.get('notes'), [
             {key: value for key, value in entry.items()
              if key not in ('time', 'session')} for entry in answer['entries']]

@@ -9,7 +9,7 @@ import http.client
 import os
 from typing import Any, Iterator, List, Sequence
 
-from harness import history_wire as h, named_tests
+from harness import history_wire as h, named_tests, zkwire
 from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, Member
 from harness.fenced import SHOP, SUPER, SUPER_CONFIG, basic, hashed
@@ -39,7 +39,7 @@ def case_fixture() -> Iterator[None]:
 
 
 def create(path: str, data: bytes = b'', acl: Any = OPEN_ACL) -> int:
-    return root.must('create', path=path, data=data, acl=acl)[0]
+    return root.must('create', path=path, data=data, acl=acl).zxid
 
 
 def put(path: str, data: bytes) -> None:
@@ -63,7 +63,7 @@ def told(login: str, first: int, paths: Sequence[str]) -> bytes:
     """The bytes of all replies."""
     replies = b''
     with h.Wire(server.address, login) as wire:
-        for zxid in range(first - 1, root.must('sync', path='/')[0] + 1):
+        for zxid in range(first - 1, root.must('sync', path='/').zxid + 1):
             for path in paths:
                 for question, more in ((h.LOG, 0), (h.LOG, h.ONLY_DELETED),
                                        (h.STATE, 0), (h.CHANGES, 0)):
@@ -179,7 +179,7 @@ def test_nobody_is_told_a_password() -> None:
         wire.must('create', path='/password/e', flags=1)
     replies = told(SUPER, first, ['/', '/password/e'])
     assert b'digest:eve' in replies
-    for secret in (wire.link.password, b'letmein',
+    for secret in (wire.password, b'letmein',
                    hashed('eve:letmein').split(':')[1].encode()):
         assert secret not in replies
 
@@ -188,15 +188,15 @@ def test_who_is_for_administrators() -> None:
     first = create('/who')
     with h.Wire(server.address, 'mallory:pw', '127.0.0.77') as wire:
         wire.must('create', path='/who/e', flags=1)
-    session = wire.link.session.to_bytes(8, 'big', signed=True)
+    session = wire.session.to_bytes(8, 'big', signed=True)
     with h.Wire(server.address, 'trent:pw') as wire:
         wire.must('setData', path='/who')
-        equal(wire.page(h.LOG, '/who', user='trent')['error'], h.NO_AUTH)
+        equal(wire.page(h.LOG, '/who', user='trent')['error'], zkwire.NO_AUTH)
     for login in '', SHOP, ADMINISTRATOR:
         replies = told(login, first, ['/who'])
         equal([secret in replies for secret in (
             b'mallory', b'127.0.0.77',
-            wire.link.session.to_bytes(8, 'big', signed=True))],
+            wire.session.to_bytes(8, 'big', signed=True))],
             [login == ADMINISTRATOR] * 3)
         assert session in replies  # a stat's ephemeralOwner
 
@@ -209,7 +209,7 @@ def test_only_who_may_read_all_of_it_makes_the_history_forget() -> None:
     for login in '', SHOP, ADMINISTRATOR:
         with h.Wire(server.address, login) as wire:
             equal([wire.page(h.FORGET, path, depth=h.ALL)['error']
-                   for path in ('/forget', '/forget/x')], [h.NO_AUTH] * 2)
+                   for path in ('/forget', '/forget/x')], [zkwire.NO_AUTH] * 2)
     assert SECRET in told(SHOP, first, ['/forget'])
     equal(root.page(h.FORGET, '/forget', depth=h.ALL)['error'], 0)
     assert SECRET not in told(SUPER, first, ['/forget'])
@@ -219,7 +219,7 @@ def test_hidden_changes_ring_no_bell() -> None:
     """A server looks at all that wait at once, the oldest first."""
     def rung() -> List[bytes]:
         wire.must('sync', path='/')
-        return [event['path'] for event in wire.events]
+        return [event.body['path'] for event in wire.events]
 
     create('/quiet')
     create('/quiet/closed', b'', CLOSED)
@@ -228,7 +228,7 @@ def test_hidden_changes_ring_no_bell() -> None:
     create('/loud')
     with h.Wire(server.address) as wire:
         for path in '/quiet', '/loud':
-            wire.ask(h.CHANGES, path, depth=h.ALL, options=h.WATCH)
+            wire.query(h.CHANGES, path, depth=h.ALL, options=h.WATCH)
         for path in '/quiet/closed', '/quiet/fenced':
             put(path, SECRET)
             create(path + '/new')
@@ -243,7 +243,7 @@ def test_hidden_changes_ring_no_bell() -> None:
 def whos(wire: h.Wire, path: str) -> List[Any]:
     """Oldest first."""
     wire.must('sync', path='/')
-    return [entry['who'] for entry in wire.ask(h.LOG, path)['entries'][::-1]
+    return [entry['who'] for entry in wire.query(h.LOG, path)['entries'][::-1]
             if entry['kind'] != h.GAP]
 
 
@@ -266,8 +266,8 @@ def test_the_end_of_a_session_is_by_who_asked_for_it() -> None:
         wire.must('create', path='/end%d' % number, flags=1)
     sessions[0].close()
     with h.Wire(server.address, ADMINISTRATOR, '127.0.0.5') as wire:
-        wire.must('endSession', session=sessions[1].link.session)
-    wait_for(lambda: root.each([('exists', {'path': '/end2'})])[0][1],
+        wire.must('endSession', session=sessions[1].session)
+    wait_for(lambda: root.each([('exists', {'path': '/end2'})])[0].err,
              'the session to expire', 60)
     own = b'127.0.0.1 digest:own'
     equal([whos(root, '/end%d' % number) for number in range(3)],
@@ -305,7 +305,7 @@ def test_an_older_release_skips_who_and_writes_none() -> None:
         for member in mixed.servers:
             with h.Wire(member.address, SUPER) as wire:
                 wire.must('sync', path='/')
-                equal(wire.must('exists', path='/n')[2]['stat']['version'],
+                equal(wire.must('exists', path='/n').body['stat']['version'],
                       len(expected) - 1)
                 if member is not old:
                     equal(whos(wire, '/n'), expected)

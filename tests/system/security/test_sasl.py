@@ -301,8 +301,7 @@ def offered_layers(mechanism: bytes) -> Optional[bytes]:
         by(status), by(text(service, 19)),
         ctypes.c_void_p.in_dll(gss, 'GSS_C_NT_HOSTBASED_SERVICE'),
         by(name)) == 0
-    conn = zkwire.Conn(scene.server.address)
-    assert conn.handshake()
+    conn = zkwire.open_session(scene.server.address)
     answer = b''
     for xid in range(1, 9):
         got = ctypes.create_string_buffer(answer, len(answer))

@@ -2,15 +2,14 @@
 """Quotas and fences on an ensemble of three, by bytes on the wire: they hold
 against pipelined requests, on each server, and after all were killed."""
 
-from typing import Any, Dict, Iterator, List, Tuple
+from typing import Any, Iterator, List
 
 from kazoo.security import make_digest_acl_credential
 
-from harness import named_tests
-from harness import zkwire
+from harness import named_tests, zkwire
 from harness.ensemble import Ensemble, Member
+from harness.zkwire import NO_AUTH, NO_NODE, QUOTA_EXCEEDED
 
-NO_AUTH, NO_NODE, QUOTA_EXCEEDED = -102, -101, -125
 SEQUENTIAL = 2
 FENCES = '/zookeeper/fences'
 
@@ -19,25 +18,18 @@ ENSEMBLE: Ensemble = named_tests.UNSET  # of all tests
 
 class Client:
     def __init__(self, member: Member, password: str = '') -> None:
-        self.conn = zkwire.Conn(member.address)
-        assert self.conn.handshake()
-        if password:
-            assert self.ask('auth', scheme='digest', auth=password)[0] == 0
-
-    def ask(self, op: str, **fields: Any) -> Tuple[int, Dict[str, Any]]:
-        reply, _ = self.conn.call(-4 if op == 'auth' else 1, op, **fields)
-        return reply[2], reply[3]
+        self.conn = zkwire.open_session(member.address, password)
 
     def code(self, op: str, path: str, **fields: Any) -> int:
-        assert self.ask('sync', path='/')[0] == 0
-        return self.ask(op, path=path, **fields)[0]
+        self.conn.must('sync', path='/')
+        return int(self.conn.ask(op, path=path, **fields).err)
 
     def create(self, path: str, **fields: Any) -> None:
         assert self.code('create', path, **fields) == 0, path
 
     def children(self, path: str) -> int:
         assert self.code('exists', path) == 0
-        return len(self.ask('getChildren', path=path)[1]['names'])
+        return len(self.conn.ask('getChildren', path=path).body['names'])
 
 
 def operator(member: Member) -> Client:
@@ -59,7 +51,7 @@ def test_pipelined_creates_stop_at_the_limit() -> None:
         for xid in range(10, 110):
             client.conn.send_request(xid, 'create', path='/three/n',
                                      flags=SEQUENTIAL)
-    codes: List[int] = [client.conn.read_reply()[2]
+    codes: List[int] = [client.conn.read_reply().err
                         for client in clients for _ in range(100)]
     assert (codes.count(0), codes.count(QUOTA_EXCEEDED)) == (2, 298), codes
     assert [client.children('/three') for client in clients] == [2, 2, 2]
@@ -68,10 +60,11 @@ def test_pipelined_creates_stop_at_the_limit() -> None:
 def test_a_multi_of_500_is_refused_whole() -> None:
     limit('/multi', 3)
     client = Client(ENSEMBLE.followers()[0])
-    _, body = client.ask('multi', ops=[
-        ('create', {'path': '/multi/%d' % i}) for i in range(500)])
+    body = client.conn.ask('multi', ops=[
+        ('create', {'path': '/multi/%d' % i}) for i in range(500)]).body
     codes = [result[2]['err'] for result in body['results']]
-    assert codes[:4] == [0, 0, QUOTA_EXCEEDED, -2], codes
+    assert codes[:4] == [0, 0, QUOTA_EXCEEDED, zkwire.RUNTIME_INCONSISTENCY], \
+        codes
     assert client.children('/multi') == 0
 
 
@@ -84,7 +77,7 @@ def test_a_limit_counts_for_requests_right_behind_it() -> None:
     for xid in range(10, 30):
         client.conn.send_request(xid, 'create', path='/late/n',
                                  flags=SEQUENTIAL)
-    codes = [client.conn.read_reply()[2] for _ in range(21)]
+    codes = [client.conn.read_reply().err for _ in range(21)]
     assert codes == [0, 0] + [QUOTA_EXCEEDED] * 19, codes
 
 

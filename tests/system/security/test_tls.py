@@ -14,10 +14,10 @@ import tempfile
 import time
 from typing import Any, Iterator, List, Optional
 
-from harness import SOURCE, apache_server, named_tests
+from harness import SOURCE, apache_server, named_tests, zkwire
 from harness.certificates import Authority
 from harness.checks import wait_for
-from harness.corral_server import CorralServer, RawClient
+from harness.corral_server import CorralServer
 from harness.programs import BUILD, CORRAL, CORRALD
 from harness.server_process import free_port
 
@@ -67,7 +67,7 @@ def start(scene: Scene, directory: str) -> None:
             'org.apache.zookeeper.server.NettyServerCnxnFactory'})
 
 
-class TlsClient(RawClient):
+class TlsClient(zkwire.Conn):
     """The protocol by hand, over TLS."""
 
     def __init__(self, certificate: Optional[str] = None, port: int = 0,
@@ -79,18 +79,17 @@ class TlsClient(RawClient):
             self.context.load_cert_chain(certificate)
         super().__init__(('127.0.0.1', port or scene.server.port),
                          DEADLINE_S)
-        self.socket: Any = self.context.wrap_socket(
-            self.socket, server_hostname='localhost',
-            session=resume.socket.session if resume is not None else None)
+        self.sock: Any = self.context.wrap_socket(
+            self.sock, server_hostname='localhost',
+            session=resume.sock.session if resume is not None else None)
 
     def ping(self) -> None:
-        self.send(b'\xff\xff\xff\xfe\0\0\0\x0b')
-        assert self.reply()[0] == -2
+        assert self.call(-2, 'ping')[0].xid == -2
 
     def who(self) -> bytes:
         """The answer to whoAmI."""
-        self.send(b'\0\0\0\x01\0\0\0\x6b')
-        answer: bytes = self.reply()[3]
+        self.send_request(1, 'whoAmI')
+        answer: bytes = self.read_raw_reply().body
         return answer
 
 
@@ -159,17 +158,17 @@ def test_ids_are_users() -> None:
 
 def test_a_resumed_connection_is_the_same_user() -> None:
     with TlsClient(scene.alice) as first:
-        assert first.connect() is not None
+        assert first.handshake(timeout=10000)
         assert ALICE.encode() in first.who()
         with TlsClient(resume=first) as second:
-            assert second.socket.session_reused
-            assert second.connect() is not None
+            assert second.sock.session_reused
+            assert second.handshake(timeout=10000)
             assert ALICE.encode() in second.who()
 
 
 def test_passwords_are_shown_nowhere() -> None:
     with TlsClient(scene.alice) as client:
-        assert client.connect() is not None
+        assert client.handshake(timeout=10000)
     wait_for(lambda: 'event=client_gone' in scene.server.log_text(),
              'a line at the debug level')
     shown = scene.server.log_text() + scene.server.word('conf') + \
@@ -191,13 +190,13 @@ def test_strangers_are_refused_with_one_line() -> None:
         'issuer': stranger.issue('foreign'),
     }
     with TlsClient(scene.alice) as other:
-        assert other.connect() is not None
+        assert other.handshake(timeout=10000)
         for reason, certificate in cases.items():
             before = len(refused_lines())
             try:
                 with TlsClient(certificate) as client:
-                    client.send(b'')
-                    assert client.closed()
+                    client.send(zkwire.frame(b''))
+                    assert client.at_end()
             except (ssl.SSLError, ConnectionError):
                 pass
             wait_for(lambda: len(refused_lines()) > before, 'the line')
@@ -227,7 +226,7 @@ def test_silent_clients_hold_nobody_up() -> None:
                                                DEADLINE_S))
         silent[-1].sendall(b'\x16\x03\x01')  # the beginning of a handshake
     with TlsClient(scene.alice, scene.secure_port) as other:
-        assert other.connect() is not None
+        assert other.handshake(timeout=10000)
         other.ping()
     for client in silent[:-10 * HANDSHAKES]:
         assert client.recv(1) == b''
@@ -264,7 +263,7 @@ def test_javas_key_stores_are_read() -> None:
             'ssl.keyStore.password': PASSWORD, 'ssl.trustStore.password':
             PASSWORD, 'ssl.trustStore.location': trust}) as server:
         client = TlsClient(scene.alice, server.port)
-        client.connect()
+        assert client.handshake(timeout=10000)
         assert ALICE.encode() in client.who()
         client.close()
 
@@ -272,7 +271,7 @@ def test_javas_key_stores_are_read() -> None:
 def is_served(certificate: str, port: int) -> bool:
     try:
         with TlsClient(certificate, port) as client:
-            return client.connect() is not None
+            return client.handshake(timeout=10000)
     except (ssl.SSLError, ConnectionError):
         return False
 
@@ -322,16 +321,16 @@ def test_a_key_with_a_password_of_its_own_is_named() -> None:
 
 def test_words_are_answered_inside_tls() -> None:
     with TlsClient(scene.alice, scene.secure_port) as client:
-        client.send_bytes(b'srvr')
-        assert client.socket.recv(10000).startswith(b'Zookeeper version')
+        client.send(b'srvr')
+        assert client.sock.recv(10000).startswith(b'Zookeeper version')
     # A plain client on the port that is for TLS only.
-    with RawClient(('127.0.0.1', scene.secure_port)) as client:
-        client.send_bytes(b'srvr')
-        assert client.closed()
+    with zkwire.Conn(('127.0.0.1', scene.secure_port)) as client:
+        client.send(b'srvr')
+        assert client.at_end()
 
 
 def serial(client: TlsClient) -> str:
-    return str(client.socket.getpeercert()['serialNumber'])
+    return str(client.sock.getpeercert()['serialNumber'])
 
 
 def test_certificates_change_under_connected_clients() -> None:
@@ -339,7 +338,7 @@ def test_certificates_change_under_connected_clients() -> None:
     clients = []
     for _ in range(CLIENTS):
         clients.append(TlsClient(scene.alice))
-        assert clients[-1].connect(60000) is not None
+        assert clients[-1].handshake(timeout=60000)
     old = serial(clients[0])
     assert re.search('zk_certificate_days_left\t[12]\n',
                      scene.server.word('mntr'))

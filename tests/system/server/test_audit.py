@@ -79,13 +79,13 @@ def changes(address: tuple[str, int]) -> list[int]:
         ('reconfig', {'members': 'x'}),
         ('create', {'path': '/t\tn\n"\\\u00e9'}),
     ]
-    conns[0].call(1, 'create', path='/a')
+    conns[0].ask('create', path='/a')
     conns[0].call(-4, 'auth', scheme='digest', auth=b'alice:password')
     for xid, (op, fields) in enumerate(calls, 2):
         conns[0].call(xid, op, **fields)
-    conns[1].call(1, 'setData', path='/c')
-    conns[0].call(99, 'closeSession')
-    conns[1].call(2, 'getData', path='/a')
+    conns[1].ask('setData', path='/c')
+    conns[0].ask('closeSession')
+    conns[1].ask('getData', path='/a')
     return [conn.session for conn in conns]
 
 
@@ -146,13 +146,12 @@ def test_a_reader_that_stops_holds_nobody() -> None:
     server.config += 'audit.file=%s\n' % path
     server.start()
     try:
-        conn = zkwire.Conn(server.address)
-        assert conn.handshake()
+        conn = zkwire.open_session(server.address)
         for xid in range(1, 4001):
             conn.send_request(xid, 'delete', path='/' + LONG)
             if xid % 100 == 0:
                 for _ in range(100):
-                    assert conn.read_reply()[2] == -101
+                    assert conn.read_reply().err == zkwire.NO_NODE
         lost = re.search(r'zk_audit_lines_lost\t(\d+)', server.word('mntr'))
         assert lost is not None and int(lost[1]) > 0
         os.set_blocking(reader, True)

@@ -66,8 +66,7 @@ def script_fixture() -> Iterator[None]:
         with server:
             login = b'Authorization: Basic %s\r\n' % base64.b64encode(
                 server.operator_login().encode())
-            other = zkwire.Conn(server.address)
-            assert other.handshake()
+            other = zkwire.open_session(server.address)
             other.call(-9, 'create', path='/big', data=b'x' * 200000)
             write(2000, 0)
             yield
@@ -81,7 +80,7 @@ def write(count: int, size: int) -> None:
                            path='/a-node-with-a-rather-long-name-%d' % i)
     for i in range(written, written + count):
         reply = other.read_reply()
-        assert (reply[0], reply[2]) == (i, 0), reply
+        assert (reply.xid, reply.err) == (i, 0), reply
     written += count
 
 
@@ -108,7 +107,7 @@ def come(port: int, data: bytes, secure: bool = False) -> None:
     """A crowd that says this. Then others are served all the same."""
     for i in range(COUNT):
         if i % 100 == 0:
-            assert other.call(0, 'exists', path='/')[0][2] == 0
+            other.must('exists', path='/')
             is_healthy()
         one = socket.socket()
         one.settimeout(20)
@@ -152,9 +151,9 @@ def finds() -> bool:
     """Searches nodes, while others have begun to and do not go on."""
     walk, code = 0, 0
     while code == 0:
-        reply = other.call(0, 'find', path='/', walk=walk, name='no such')[0]
-        code = reply[2]
-        walk = code == 0 and reply[3]['walk']
+        reply = other.ask('find', path='/', walk=walk, name='no such')
+        code = reply.err
+        walk = code == 0 and reply.body['walk']
         if walk == 0:
             break
     return code == 0

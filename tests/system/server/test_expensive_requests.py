@@ -11,8 +11,8 @@ from harness import (expensive_requests as table, history_wire as history,
                      named_tests)
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
+from harness.zkwire import MARSHALLING_ERROR
 
-MARSHALLING_ERROR = -5
 # Their replies can exceed replySizeMax, or their transactions the frame limit.
 MAY_BE_TOO_LARGE = {'getChildren', 'getChildren2', 'getEphemerals', 'multi'}
 
@@ -139,18 +139,18 @@ def test_a_history_query_does_not_keep_the_acls_of_all_ancestors() -> None:
         server = ensemble.leader()
         with history.Wire(server.address) as wire:
             for n, path in enumerate(paths):
-                zxid = wire.must('create', path=path, acl=acl(n))[0]
+                zxid = wire.must('create', path=path, acl=acl(n)).zxid
             for n, path in enumerate(reversed(paths)):
                 wire.must('setACL', path=path, acl=acl(-1 - n))
                 wire.must('delete', path=path)
-            wire.ask(history.LOG, '/none')  # builds the indexes
+            wire.query(history.LOG, '/none')  # builds the indexes
         assert server.stop() == 0
         if server.prefix:
             server.prefix = ['prlimit', '--data=%d' % (256 << 20)]
         server.start().wait_serving()
         with history.Wire(server.address) as wire:
-            log = wire.ask(history.LOG, '/', depth=history.ALL, zxid=zxid,
-                           sinceZxid=zxid - 1)
+            log = wire.query(history.LOG, '/', depth=history.ALL, zxid=zxid,
+                             sinceZxid=zxid - 1)
         assert [entry['path'] for entry in log['entries']] == [
             paths[-1].encode()]
 
@@ -163,11 +163,11 @@ def test_a_history_page_ends_when_acl_checks_are_expensive() -> None:
         for n in range(60):
             wire.must('auth', scheme='digest', auth=table.user(n) + ':secret')
         for path in paths:
-            zxid = wire.must('create', path=path, acl=table.OWN_ACL)[0]
+            zxid = wire.must('create', path=path, acl=table.OWN_ACL).zxid
         query = {'depth': history.ALL, 'zxid': zxid - 1}
         page = wire.page(history.CHANGES, '/', **query)
         assert page['entries'] == [] and page['next'] is not None
-        assert [entry['path'] for entry in wire.ask(
+        assert [entry['path'] for entry in wire.query(
             history.CHANGES, '/', **query)['entries']] == [paths[-1].encode()]
 
 

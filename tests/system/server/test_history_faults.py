@@ -13,32 +13,19 @@ from typing import Any, Dict, List
 from harness import named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
+from harness.history_wire import (ANSWERED, BUSY, CHANGES, CHAPTERS, FORGET,
+                                  LOG, STATE, VALUES, WATCH)
 
-LOG, STATE, CHANGES, CHAPTERS, FORGET = range(1, 6)
-VALUES, WATCH = 2, 16
-ANSWERED, BUSY = 0, 2
 CONFIG = 'forceSync=no\nmaxClientCnxns=0\n'
-
-
-def connect(server: CorralServer) -> zkwire.Conn:
-    conn = zkwire.Conn(server.address)
-    assert conn.handshake()
-    return conn
-
-
-def create(conn: zkwire.Conn, path: str, data: bytes) -> None:
-    reply, _ = conn.call(1, 'create', path=path, data=data,
-                         acl=zkwire.OPEN_ACL, flags=0)
-    assert reply[2] == 0, reply
 
 
 def ask(conn: zkwire.Conn, **fields: Any) -> Dict[str, Any]:
     """The page that is not BUSY; of an error, only its code."""
     def page() -> Any:
-        reply, _ = conn.call(1, 'history', **fields)
+        reply = conn.ask('history', **fields)
         assert reply is not None, 'the server closed the connection'
-        return reply[3].get('outcome') != BUSY and dict(reply[3],
-                                                        code=reply[2])
+        return reply.body.get('outcome') != BUSY and dict(reply.body,
+                                                          code=reply.err)
 
     return dict(wait_for(page, 'an answer', 60))
 
@@ -52,11 +39,11 @@ def values(conn: zkwire.Conn, path: str) -> List[bytes]:
 def test_a_table_that_the_disk_does_not_give() -> None:
     """A mapped file that is cut short raises the same signal."""
     with CorralServer(CONFIG) as server:
-        conn = connect(server)
+        conn = zkwire.open_session(server.address)
         for i in range(200):
-            create(conn, '/%d' % i, b'%d' % i)
+            conn.must('create', path='/%d' % i, data=b'%d' % i)
         assert values(conn, '/0') == [b'0']
-        conn = connect(server.restart())  # LevelDB makes a table of its log
+        conn = zkwire.open_session(server.restart().address)  # LevelDB makes a table of its log
         assert values(conn, '/0') == [b'0']
         table, = glob.glob(server.data_dir + '/history/1/index/*.ldb')
         os.truncate(table, 0)
@@ -67,8 +54,9 @@ def test_a_table_that_the_disk_does_not_give() -> None:
 def test_a_disk_that_hangs_holds_up_no_other_question() -> None:
     """To open a pipe for reading waits for a writer."""
     with CorralServer(CONFIG) as server:
-        first, second = connect(server), connect(server)
-        create(first, '/a', b'value')
+        first, second = zkwire.open_session(
+            server.address), zkwire.open_session(server.address)
+        first.must('create', path='/a', data=b'value')
         assert values(first, '/a') == [b'value']
         live, = glob.glob(server.data_dir + '/log.1.*')
         pipe = server.data_dir + '/history/' + os.path.basename(live)
@@ -78,8 +66,8 @@ def test_a_disk_that_hangs_holds_up_no_other_question() -> None:
         ready = select.select([first.sock, second.sock], [], [], 20)[0]
         assert ready, 'both wait for the disk'
         other = first if first.sock in ready else second
-        assert other.read_reply()[3]['outcome'] == BUSY
-        assert other.call(2, 'getData', path='/a')[0][2] == 0
+        assert other.read_reply().body['outcome'] == BUSY
+        other.must('getData', path='/a')
         writer = os.open(pipe, os.O_RDWR)
         os.unlink(pipe)
         assert values(other, '/a') == [b'value']
@@ -103,9 +91,9 @@ def test_wrong_words() -> None:
         'user': [b'', b'\xff:,', b'bob'], 'cluster': [b'', b'x' * 16],
         'next': nexts}
     with CorralServer(CONFIG) as server:
-        conn = connect(server)
+        conn = zkwire.open_session(server.address)
         for path in '/a', '/a/b', '/a/c':
-            create(conn, path, b'x')
+            conn.must('create', path=path, data=b'x')
         outcomes = set()
         for _ in range(20000 if os.environ.get('LONG') else 2000):
             fields = {name: draw.choice(some) for name, some in choices.items()
@@ -116,7 +104,8 @@ def test_wrong_words() -> None:
             for entry in page.get('entries') or []:
                 assert (entry['kind'] == 0) == (
                     fields.get('question') == STATE), (fields, entry)
-        assert outcomes == {0, 1, -8, -101, -102}, outcomes
+        assert outcomes == {0, 1, zkwire.BAD_ARGUMENTS, zkwire.NO_NODE,
+                            zkwire.NO_AUTH}, outcomes
         assert 'event=history' not in server.log_text()
         assert server.stop() == 0
 
@@ -126,30 +115,30 @@ def test_a_crowd_that_asks_and_never_reads() -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (400, 400))
 
     with CorralServer(CONFIG, preexec=limit) as server:
-        conn = connect(server)
+        conn = zkwire.open_session(server.address)
         for i in range(20):
-            create(conn, '/%d' % i, bytes(20000))
+            conn.must('create', path='/%d' % i, data=bytes(20000))
         questions = b''.join(
             zkwire.request(xid, 'history', question=CHANGES, path='/',
                            depth=-1, zxid=0, options=VALUES)
             for xid in range(1, 20))
         for i in range(200):
-            follower = connect(server)
+            follower = zkwire.open_session(server.address)
             follower.send_request(1, 'history', question=CHANGES, path='/',
                                   depth=-1, options=WATCH)
             follower.close()
-        crowd = [connect(server) for _ in range(100)]
+        crowd = [zkwire.open_session(server.address) for _ in range(100)]
         for one in crowd:
             one.send(questions)
-        create(conn, '/late', b'late')
+        conn.must('create', path='/late', data=b'late')
         assert values(conn, '/late') == [b'late']
         assert server.stop() == 0
 
 
 def test_large_queries_do_not_pile_up_while_the_disk_hangs() -> None:
     with CorralServer(CONFIG) as server:
-        conn = connect(server)
-        create(conn, '/a', b'value')
+        conn = zkwire.open_session(server.address)
+        conn.must('create', path='/a', data=b'value')
         assert values(conn, '/a') == [b'value']
         live, = glob.glob(server.data_dir + '/log.1.*')
         pipe = server.data_dir + '/history/' + os.path.basename(live)
@@ -159,7 +148,7 @@ def test_large_queries_do_not_pile_up_while_the_disk_hangs() -> None:
         query = zkwire.request(1, 'history', question=LOG, path='/a',
                                next=bytes(1000000))
         for _ in range(200):
-            client = connect(server)
+            client = zkwire.open_session(server.address)
             client.send(query)
             client.close()
             most = max(most, server.rss_bytes())
@@ -167,7 +156,7 @@ def test_large_queries_do_not_pile_up_while_the_disk_hangs() -> None:
         os.unlink(pipe)
         assert most - before < 48 << 20, most - before
         # If the indexer opened the pipe, it reports a read error and retries.
-        conn = connect(server)
+        conn = zkwire.open_session(server.address)
         wait_for(lambda: ask(conn, question=LOG, path='/a')['outcome'] ==
                  ANSWERED, 'the history to recover', 20)
         assert values(conn, '/a') == [b'value']

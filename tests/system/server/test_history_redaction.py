@@ -6,7 +6,7 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, List, Tuple
 
-from harness import history_wire as h, named_tests
+from harness import history_wire as h, named_tests, zkwire
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
@@ -31,7 +31,7 @@ def redact(address: Address, path: str, **fields: Any) -> bool:
     with h.Wire(address, SUPER) as wire:
         wire.must('sync', path='/')
         fields.setdefault(
-            'zxid', wire.must('exists', path=path)[2]['stat']['mzxid'] - 1)
+            'zxid', wire.must('exists', path=path).body['stat']['mzxid'] - 1)
         page = wire.page(h.FORGET, path, **fields)
         equal(page['error'], 0)
         return bool(page['notes'] & REPLICATED)
@@ -41,7 +41,7 @@ def values(address: Address, path: str) -> List[Any]:
     """Returns the values in the history, oldest first. None is redacted."""
     with h.Wire(address, SUPER) as wire:
         wire.must('sync', path='/')
-        page = wire.ask(h.LOG, path, options=h.VALUES)
+        page = wire.query(h.LOG, path, options=h.VALUES)
         equal(page['outcome'], h.ANSWERED)
         return [entry['data'] for entry in reversed(page['entries'])
                 if entry['kind'] != h.GAP]
@@ -105,7 +105,7 @@ def test_concurrent_redactions_go_on_beyond_what_the_tree_keeps() -> None:
             list(pool.map(redact_many, [leader.address, other.address],
                           [KEPT // 2 + 20] * 2))
         with h.Wire(leader.address) as wire:
-            stat = wire.must('exists', path=PARENT)[2]['stat']
+            stat = wire.must('exists', path=PARENT).body['stat']
             assert KEPT <= stat['numChildren'] <= KEPT + 1, stat
         equal(values(other.address, '/key'), [None, b'public'])
         equal(values(other.address, '/other'), [b'secret', b'public'])
@@ -168,21 +168,21 @@ def test_a_redaction_by_time_is_replicated_as_a_zxid() -> None:
 def test_clients_can_walk_but_not_read_forge_or_delete_redactions() -> None:
     with CorralServer(CONFIG) as server, \
             h.Wire(server.address) as wire:
-        equal(wire.each([('create', {'path': PARENT})])[0][1], h.NO_AUTH)
+        equal(wire.each([('create', {'path': PARENT})])[0].err, zkwire.NO_AUTH)
         leak(server.address, '/hidden-name')
         assert redact(server.address, '/hidden-name')
         child = PARENT + '/0000000000'
         wire.must('getData', path=child)
         wire.must('getACL', path=child)
         assert b'hidden-name' not in wire.received
-        wire.ask(h.STATE, child, options=h.VALUES | h.EXACT_ACLS)
+        wire.query(h.STATE, child, options=h.VALUES | h.EXACT_ACLS)
         assert b'hidden-name' not in wire.received
         with h.Wire(server.address, SUPER) as root:
-            acl = root.must('getACL', path=child)[2]['acl']
+            acl = root.must('getACL', path=child).body['acl']
         replies = wire.each([
             ('create', {'path': PARENT + '/', 'acl': acl, 'flags': 2}),
             ('delete', {'path': child}), ('setData', {'path': child})])
-        equal({error for _, error, _ in replies}, {h.NO_AUTH})
+        equal({reply.err for reply in replies}, {zkwire.NO_AUTH})
 
 
 def test_a_client_cannot_block_redactions_by_filling_their_parent() -> None:
@@ -192,7 +192,7 @@ def test_a_client_cannot_block_redactions_by_filling_their_parent() -> None:
             leak(server.address, '/key')
             replies = wire.each([('create', {'path': '/zookeeper/%d' % i})
                                  for i in range(10)])
-            assert replies[-1][1] != 0, replies
+            assert replies[-1].err != 0, replies
             for _ in range(8):
                 assert redact(server.address, '/key')
 

@@ -55,8 +55,8 @@ def overwrite(wire: h.Wire, path: str, megabytes: int) -> int:
     for _ in range(megabytes):
         replies = wire.each([('setData', {'path': path,
                                           'data': bytes(MB // 16)})] * 16)
-        equal({error for _, error, _ in replies}, {0})
-    return replies[-1][0]
+        equal({reply.err for reply in replies}, {0})
+    return replies[-1].zxid
 
 
 def chapters(wire: h.Wire) -> List[Dict[str, Any]]:
@@ -113,7 +113,7 @@ def test_a_burst_drops_only_the_oldest_chapters() -> None:
 def test_a_tree_that_is_too_large_for_a_while_erases_nothing() -> None:
     with CorralServer('historyBytes=4M\nforceSync=no\n') as server, \
             h.Wire(server.address) as wire:
-        zxid = wire.must('create', path='/a', data=b'old')[0]
+        zxid = wire.must('create', path='/a', data=b'old').zxid
         wire.must('setData', path='/a', data=b'new')
         for i in range(3):
             wire.must('create', path='/%d' % i, data=bytes(800000))
@@ -164,7 +164,7 @@ def test_no_write_is_refused_on_disks_of_any_size() -> None:
             replies = wire.each([
                 ('create', {'path': '/%d' % i, 'data': bytes(MB // 16)})
                 for i in range(2 * megabytes)])
-            equal({error for _, error, _ in replies}, {0})
+            equal({reply.err for reply in replies}, {0})
             overwrite_in_step(server, wire, megabytes // 2)
 
 

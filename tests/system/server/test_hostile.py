@@ -17,6 +17,9 @@ from harness import named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.programs import CORRAL_DUMP
+from harness.zkwire import (AUTH_FAILED, BAD_ARGUMENTS, INVALID_ACL,
+                            MARSHALLING_ERROR, NO_AUTH, NO_NODE,
+                            QUOTA_EXCEEDED, UNIMPLEMENTED)
 
 CONFIG = ('tickTime=2000\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n'
           'DigestAuthenticationProvider.superDigest='
@@ -26,20 +29,12 @@ MB = 1 << 20
 
 
 def session(server, **fields):
-    conn = zkwire.Conn(server.address)
-    assert conn.handshake(**dict({'timeout': 30000}, **fields))
-    return conn
-
-
-def call(conn, op, **fields):
-    conn.xid = getattr(conn, 'xid', 0) + 1
-    reply, _ = conn.call(conn.xid, op, **fields)
-    return reply
+    return zkwire.open_session(server.address, **fields)
 
 
 def code(conn, op, **fields):
-    reply = call(conn, op, **fields)
-    return None if reply is None else reply[2]
+    reply = conn.ask(op, **fields)
+    return None if reply is None else reply.err
 
 
 def closed(sock, deadline_s=20):
@@ -187,14 +182,16 @@ def handshakes(server):
 def opcodes(server):
     """Unknown opcodes and those that clients may not send."""
     conn = session(server)
-    for op, expected in ((0, -6), (13, -6), (10, -6), (999, -6), (-7, -6),
-                         (-10, -8), (20, -8), (2 ** 31 - 1, -6)):
-        conn.xid = getattr(conn, 'xid', 0) + 1
-        conn.ops[conn.xid] = 'ping'
+    for op, expected in (
+            (0, UNIMPLEMENTED), (13, UNIMPLEMENTED),
+            (10, UNIMPLEMENTED), (999, UNIMPLEMENTED),
+            (-7, UNIMPLEMENTED), (-10, BAD_ARGUMENTS),
+            (20, BAD_ARGUMENTS), (2 ** 31 - 1, UNIMPLEMENTED)):
+        conn.ops[conn.next_xid()] = 'ping'
         conn.send(zkwire.frame(struct.pack('>ii', conn.xid, op) +
                                zkwire.blob('/x') + zkwire.i32(0)))
         reply = conn.read_reply()
-        assert reply is not None and reply[2] == expected, (op, reply)
+        assert reply is not None and reply.err == expected, (op, reply)
     assert code(conn, 'create', path='/after-unknown') == 0
 
 
@@ -206,8 +203,9 @@ def big_transactions(server):
     assert code(conn, 'multi', ops=ops) == 0
     ops = [('delete', {'path': '/many-%d' % i}) for i in range(9000)]
     assert code(conn, 'multi', ops=ops) == 0
-    assert code(conn, 'create', path='/acl', acl=[
-        (31, 'digest', 'u%d:x' % i) for i in range(30000)]) in (0, -5, -114)
+    assert code(conn, 'create', path='/acl',
+                acl=[(31, 'digest', 'u%d:x' % i) for i in range(30000)]) in (
+                    0, MARSHALLING_ERROR, INVALID_ACL)
 
 
 def paths(server):
@@ -217,19 +215,22 @@ def paths(server):
            '/\uf8ff', '/\ufff0', '/\uffff', '/\U0001f600', '/' + 'x\0']
     for path in bad:
         # Where the parent is looked at first and is not there: no node.
-        assert code(conn, 'create', path=path) in (-8, -101), repr(path)
+        assert code(conn, 'create', path=path) in (BAD_ARGUMENTS,
+                                                   NO_NODE), repr(path)
         for op in ('delete', 'setData', 'exists', 'getData', 'getChildren',
                    'getACL', 'setACL', 'getAllChildrenNumber', 'addWatch',
                    'removeWatches', 'sync'):
             assert code(conn, op, path=path) is not None, (op, path)
     for raw_path in (b'/\xff\xfe', b'/\xc0\x80', b'/\xed\xa0\x80', b'/\xe2\x82',
                      b'/\xf0\x9f\x98\x80'):
-        assert code(conn, 'create', path=raw_path) == -8, raw_path
+        assert code(conn, 'create', path=raw_path) == BAD_ARGUMENTS, raw_path
     for path in ('/', '/zookeeper', '/zookeeper/quota', '/zookeeper/config'):
-        assert code(conn, 'delete', path=path) == -8, path
-    assert code(conn, 'setData', path='/zookeeper/config', data=b'x') == -102
+        assert code(conn, 'delete', path=path) == BAD_ARGUMENTS, path
+    assert code(conn, 'setData', path='/zookeeper/config',
+                data=b'x') == NO_AUTH
     assert code(conn, 'setData', path='/', data=b'root') == 0
-    assert code(conn, 'setData', path='', data=b'x') in (-8, -101)
+    assert code(conn, 'setData', path='', data=b'x') in (BAD_ARGUMENTS,
+                                                         NO_NODE)
     long_name = '/' + 'n' * 1000000
     assert code(conn, 'create', path=long_name) == 0
     assert code(conn, 'delete', path=long_name) == 0
@@ -262,25 +263,25 @@ def acls(server):
     conn, other = session(server), session(server)
     conn.ops[-4] = other.ops[-4] = 'auth'
     conn.send(zkwire.request(-4, 'auth', scheme='digest', auth=b'ann:secret'))
-    assert conn.read_reply()[2] == 0
+    assert conn.read_reply().err == 0
     mine = [(31, 'auth', '')]
     assert code(conn, 'create', path='/mine', acl=mine) == 0
     for op, fields in (('getData', {}), ('setData', {}), ('exists', {}),
                        ('getChildren', {}), ('getACL', {}), ('setACL', {}),
                        ('getAllChildrenNumber', {})):
-        assert code(other, op, path='/mine', **fields) == -102, op
-    assert code(other, 'create', path='/mine/x') == -102
+        assert code(other, op, path='/mine', **fields) == NO_AUTH, op
+    assert code(other, 'create', path='/mine/x') == NO_AUTH
     # Deleting asks the parent: not recursive, and documented.
     assert code(conn, 'create', path='/mine/open') == 0
-    assert code(other, 'delete', path='/mine/open') == -102
+    assert code(other, 'delete', path='/mine/open') == NO_AUTH
     # A refusal says nothing about what is there.
-    assert code(other, 'create', path='/mine/open') == -102
+    assert code(other, 'create', path='/mine/open') == NO_AUTH
     # Hashes are shown to nobody but an administrator of the node.
     both = [(1, 'world', 'anyone'), (31, 'auth', '')]
     assert code(conn, 'create', path='/shown', acl=both) == 0
-    masked = call(other, 'getACL', path='/shown')[3]['acl']
+    masked = other.ask('getACL', path='/shown').body['acl']
     assert (31, b'digest', b'ann:x') in masked, masked
-    whole = call(conn, 'getACL', path='/shown')[3]['acl']
+    whole = conn.ask('getACL', path='/shown').body['acl']
     assert any(i.startswith(b'ann:') and len(i) > 10 for _, _, i in whole)
     # Events of what may not be read are not told (CVE-2024-23944).
     assert code(conn, 'create', path='/seen') == 0
@@ -293,14 +294,14 @@ def acls(server):
     assert [e[3]['path'] for e in events] == [b'/seen/open'], events
     # Super comes from the configuration only.
     other.send(zkwire.request(-4, 'auth', scheme='digest', auth=b'super:wrong'))
-    assert other.read_reply()[2] == 0
-    assert code(other, 'getData', path='/mine') == -102
+    assert other.read_reply().err == 0
+    assert code(other, 'getData', path='/mine') == NO_AUTH
     other.send(zkwire.request(-4, 'auth', scheme='digest', auth=b'super:admin'))
-    assert other.read_reply()[2] == 0
+    assert other.read_reply().err == 0
     assert code(other, 'getData', path='/mine') == 0
     # An unknown scheme is answered and the connection closed.
     other.send(zkwire.request(-4, 'auth', scheme='nosuch', auth=b'x'))
-    assert other.read_reply()[2] == -115
+    assert other.read_reply().err == AUTH_FAILED
     assert closed(other.sock)
 
 
@@ -312,7 +313,7 @@ def many_auths(server):
         conn.send(zkwire.request(-4, 'auth', scheme='digest',
                                  auth=b'u%d:p' % i))
         reply = conn.read_reply()
-        if reply is None or reply[2] != 0:
+        if reply is None or reply.err != 0:
             return 'refused after %d' % i
     raise AssertionError('200 ids were taken')
 
@@ -328,7 +329,8 @@ def quotas(server):
             code(conn, 'create', path=path, data=text)
             code(conn, 'setData', path=path, data=text)
         code(conn, 'create', path='/q')
-        assert code(conn, 'setData', path='/q', data=b'x') in (0, -125)
+        assert code(conn, 'setData', path='/q',
+                    data=b'x') in (0, QUOTA_EXCEEDED)
         code(conn, 'delete', path='/zookeeper/quota/q/zookeeper_limits')
         code(conn, 'delete', path='/zookeeper/quota/q/zookeeper_stats')
         code(conn, 'delete', path='/zookeeper/quota/q')
@@ -340,7 +342,7 @@ def quotas(server):
     assert code(conn, 'create', path='/zookeeper/quota/q/zookeeper_stats',
                 data=b'') == 0
     assert [code(conn, 'create', path='/q/%d' % i) for i in range(3)] == \
-        [0, 0, -125]
+        [0, 0, QUOTA_EXCEEDED]
 
 
 # ---- too slow, too many
@@ -421,7 +423,7 @@ def slow_reader_is_stopped(server):
                 pass
             conn.sock.setblocking(True)
         reply = conn.read_reply()
-        assert reply[0] == xid and len(reply[3]['data']) == 100000
+        assert reply.xid == xid and len(reply.body['data']) == 100000
     return 'grew by %d MB' % (grown // MB)
 
 
@@ -457,14 +459,15 @@ def oversize_reply(server):
 
     def all_of(op):
         for base in range(0, 90000, 500):
-            reply = call(conn, 'multi', ops=[
+            reply = conn.ask('multi', ops=[
                 (op, {'path': '/wide/%s%06d' % (name, base + i)})
                 for i in range(500)])
-            assert reply[2] == 0 and reply[3]['results'][0][1] == 0
+            assert reply.err == 0 and reply.body['results'][0][1] == 0
 
     all_of('create')
-    assert code(conn, 'getChildren', path='/wide') == -5
-    assert call(conn, 'getAllChildrenNumber', path='/wide')[3]['value'] == 90000
+    assert code(conn, 'getChildren', path='/wide') == MARSHALLING_ERROR
+    assert conn.ask('getAllChildrenNumber',
+                    path='/wide').body['value'] == 90000
     all_of('delete')
     assert code(conn, 'delete', path='/wide') == 0
 
@@ -522,10 +525,10 @@ def no_secrets(_):
         conn.ops[-4] = 'auth'
         conn.send(zkwire.request(-4, 'auth', scheme='digest',
                                  auth=b'ann:very-secret-word'))
-        assert conn.read_reply()[2] == 0
+        assert conn.read_reply().err == 0
         conn.send(zkwire.request(-4, 'auth', scheme='digest',
                                  auth=b'super:admin'))
-        assert conn.read_reply()[2] == 0
+        assert conn.read_reply().err == 0
         assert code(conn, 'create', path='/s', acl=[(31, 'auth', '')]) == 0
         thief = zkwire.Conn(server.address)
         thief.handshake(session=conn.session, password=b'wrong-wrong-wron')

@@ -70,17 +70,10 @@ class Caller:
     """Calls that must succeed, as the superuser."""
 
     def __init__(self, address: Tuple[str, int], **session: Any) -> None:
-        self.conn = zkwire.Conn(address)
-        assert self.conn.handshake(**session)
-        self.xid = 0
-        self('auth', scheme=b'digest', auth=b'super:test')
+        self.conn = zkwire.open_session(address, 'super:test', **session)
 
     def __call__(self, op: str, **fields: Any) -> Dict[str, Any]:
-        self.xid += 1
-        reply, _ = self.conn.call(self.xid, op, **fields)
-        assert reply is not None and reply[2] == 0, (op, fields, reply)
-        body: Dict[str, Any] = reply[3]
-        return body
+        return dict(self.conn.must(op, **fields).body)
 
     def walk(self, path: bytes = b'/') -> Iterator[Tuple[bytes, Any]]:
         below = self('getChildren2', path=path)

@@ -17,22 +17,21 @@ from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, Member
 from harness.programs import CORRALD
+from harness.zkwire import MARSHALLING_ERROR
 
 LIMIT = 10485760
 AROUND = 200  # of the data in a request
 CONFIG = 'jute.maxbuffer=%d\n' % LIMIT
-MARSHALLING_ERROR = -5
 
 
 def call(member: Member, op: str, **fields: Any) -> Tuple[int, Dict[str, Any]]:
     """In a session of its own: the error and the body."""
-    conn = zkwire.Conn(member.address)
-    assert conn.handshake(timeout=10000)
-    reply, _ = conn.call(1, op, **fields)
-    conn.call(2, 'closeSession')
+    conn = zkwire.open_session(member.address, timeout=10000)
+    reply = conn.ask(op, **fields)
+    conn.ask('closeSession')
     conn.close()
     assert reply is not None, (member, op)
-    return reply[2], reply[3]
+    return reply.err, reply.body
 
 
 def has(member: Member, path: str, version: int) -> bool:
@@ -97,10 +96,9 @@ def export_and_import(e: Ensemble, wrote: str) -> None:
 def test_an_import_names_what_nobody_could_read() -> None:
     big = 'jute.maxbuffer=%d\n' % (2 * LIMIT)
     with CorralServer(big) as server, tempfile.TemporaryDirectory() as place:
-        conn = zkwire.Conn(server.address)
-        assert conn.handshake()
-        reply, _ = conn.call(1, 'create', path='/a', data=b'x' * (16 << 20))
-        assert reply is not None and reply[2] == 0, reply
+        conn = zkwire.open_session(server.address)
+        reply = conn.ask('create', path='/a', data=b'x' * (16 << 20))
+        assert reply is not None and reply.err == 0, reply
         conn.close()
         assert server.stop() == 0
         out, config = place + '/zookeeper', place + '/zoo.cfg'

@@ -30,12 +30,6 @@ def case_fixture() -> Iterator[None]:
         assert SERVER.stop() == 0
 
 
-def connected() -> zkwire.Conn:
-    conn = zkwire.Conn(SERVER.address)
-    assert conn.handshake()
-    return conn
-
-
 def metric(name: str) -> int:
     for line in CLI('word', 'mntr').splitlines():
         if line.startswith('zk_%s\t' % name):
@@ -91,7 +85,7 @@ def test_a_request_that_is_too_long_is_answered() -> None:
     status, _, err = CLI.result('create', '/big', '-f', '-',
                                 stdin=b'x' * 2000000)
     assert status == 2 and b'at most 2000000' in err, err
-    conn = connected()
+    conn = zkwire.open_session(SERVER.address)
     conn.send_request(1, 'create', path='/big', data=b'x' * 2000000)
     conn.send_request(2, 'exists', path='/')
     answer = conn.read_frame()
@@ -109,12 +103,12 @@ def read_some(other: zkwire.Conn, xid: int) -> None:
 
 
 def test_half_requests_end_no_server() -> None:
-    other = connected()
+    other = zkwire.open_session(SERVER.address)
     closed = metric('client_memory_closed')
     half = struct.pack('>i', 1048000) + b'\0' * 1000000
     conns = []
     for xid in range(1, 41):
-        conns.append(connected())
+        conns.append(zkwire.open_session(SERVER.address))
         try:
             conns[-1].send(half)
         except ConnectionError:
@@ -129,13 +123,13 @@ def test_half_requests_end_no_server() -> None:
 
 
 def test_events_that_nobody_reads_end_no_server() -> None:
-    other = connected()
+    other = zkwire.open_session(SERVER.address)
     closed = metric('client_memory_closed')
     path = '/' + 'n' * 20000
-    other.call(1, 'create', path=path)
-    conns = [connected() for _ in range(10)]
+    other.ask('create', path=path)
+    conns = [zkwire.open_session(SERVER.address) for _ in range(10)]
     for conn in conns:
-        conn.call(1, 'addWatch', path=path, mode=0)
+        conn.ask('addWatch', path=path, mode=0)
     xid = 2
     deadline = time.monotonic() + 60
     while metric('client_memory_closed') == closed:

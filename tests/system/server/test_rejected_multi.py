@@ -12,8 +12,8 @@ from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 from harness.libcorral import BAD_ARGUMENTS, MARSHALLING_ERROR, OK
+from harness.zkwire import NOT_READ_ONLY
 
-NOT_READ_ONLY = -119
 SET_DATA = 2
 
 
@@ -41,14 +41,13 @@ def test_oversized_request() -> None:
 def test_too_expensive() -> None:
     """The last multi shows that the session is still usable."""
     with CorralServer() as server:
-        conn = zkwire.Conn(server.address)
-        assert conn.handshake()
+        conn = zkwire.open_session(server.address)
         for number in range(40):
             acl = [(31, 'world', 'anyone')] + [
                 (1, 'digest', '%d-%d:%s' % (number, entry, 'a' * 600))
                 for entry in range(500)]
-            reply, _ = conn.call(1, 'create', path='/%d' % number, acl=acl)
-            equal(reply[2], OK)
+            reply = conn.ask('create', path='/%d' % number, acl=acl)
+            equal(reply.err, OK)
         check_codes(server.hosts, ['40:0', '2:0'], [BAD_ARGUMENTS, OK])
 
 

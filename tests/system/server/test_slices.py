@@ -26,8 +26,7 @@ class Beside(threading.Thread):
 
     def __init__(self, server):
         super().__init__(daemon=True)
-        self.conn = zkwire.Conn(server.address)
-        assert self.conn.handshake(timeout=40000)
+        self.conn = zkwire.open_session(server.address, timeout=40000)
         self.conn.ops[-2] = 'ping'
         self.stop = False
         self.worst = 0
@@ -43,11 +42,8 @@ class Beside(threading.Thread):
             self.count += 1
 
 
-def session(server, timeout=40000):
-    conn = zkwire.Conn(server.address, timeout_s=120)
-    assert conn.handshake(timeout=timeout)
-    conn.xid = 0
-    return conn
+def session(server):
+    return zkwire.open_session(server.address, timeout_s=120, timeout=40000)
 
 
 def pipelined(conn, requests, depth=200):
@@ -57,17 +53,16 @@ def pipelined(conn, requests, depth=200):
         out = b''
         while sent < len(requests) and sent - done < depth:
             op, fields = requests[sent]
-            conn.xid += 1
-            conn.ops[conn.xid] = op
+            conn.ops[conn.next_xid()] = op
             out += zkwire.request(conn.xid, op, **fields)
             sent += 1
         if out:
             conn.send(out)
         reply = conn.read_reply(120)
-        if reply[0] == -1:
+        if reply.xid == -1:
             continue
         done += 1
-        failed += reply[2] != 0
+        failed += reply.err != 0
     return failed
 
 
@@ -82,17 +77,17 @@ def million_names(server):
     paths = ['/w/%d' % i for i in range(NAMES)]
     assert pipelined(conn, [('create', {'path': '/w'})]) == 0
     assert pipelined(conn, multis(paths, 'create'), 8) == 0
-    reply, _ = conn.call(1, 'getChildren', path='/w')
-    assert len(reply[3]['names']) == NAMES
-    reply, _ = conn.call(2, 'getAllChildrenNumber', path='/w')
-    assert reply[3]['value'] == NAMES
+    reply = conn.ask('getChildren', path='/w')
+    assert len(reply.body['names']) == NAMES
+    reply = conn.ask('getAllChildrenNumber', path='/w')
+    assert reply.body['value'] == NAMES
     # A restart loads them in slices too.
     conn.close()
     assert server.stop() == 0
     server.start()
     conn = session(server)
-    reply, _ = conn.call(1, 'getChildren2', path='/w')
-    assert len(reply[3]['names']) == NAMES
+    reply = conn.ask('getChildren2', path='/w')
+    assert len(reply.body['names']) == NAMES
     conn.close()
 
 
@@ -101,12 +96,12 @@ def many_ephemerals(server):
     paths = ['/e/%d' % i for i in range(EPHEMERALS)]
     assert pipelined(conn, [('create', {'path': '/e'})]) == 0
     assert pipelined(conn, multis(paths, 'create', flags=1), 8) == 0
-    reply, _ = conn.call(1, 'getEphemerals', path='/')
-    assert len(reply[3]['names']) == EPHEMERALS
-    conn.call(2, 'closeSession')
+    reply = conn.ask('getEphemerals', path='/')
+    assert len(reply.body['names']) == EPHEMERALS
+    conn.ask('closeSession')
     conn = session(server)
-    reply, _ = conn.call(1, 'getChildren2', path='/e')
-    assert reply[3]['names'] == [], len(reply[3]['names'])
+    reply = conn.ask('getChildren2', path='/e')
+    assert reply.body['names'] == [], len(reply.body['names'])
     conn.close()
 
 
@@ -116,16 +111,16 @@ def many_set_watches(server):
         paths = ['/sw/%d' % j for j in range(i, i + 20000)]
         conn.ops[-8] = 'setWatches2'
         conn.send(zkwire.request(-8, 'setWatches2', zxid=1, exist=paths))
-        assert conn.read_reply(120)[2] == 0
+        assert conn.read_reply(120).err == 0
     one = ['/sx/' + 'y' * 3 + '%d' % j for j in range(PATHS)]
     data = zkwire.request(-8, 'setWatches', zxid=1, data=one[:PATHS // 2])
     if len(data) < 0xfffff:
         conn.send(data)
         while True:
             reply = conn.read_reply(120)
-            if reply[0] == -8:
+            if reply.xid == -8:
                 break
-            assert reply[3]['type'] == 2  # not there: deleted
+            assert reply.body['type'] == 2  # not there: deleted
     conn.close()
 
 
@@ -135,7 +130,7 @@ def million_watches(server):
         paths = ['/mw/%d' % j for j in range(i, min(i + 15000, WATCHES))]
         conn.ops[-8] = 'setWatches2'
         conn.send(zkwire.request(-8, 'setWatches2', zxid=1, persistent=paths))
-        assert conn.read_reply(120)[2] == 0
+        assert conn.read_reply(120).err == 0
     for word in ('wchs', 'wchp', 'wchc', 'dump', 'cons', 'mntr'):
         text = server.word(word, 120)
         if word in ('wchp', 'wchc'):
@@ -151,18 +146,17 @@ def deep_paths(server):
     conn = session(server)
     assert pipelined(conn, [('create', {'path': '/d' * (i + 1)})
                             for i in range(DEPTH)]) == 0
-    assert conn.call(1, 'addWatch', path='/d', mode=1)[0][2] == 0
+    conn.must('addWatch', path='/d', mode=1)
     deep = ('setData', {'path': '/d' * DEPTH, 'data': b'x'})
     reply, events = conn.call(2, 'multi', ops=[deep] * 80)
-    assert reply[2] == 0 and len(events) == 80
+    assert reply.err == 0 and len(events) == 80
     # And every account of a quota stands somewhere above.
     for end in ('', '/zookeeper_limits'):
-        assert conn.call(3, 'create', path='/zookeeper/quota/d' + end,
-                         data=b'count=9999999,bytes=-1')[0][2] == 0
-    assert conn.call(4, 'multi', ops=[deep] * 80)[0][2] == 0
+        conn.must('create', path='/zookeeper/quota/d' + end,
+                  data=b'count=9999999,bytes=-1')
+    conn.must('multi', ops=[deep] * 80)
     for end in ('/zookeeper_limits', ''):
-        assert conn.call(5, 'delete', path='/zookeeper/quota/d' +
-                         end)[0][2] == 0
+        conn.must('delete', path='/zookeeper/quota/d' + end)
     conn.close()
 
 
@@ -174,11 +168,10 @@ def full_multis(server):
     for op, fields in (('create', {}), ('setData', {'data': b'x'}),
                        ('check', {}), ('delete', {})):
         assert pipelined(conn, multis(paths, op, 10000, **fields)) == 0, op
-    reply, _ = conn.call(1, 'multi', ops=[('check', {'path': '/m'})] * 10001)
-    assert reply[2] == -5, reply[:3]
-    reply, _ = conn.call(2, 'multiRead', ops=[('getData',
-                                               {'path': '/m'})] * 10000)
-    assert reply[2] == 0 and len(reply[3]['results']) == 10000
+    reply = conn.ask('multi', ops=[('check', {'path': '/m'})] * 10001)
+    assert reply.err == zkwire.MARSHALLING_ERROR, reply[:3]
+    reply = conn.ask('multiRead', ops=[('getData', {'path': '/m'})] * 10000)
+    assert reply.err == 0 and len(reply.body['results']) == 10000
     conn.close()
 
 

@@ -13,9 +13,9 @@ import threading
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError, NodeExistsError
 
-from harness import named_tests
+from harness import named_tests, zkwire
 from harness.checks import wait_for
-from harness.corral_server import CorralServer, RawClient
+from harness.corral_server import CorralServer
 from harness.programs import CORRALD
 
 OPEN_ACL = struct.pack(">ii", 1, 31) + b"\0\0\0\5world\0\0\0\6anyone"
@@ -28,7 +28,7 @@ def text(value):
 
 
 def request(xid, op, body=b""):
-    return struct.pack(">ii", xid, op) + body
+    return zkwire.frame(struct.pack(">ii", xid, op) + body)
 
 
 def create(xid, path, data=b""):
@@ -48,20 +48,21 @@ def done(client):
 
 
 def test_raw_frames():
-    with CorralServer() as server, RawClient(server.address) as client:
-        timeout_ms, session_id, password = client.connect(10000)
-        assert timeout_ms == 10000 and session_id != 0 and len(password) == 16
+    with CorralServer() as server, zkwire.Conn(server.address) as client:
+        assert client.handshake(timeout=10000)
+        assert client.timeout == 10000 and client.session != 0
+        assert len(client.password) == 16
         client.send(create(1, "/a", b"one"))
-        xid, zxid, err, rest = client.reply()
+        xid, zxid, err, rest = client.read_raw_reply()
         assert (xid, err, rest) == (1, 0, text("/a")), (xid, err, rest)
         client.send(request(-2, PING))
-        assert client.reply()[:3] == (-2, zxid, 0)
+        assert client.read_raw_reply()[:3] == (-2, zxid, 0)
         client.send(request(2, GET_DATA, text("/a") + b"\0"))
-        xid, _, err, rest = client.reply()
+        xid, _, err, rest = client.read_raw_reply()
         assert (xid, err, rest[:7]) == (2, 0, struct.pack(">i", 3) + b"one")
         client.send(request(3, CLOSE))
-        assert client.reply()[0] == 3
-        assert client.closed()
+        assert client.read_raw_reply().xid == 3
+        assert client.at_end()
         assert not server.slow_steps()
 
 
@@ -244,16 +245,16 @@ def test_slow_reader_does_not_disturb():
     with CorralServer() as server:
         client = kazoo(server)
         client.create("/big", b"x" * 1000000)
-        slow = RawClient(server.address)
-        slow.connect()
+        slow = zkwire.open_session(server.address, timeout=10000)
         for xid in range(1, 101):  # 100 MB that nobody reads for a while
             slow.send(request(xid, GET_DATA, text("/big") + b"\0"))
         for i in range(100):
             client.exists("/big")
         assert server.rss_bytes() < 200 << 20, server.rss_bytes()
         for xid in range(1, 101):
-            got = slow.reply()
-            assert (got[0], got[2], len(got[3])) == (xid, 0, 1000072), got[:3]
+            got = slow.read_raw_reply()
+            assert (got.xid, got.err, len(got.body)) == (xid, 0, 1000072), \
+                got[:3]
         slow.close()
         done(client)
 
@@ -306,8 +307,7 @@ def test_both_families_on_one_socket():
 
 def test_a_clean_stop_under_load_loses_nothing():
     with CorralServer() as server:
-        client = RawClient(server.address)
-        client.connect(30000)
+        client = zkwire.open_session(server.address)
         stopper = threading.Timer(0.3, lambda: server.process.send_signal(
             signal.SIGTERM))
         stopper.start()
@@ -316,14 +316,13 @@ def test_a_clean_stop_under_load_loses_nothing():
             while True:
                 batch = [create(sent + i + 1, "/n%d" % (sent + i), b"x" * 50)
                          for i in range(100)]
-                client.send_bytes(b"".join(
-                    struct.pack(">i", len(body)) + body for body in batch))
+                client.send(b"".join(batch))
                 sent += 100
                 for _ in range(100):
-                    got = client.reply()
+                    got = client.read_raw_reply()
                     if got is None:
                         raise ConnectionResetError
-                    assert got[2] == 0
+                    assert got.err == 0
                     acknowledged += 1
         except (ConnectionResetError, BrokenPipeError):
             pass

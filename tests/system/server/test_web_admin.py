@@ -17,10 +17,10 @@ from typing import Any, Dict, Iterator, List, Optional, Set, Tuple
 
 from kazoo.client import KazooClient
 
-from harness import apache_server, named_tests
+from harness import apache_server, named_tests, zkwire
 from harness.certificates import Authority
 from harness.checks import wait_for
-from harness.corral_server import ADMIN, CorralServer, RawClient
+from harness.corral_server import ADMIN, CorralServer
 from harness.corral_web import ask
 from harness.ensemble import Ensemble
 from harness.programs import CORRAL
@@ -106,7 +106,7 @@ def test_commands_that_change_something() -> None:
         body = '{"percentage": 50}'
         client = KazooClient(server.hosts, timeout=20)
         client.start(timeout=30)
-        others = [RawClient(server.address) for _ in range(3)]
+        others = [zkwire.Conn(server.address) for _ in range(3)]
         session = client.client_id
         assert ask(port, shed).status == 405
         assert ask(port, shed, 'POST', None, body).status == 401
@@ -127,7 +127,7 @@ def test_commands_that_change_something() -> None:
         assert ask(port, '/commands/snapshot', 'GET',
                    {'Authorization': 'digest a:b'}).status == 403
         for other in others:
-            other.socket.close()
+            other.sock.close()
         client.stop()
         client.close()
 
@@ -223,11 +223,11 @@ def test_dump_for_a_slow_reader_is_whole() -> None:
     count = 8000
     name = 'x' * 1000
     with CorralServer(ADMIN + 'jute.maxbuffer=16777216\n') as server, \
-            RawClient(server.address) as watcher:
+            zkwire.Conn(server.address) as watcher:
         port = server.http_port()
         client = KazooClient(server.hosts, timeout=20)
         client.start(timeout=30)
-        watcher.connect(30000)
+        assert watcher.handshake(timeout=30000)
         watcher.watch_new([b'/%s%d' % (name.encode(), i)
                            for i in range(count)])
         gone = socket.create_connection(('127.0.0.1', port))

@@ -10,9 +10,9 @@ import threading
 
 from kazoo.client import KazooClient
 
-from harness import apache_server, named_tests
+from harness import apache_server, named_tests, zkwire
 from harness.checks import wait_for
-from harness.corral_server import CorralServer, RawClient
+from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 
 WORDS = ('ruok isro srvr stat cons crst srst conf envi dump wchs wchc wchp dirs '
@@ -500,8 +500,9 @@ def test_no_secret_in_any_word():
     secret = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='
     config = CONFIG + 'DigestAuthenticationProvider.superDigest=%s\n' \
         'ensembleAuthName=quietname\nlogLevel=debug\n' % secret
-    with CorralServer(config) as server, RawClient(server.address) as raw:
-        password = raw.connect(10000)[2]
+    with CorralServer(config) as server, zkwire.Conn(server.address) as raw:
+        assert raw.handshake(timeout=10000)
+        password = raw.password
         client = KazooClient(hosts=server.hosts,
                              auth_data=[('digest', 'user:quietpassword')])
         client.start(timeout=20)
@@ -521,8 +522,8 @@ def test_dumps_leave_the_others_their_turn():
     with CorralServer(CONFIG) as server:
         writer = KazooClient(hosts=server.hosts, timeout=20)
         writer.start(timeout=20)
-        with RawClient(server.address) as watcher:
-            watcher.connect(30000)
+        with zkwire.Conn(server.address) as watcher:
+            assert watcher.handshake(timeout=30000)
             watcher.watch_new([b'/n%06d' % i for i in range(60000)])
             stop = threading.Event()
             dumps = []
