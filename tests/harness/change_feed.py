@@ -1,16 +1,14 @@
 """Servers, clients and commands for the tests of the change feed."""
 
-import contextlib
 import json
 import os
-from typing import Any, Dict, Iterator, List
-
-from kazoo.client import KazooClient
+from typing import Any, Dict, List
 
 from harness.checks import equal
 from harness.corral_cli import CONFIG, Cli
 from harness.corral_server import CorralServer
 from harness.fenced import SUPER, SUPER_CONFIG
+from harness.kazoo_client import Kazoo
 
 LONG = bool(os.environ.get('LONG'))
 UNKNOWN = 11  # the exit status
@@ -26,15 +24,8 @@ def operator(hosts: str) -> Cli:
     return Cli(hosts, CORRAL_AUTH='digest:' + SUPER)
 
 
-@contextlib.contextmanager
-def writer(hosts: str) -> Iterator[KazooClient]:
-    zk = KazooClient(hosts, timeout=30, command_retry={'max_tries': -1})
-    zk.start(30)
-    try:
-        yield zk
-    finally:
-        zk.stop()
-        zk.close()
+def writer(hosts: str) -> Kazoo:
+    return Kazoo(hosts, timeout=30, command_retry={'max_tries': -1})
 
 
 def last_id(events: List[Event]) -> str:
@@ -45,7 +36,7 @@ def once(cli: Cli, *words: str) -> List[Event]:
     return list(cli.json('follow', '--once', *words))
 
 
-def end_sessions(hosts: str, but: KazooClient) -> None:
+def end_sessions(hosts: str, but: Kazoo) -> None:
     """Of the clients that have no login."""
     root = operator(hosts)
     ids = [row['session'] for row in root.json('sessions')
@@ -55,7 +46,7 @@ def end_sessions(hosts: str, but: KazooClient) -> None:
     root.result('session', 'end', *ids)
 
 
-def fill(zk: KazooClient, path: str, count: int) -> None:
+def fill(zk: Kazoo, path: str, count: int) -> None:
     zk.ensure_path(path)
     for number in range(count):
         zk.set(path, b'%d ' % number + b'x' * 100000)

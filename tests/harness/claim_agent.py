@@ -1,22 +1,20 @@
 """One client of libcorral as a process (tests/client/test_claims.c), and a
 proxy between it and its server that cuts connections where a test wants."""
 
+import contextlib
 import os
 import pwd
 import queue
 import socket
-import subprocess
 import threading
 import time
 
+from harness.checks import ServerFailed, wait_for
+from harness.processes import LineProcess
 from harness.programs import built_test
 
 
-class AgentFailed(Exception):
-    """It ended, or did not say in time what was waited for."""
-
-
-class Agent:
+class Agent(LineProcess):
     """agent.ask('held a') gives the words behind 'held a'; what comes by itself
     (acquired, released, changed, state, contended) is waited for with
     agent.wait('acquired a')."""
@@ -25,44 +23,37 @@ class Agent:
 
     def __init__(self, hosts, timeout_ms=10000, deadline_s=30, command=None):
         self.deadline_s = deadline_s
-        self.process = subprocess.Popen(
-            command or [built_test('client-claims'), hosts, str(timeout_ms)],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.answers = queue.Queue()
         self.events = []
         self.told = threading.Condition()
         self.ended = False
-        self.reader = threading.Thread(target=self._read, daemon=True)
-        self.reader.start()
+        super().__init__(command or [built_test('client-claims'), hosts,
+                                     str(timeout_ms)])
 
-    def _read(self):
-        for line in self.process.stdout:
-            line = line.rstrip('\n')
-            if line.split(' ')[0] in self.EVENTS:
-                with self.told:
-                    self.events.append(line)
-                    self.told.notify_all()
-            else:
-                self.answers.put(line)
+    def on_line(self, line):
+        if line.split(' ')[0] in self.EVENTS:
+            with self.told:
+                self.events.append(line)
+                self.told.notify_all()
+        else:
+            self.answers.put(line)
+
+    def on_end(self):
         with self.told:
             self.ended = True
             self.told.notify_all()
         self.answers.put(None)
-
-    def send(self, line):
-        self.process.stdin.write(line + '\n')
-        self.process.stdin.flush()
 
     def ask(self, line, deadline_s=None):
         self.send(line)
         try:
             answer = self.answers.get(timeout=deadline_s or self.deadline_s)
         except queue.Empty:
-            raise AgentFailed('no answer to "%s"; events %r' %
-                              (line, self.events))
+            raise ServerFailed('no answer to "%s"; events %r' % (line,
+                                                                 self.events))
         if answer is None:
-            raise AgentFailed('ended with %r at "%s"' %
-                              (self.process.wait(), line))
+            raise ServerFailed('ended with %r at "%s"' % (self.process.wait(),
+                                                          line))
         return answer
 
     def wait(self, beginning, deadline_s=None):
@@ -77,8 +68,8 @@ class Agent:
                         return line[len(beginning):].strip()
                 left = end - time.monotonic()
                 if self.ended or left <= 0:
-                    raise AgentFailed('no "%s"; events %r' %
-                                      (beginning, self.events))
+                    raise ServerFailed('no "%s"; events %r' % (beginning,
+                                                               self.events))
                 self.told.wait(left)
 
     def has(self, beginning):
@@ -95,7 +86,7 @@ class Agent:
         """The data of those who hold."""
         code, *data = self.ask('holders ' + path).split('|')
         if code != 'holders CORRAL_OK':
-            raise AgentFailed(code)
+            raise ServerFailed(code)
         return data
 
     # Claims
@@ -105,34 +96,34 @@ class Agent:
         answer = self.ask('new %s %s %s %d %s %s' %
                           (name, kind, layout, leases, path, data))
         if answer != 'new %s CORRAL_OK' % name:
-            raise AgentFailed(answer)
+            raise ServerFailed(answer)
 
     def acquire(self, name, wait_ms=-1):
         answer = self.ask('acquire %s %d' % (name, wait_ms))
         if answer != 'ok':
-            raise AgentFailed('acquire: ' + answer)
+            raise ServerFailed('acquire: ' + answer)
 
     def release(self, name):
         answer = self.ask('release %s' % name)
         if answer != 'ok':
-            raise AgentFailed('release: ' + answer)
+            raise ServerFailed('release: ' + answer)
 
     def take(self, name, deadline_s=None):
         """Acquires, waits until it is so, gives the token."""
         self.acquire(name)
         code = self.wait('acquired ' + name, deadline_s)
         if code != 'CORRAL_OK':
-            raise AgentFailed('acquired %s; events %r' % (code, self.events))
+            raise ServerFailed('acquired %s; events %r' % (code, self.events))
         held, token, _ = self.held(name)
         if not held:
-            raise AgentFailed('acquired and not held')
+            raise ServerFailed('acquired and not held')
         return token
 
     def give(self, name, deadline_s=None):
         self.release(name)
         code = self.wait('released ' + name, deadline_s)
         if code != 'CORRAL_OK':
-            raise AgentFailed('released ' + code)
+            raise ServerFailed('released ' + code)
 
     def held(self, name):
         """(bool, token, name of the node)"""
@@ -141,38 +132,13 @@ class Agent:
 
     def node(self, name):
         """Its name, once it is known."""
-        end = time.monotonic() + self.deadline_s
-        while True:
-            node = self.held(name)[2]
-            if node:
-                return node
-            if time.monotonic() > end:
-                raise AgentFailed('%s has no node' % name)
-            time.sleep(0.005)  # polling for a condition, under a deadline
+        return wait_for(lambda: self.held(name)[2], 'the node of ' + name,
+                        self.deadline_s)
 
     def close(self):
-        try:
+        with contextlib.suppress(OSError):
             self.send('quit')
-            self.process.stdin.close()
-        except OSError:
-            pass
-        try:
-            status = self.process.wait(self.deadline_s)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
-            raise AgentFailed('did not end')
-        finally:
-            self.reader.join(self.deadline_s)
-            self.process.stdout.close()
-        return status
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-        self.reader.join(self.deadline_s)
-        self.process.stdin.close()
-        self.process.stdout.close()
+        return self.finish(self.deadline_s)
 
     def __enter__(self):
         return self
@@ -183,4 +149,4 @@ class Agent:
             return
         status = self.close()
         if status != 0:
-            raise AgentFailed('ended with %r' % status)
+            raise ServerFailed('ended with %r' % status)

@@ -3,12 +3,11 @@ contest of many for one claim."""
 
 import threading
 
-from kazoo.client import KazooClient
-
 from harness import apache_server, named_tests
-from harness.checks import wait_for
+from harness.checks import equal, wait_for
 from harness.claim_agent import Agent
 from harness.corral_server import CorralServer
+from harness.kazoo_client import Kazoo
 
 TIMEOUT_MS = 6000  # of sessions whose end a test waits for
 PATIENT_MS = 30000  # of all others: a machine may stand still for seconds
@@ -32,22 +31,16 @@ class Server:
                 ('tickTime=2000', '4lw.commands.whitelist=*') +
                 tuple(self.settings)))
         self.hosts = self.server.hosts
-        self.zk = self.kazoo()
+        self.zk = Kazoo(self.hosts)
         return self
 
     def __exit__(self, *exc):
-        self.zk.stop()
-        self.zk.close()
+        self.zk.disconnect()
         self.server.__exit__(*exc)
 
     @property
     def address(self):
         return self.server.address
-
-    def kazoo(self):
-        zk = KazooClient(hosts=self.hosts, timeout=10)
-        zk.start(30)
-        return zk
 
     def agent(self, timeout_ms=PATIENT_MS, **options):
         return Agent(self.hosts, timeout_ms, **options)
@@ -93,11 +86,6 @@ def servers(kind):
         yield server
 
 
-def expect(what, wanted, got):
-    if wanted != got:
-        raise AssertionError('%s: wanted %r, got %r' % (what, wanted, got))
-
-
 class Contest:
     """Marks and a counter as in test_claims.c, for kazoo's side."""
 
@@ -136,17 +124,14 @@ class Contest:
 
     def kazoo_thread(self, make, kind, times):
         def run():
-            zk = self.s.kazoo()
             try:
-                lock = make(zk)
-                for _ in range(times):
-                    with lock:
-                        self.hold(zk, lock, kind)
+                with Kazoo(self.s.hosts) as zk:
+                    lock = make(zk)
+                    for _ in range(times):
+                        with lock:
+                            self.hold(zk, lock, kind)
             except Exception as e:
                 self.errors.append(repr(e))
-            finally:
-                zk.stop()
-                zk.close()
 
         thread = threading.Thread(target=run, daemon=True)
         thread.start()
@@ -164,7 +149,7 @@ class Contest:
             threads = [self.kazoo_thread(make, kind, times)
                        for make, kind in theirs]
             for agent in agents:
-                expect('errors of ours', '0', agent.wait('contended c'))
+                equal(agent.wait('contended c'), '0', 'errors of ours')
             for thread in threads:
                 thread.join(120)
                 assert not thread.is_alive(), "kazoo's work does not end"
@@ -175,10 +160,10 @@ class Contest:
                 agent.kill()
             raise
         for agent in agents:
-            expect('status', 0, agent.close())
-        expect('errors of kazoo', [], self.errors)
+            equal(agent.close(), 0, 'status')
+        equal(self.errors, [], 'errors of kazoo')
         kinds = [kind for kind, _ in ours] + [kind for _, kind in theirs]
         kinds += others
         alone = sum(kind not in ('read', 'semaphore') for kind in kinds)
         value = int(self.s.zk.get(self.counter)[0].split()[0])
-        expect('counter', alone * times, value)
+        equal(value, alone * times, 'counter')

@@ -9,13 +9,18 @@ place, for tests and tests/bench/migrate.py.
 import json
 import os
 import subprocess
+import threading
 import urllib.request
 from typing import Any, Dict, List, Optional
 
+from harness.background import Background
 from harness.checks import wait_for
 from harness.ensemble import Ensemble
+from harness.kazoo_client import Kazoo
 from harness.processes import next_line
 from harness.programs import CORRAL
+
+SESSION_S = 15.0
 
 
 class Migration:
@@ -144,3 +149,64 @@ class Migration:
         if kind is not None:
             print(self.new.log_tails())
         self.close()
+
+
+class Client(Background):
+    """Holds an ephemeral and a place at a lock, watches a node and writes.
+    acked: what its servers have acknowledged."""
+
+    # Whoever has the lock in the ensemble takes the one here.
+    held: Dict[str, threading.Lock] = {}
+    turns = 0
+
+    def __init__(self, number: int, hosts: str, lock: str = '/lock') -> None:
+        retry = {'max_tries': -1, 'delay': 0.02, 'backoff': 1,
+                 'max_delay': 0.1}
+        self.number, self.lock = number, lock
+        Client.held.setdefault(lock, threading.Lock())
+        self.zk = Kazoo(hosts, timeout=SESSION_S, connection_retry=retry,
+                        command_retry=dict(retry))
+        self.session = self.zk.client_id
+        self.acked: List[str] = []
+        self.events: List[Any] = []
+        self.zk.create('/ephemerals/%d' % number, b'', ephemeral=True)
+        self.recipe = self.zk.Lock(lock, str(number))
+        super().__init__(self.take_turn)
+
+    def take_turn(self) -> None:
+        held = Client.held[self.lock]
+        with self.recipe:
+            assert held.acquire(blocking=False), 'the lock was held twice'
+            Client.turns += 1
+            self.write()
+            held.release()
+
+    def write(self) -> None:
+        """Creates a node; one whose answer was lost may be there."""
+        path = '/writes/%d-%d' % (self.number, len(self.acked))
+        self.zk.retry(self.create, path)
+        self.acked.append(path)
+
+    def create(self, path: str) -> None:
+        if not self.zk.exists(path):
+            self.zk.create(path, path.encode())
+
+    def watch(self) -> None:
+        assert self.zk.retry(self.zk.get, '/watched', watch=self.events.append)
+
+    def end(self) -> None:
+        self.stop()
+        assert self.zk.client_id == self.session, 'another session'
+
+
+def fill(zk: Any) -> None:
+    """What is there before Corral comes."""
+    for path in ('/ephemerals', '/writes', '/lock', '/kinds'):
+        zk.create(path, b'')
+    zk.create('/watched', b'old')
+    zk.create('/kinds/null', None)
+    zk.create('/kinds/sequence-', b'x' * 5000, sequence=True)
+    zk.create('/kinds/deleted', b'')
+    zk.delete('/kinds/deleted')
+    for version in range(3):
+        zk.set('/kinds/null', b'%d' % version)

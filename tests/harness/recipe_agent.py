@@ -6,11 +6,9 @@ import subprocess
 import threading
 import time
 
+from harness.checks import ServerFailed
+from harness.processes import LineProcess
 from harness.programs import built_test
-
-
-class AgentFailed(Exception):
-    pass
 
 
 class Call:
@@ -26,30 +24,27 @@ class Call:
         try:
             answer = self.answers.get(timeout=deadline_s)
         except queue.Empty:
-            raise AgentFailed('%s: no answer in %d s\n%s' % (
+            raise ServerFailed('%s: no answer in %d s\n%s' % (
                 self.name, deadline_s, self.agent.log()))
         if answer is None:
-            raise AgentFailed('the client ended\n%s' % self.agent.log())
+            raise ServerFailed('the client ended\n%s' % self.agent.log())
         return answer
 
     def pending(self):
         return self.answers.empty()
 
 
-class Agent:
+class Agent(LineProcess):
     def __init__(self, hosts, timeout_ms=6000):
-        self.process = subprocess.Popen(
-            [built_test('client-recipes'), hosts, str(timeout_ms)],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE, text=True)
         self.number = 0
         self.calls = {}
         self.events = []
         self.states = []
         self.errors = []
         self.changed = threading.Condition()
-        for run in (self._read, self._read_errors):
-            threading.Thread(target=run, daemon=True).start()
+        super().__init__([built_test('client-recipes'), hosts,
+                          str(timeout_ms)], stderr=subprocess.PIPE)
+        threading.Thread(target=self._read_errors, daemon=True).start()
 
     def start(self, *words):
         """Begins a command; a Call."""
@@ -58,9 +53,7 @@ class Agent:
         call = Call(self, name)
         with self.changed:
             self.calls[name] = call
-        self.process.stdin.write(' '.join([name] + [str(w) for w in words]) +
-                                 '\n')
-        self.process.stdin.flush()
+        self.send(' '.join([name] + [str(w) for w in words]))
         return call
 
     def call(self, *words, deadline_s=30):
@@ -70,8 +63,8 @@ class Agent:
         """Does it; its words. Anything but OK fails."""
         code, answer = self.call(*words, deadline_s=deadline_s)
         if code != 'CORRAL_OK':
-            raise AgentFailed('%s: %s\n%s' % (' '.join(map(str, words)), code,
-                                              self.log()))
+            raise ServerFailed('%s: %s\n%s' % (' '.join(map(str, words)), code,
+                                               self.log()))
         return answer
 
     def make(self, *words):
@@ -79,7 +72,7 @@ class Agent:
         call = self.start(*words)
         code, _ = call.result()
         if code != 'CORRAL_OK':
-            raise AgentFailed('%s: %s' % (' '.join(map(str, words)), code))
+            raise ServerFailed('%s: %s' % (' '.join(map(str, words)), code))
         return call.name
 
     def wait_for(self, condition, what, deadline_s=30):
@@ -89,7 +82,8 @@ class Agent:
             while not condition():
                 left = end - time.monotonic()
                 if left <= 0:
-                    raise AgentFailed('waited for %s\n%s' % (what, self.log()))
+                    raise ServerFailed('waited for %s\n%s' % (what,
+                                                              self.log()))
                 self.changed.wait(left)
 
     def told(self, name):
@@ -100,21 +94,10 @@ class Agent:
         return 'states %r\nevents %r\nstderr %s' % (
             self.states, self.events[-30:], ''.join(self.errors))
 
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-
     def close(self, deadline_s=20):
-        if self.process.poll() is None:
-            self.process.stdin.close()
-            try:
-                self.process.wait(deadline_s)
-            except subprocess.TimeoutExpired:
-                self.kill()
-                raise AgentFailed('it did not end\n' + self.log())
-        if self.process.returncode not in (0, -9):
-            raise AgentFailed('ended with %d\n%s' % (self.process.returncode,
-                                                     self.log()))
+        status = self.finish(deadline_s)
+        if status not in (0, -9):
+            raise ServerFailed('ended with %d\n%s' % (status, self.log()))
 
     def __enter__(self):
         return self
@@ -126,17 +109,18 @@ class Agent:
         else:
             self.close()
 
-    def _read(self):
-        for line in self.process.stdout:
-            words = line.split()
-            with self.changed:
-                if words[0] == '!':
-                    self.events.append(words[1:])
-                elif words[0] == 'state':
-                    self.states.append(' '.join(words[1:]))
-                else:
-                    self.calls.pop(words[0]).answers.put((words[1], words[2:]))
-                self.changed.notify_all()
+    def on_line(self, line):
+        words = line.split()
+        with self.changed:
+            if words[0] == '!':
+                self.events.append(words[1:])
+            elif words[0] == 'state':
+                self.states.append(' '.join(words[1:]))
+            else:
+                self.calls.pop(words[0]).answers.put((words[1], words[2:]))
+            self.changed.notify_all()
+
+    def on_end(self):
         for call in self.calls.values():
             call.answers.put(None)
 

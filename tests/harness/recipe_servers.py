@@ -11,9 +11,10 @@ import uuid
 from typing import Callable, Dict, Iterator, List, Tuple
 
 import kazoo.exceptions
-from kazoo.client import KazooClient
 
 from harness import claim_servers
+from harness.checks import equal
+from harness.kazoo_client import Kazoo
 from harness.programs import built_test
 from harness.proxy import Proxy
 from harness.recipe_agent import Agent
@@ -32,39 +33,23 @@ def check(condition: object, what: str) -> None:
         raise AssertionError(what)
 
 
-def same(got: object, wanted: object, what: object = '') -> None:
-    check(got == wanted, '%s: %r, not %r' % (what, got, wanted))
-
-
 def kinds() -> List[str]:
     wanted = os.environ.get('SERVERS', 'corral,apache').split(',')
     return [kind for kind in claim_servers.KINDS if kind in wanted]
 
 
-def on_each(test: Callable[[Address, KazooClient, str], None]
-            ) -> Callable[[], None]:
+def on_each(test: Callable[[Address, Kazoo, str], None]) -> Callable[[], None]:
     """Runs it with each kind of server, started once for all tests."""
     def run() -> None:
         for kind in kinds():
             address = claim_servers.servers(kind).address
-            with kazoo_client(address) as zk:
+            with Kazoo('%s:%d' % address) as zk:
                 try:
                     test(address, zk, '/rest-' + uuid.uuid4().hex[:8])
                 except BaseException:
                     print('on %s' % kind)
                     raise
     return run
-
-
-@contextlib.contextmanager
-def kazoo_client(address: Address) -> Iterator[KazooClient]:
-    zk = KazooClient('%s:%d' % address, timeout=10)
-    zk.start()
-    try:
-        yield zk
-    finally:
-        zk.stop()
-        zk.close()
 
 
 def agent(address: Address, timeout_ms: int = PATIENT_MS) -> Agent:
@@ -102,7 +87,7 @@ def cut_everywhere(address: Address, do: Callable[[Agent, Arm], None],
     print('        %d cuts' % cuts)
 
 
-def children(zk: KazooClient, path: str) -> List[str]:
+def children(zk: Kazoo, path: str) -> List[str]:
     """Sorted; none where there is no such node."""
     try:
         return sorted(zk.get_children(path))
@@ -115,14 +100,14 @@ def run_program(name: str, *words: str) -> str:
     done = subprocess.run(
         [built_test(name), *words], timeout=120,
         text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-    same(done.returncode, 0, done.stdout[-2000:])
+    equal(done.returncode, 0, done.stdout[-2000:])
     return done.stdout
 
 
 def pressed(name: str) -> Callable[[], None]:
     """A test of tests/client/pressed.c."""
     @on_each
-    def test(address: Address, zk: KazooClient, path: str) -> None:
+    def test(address: Address, zk: Kazoo, path: str) -> None:
         run_program('client-pressed', '%s:%d' % address, name)
     return test
 

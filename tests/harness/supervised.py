@@ -20,9 +20,9 @@ from typing import (Any, Callable, Dict, Iterable, Iterator, List, Optional,
 
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
+from harness.kazoo_client import Kazoo
 from harness.processes import state_of
 from harness.programs import CORRAL
-from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
 
 WORKER = os.path.join(os.path.dirname(os.path.abspath(__file__)),
@@ -76,8 +76,7 @@ class Site:
 
     def __init__(self, server: Any) -> None:
         self.server = server
-        self.zk = KazooClient(server.hosts, timeout=40)
-        self.zk.start(timeout=DEADLINE_S)
+        self.zk = Kazoo(server.hosts, timeout=40)
 
     def ephemerals(self, path: str) -> List[str]:
         try:
@@ -200,8 +199,7 @@ def open_site() -> Iterator[Site]:
         try:
             yield site
         finally:
-            site.zk.stop()
-            site.zk.close()
+            site.zk.disconnect()
 
 
 def run_table(check: Callable[..., None],

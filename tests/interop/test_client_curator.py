@@ -4,8 +4,8 @@ CuratorAgent.java) on one path, on Corral and on Apache ZooKeeper."""
 import os
 
 from harness import apache_server, named_tests
-from harness.checks import wait_for
-from harness.claim_servers import KINDS, Contest, Server, expect
+from harness.checks import equal, wait_for
+from harness.claim_servers import KINDS, Contest, Server
 from harness.java_clients import CURATOR_JARS, curator_agent, curator_new
 
 TIMES = 12
@@ -29,12 +29,11 @@ def contend(s, ours, theirs, leases=1):
             curator_new(java, 'c%d' % number, kind, contest.path, leases)
             java.send('contend c%d %d %s %d %s' % (
                 number, TIMES, contest.marks, leases, contest.counter))
-        contest.run(ours, [], TIMES, others=[
-            kind for kind in theirs if kind in ('lock', 'write')],
-            before_count=lambda: [
-                expect('errors of Curator', '0',
-                       java.wait('contended c%d' % number))
-                for number in range(len(theirs))])
+        contest.run(ours, [], TIMES, others=[kind for kind in theirs
+                                             if kind in ('lock', 'write')],
+                    before_count=lambda: [equal(
+                        java.wait('contended c%d' % number), '0',
+                        'errors of Curator') for number in range(len(theirs))])
 
 
 @each_server
@@ -63,22 +62,21 @@ def test_who_holds_and_who_waits(s):
             a.new(name, kind, below, 'curator')
             curator_new(java, name, kind, below)
             a.take(name)
-            expect('ours', [a.identity()], a.holders(below))
+            equal(a.holders(below), [a.identity()], 'ours')
             java.ask('acquire %s -1' % name)
             # Of a semaphore their lease, too, before it is free.
             wait_for(lambda: a.ask('line ' + below).count('_c_') ==
                      (3 if kind == 'semaphore' else 2), 'theirs')
-            expect('ours', [a.identity()], a.holders(below))
+            equal(a.holders(below), [a.identity()], 'ours')
             if kind == 'leader':
-                expect('participants',
-                       'participants|%s|curator' % a.identity(),
-                       java.ask('participants ' + below))
+                equal(java.ask('participants ' + below),
+                      'participants|%s|curator' % a.identity(), 'participants')
             a.give(name)
-            expect('theirs', 'CORRAL_OK', java.wait('acquired ' + name))
+            equal(java.wait('acquired ' + name), 'CORRAL_OK', 'theirs')
             theirs = a.holders(below)
-            expect('one', 1, len(theirs))
+            equal(len(theirs), 1, 'one')
             # A latch has an id; the others have an address, or nothing.
-            expect('theirs', kind == 'leader', theirs == ['curator'])
+            equal(theirs == ['curator'], kind == 'leader', 'theirs')
 
 
 @each_server
@@ -91,16 +89,16 @@ def test_our_leader_and_the_latch(s):
         java.ask('acquire e -1')
         s.wait_children(path, 2)
         line = a.ask('line ' + path)
-        expect('data', ['ours', 'curator'],
-               [item.split('=')[1] for item in line.split(' ')[2:]])
-        expect('theirs', False, java.has('acquired'))
+        equal([item.split('=')[1] for item in line.split(' ')[2:]],
+              ['ours', 'curator'], 'data')
+        equal(java.has('acquired'), False, 'theirs')
         a.give('e')
-        expect('theirs', 'CORRAL_OK', java.wait('acquired e'))
+        equal(java.wait('acquired e'), 'CORRAL_OK', 'theirs')
         a.acquire('e')
         s.wait_children(path, 2)
-        expect('ours', False, a.held('e')[0])
+        equal(a.held('e')[0], False, 'ours')
         java.ask('release e')
-        expect('ours', 'CORRAL_OK', a.wait('acquired e'))
+        equal(a.wait('acquired e'), 'CORRAL_OK', 'ours')
 
 
 @each_server
@@ -111,14 +109,14 @@ def test_each_is_revoked_by_the_other(s):
         curator_new(java, 'l', 'lock', path)
         a.take('l')
         java.ask('revoke %s/%s' % (path, a.node('l')))
-        expect('ours', 'CORRAL_REVOKED', a.wait('changed l'))
+        equal(a.wait('changed l'), 'CORRAL_REVOKED', 'ours')
         a.give('l')
         java.ask('acquire l -1')
-        expect('theirs', 'CORRAL_OK', java.wait('acquired l'))
-        expect('revoke', 'revoke CORRAL_OK', a.ask('revoke ' + path))
-        expect('theirs', 'CORRAL_REVOKED', java.wait('changed l'))
+        equal(java.wait('acquired l'), 'CORRAL_OK', 'theirs')
+        equal(a.ask('revoke ' + path), 'revoke CORRAL_OK', 'revoke')
+        equal(java.wait('changed l'), 'CORRAL_REVOKED', 'theirs')
         java.ask('release l')
-        expect('theirs', 'CORRAL_OK', java.wait('released l'))
+        equal(java.wait('released l'), 'CORRAL_OK', 'theirs')
 
 
 def script_fixture():

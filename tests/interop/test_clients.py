@@ -9,21 +9,16 @@ import threading
 from harness import apache_server, named_tests
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
+from harness.kazoo_client import Kazoo
 
 import kazoo.exceptions
-from kazoo.client import KazooClient, KazooState
+from kazoo.client import KazooState
 
 DEADLINE = 20
 
 
-def client(server, **options):
-    kz = KazooClient(hosts=server.hosts, timeout=10, **options)
-    kz.start(timeout=DEADLINE)
-    return kz
-
-
 def kazoo_basics(server):
-    kz = client(server)
+    kz = Kazoo(server.hosts)
     assert kz.create('/kz', b'one') == '/kz'
     data, stat = kz.get('/kz')
     assert (data, stat.version) == (b'one', 0), (data, stat)
@@ -61,7 +56,7 @@ def kazoo_basics(server):
     kz.add_auth('digest', 'user:password')
     acl = kazoo.security.make_digest_acl('user', 'password', all=True)
     kz.create('/kz/private', b'secret', acl=[acl])
-    other = client(server)
+    other = Kazoo(server.hosts)
     try:
         other.get('/kz/private')
         raise AssertionError('read without a right')
@@ -72,12 +67,11 @@ def kazoo_basics(server):
     assert kz.server_version() >= (3, 4), kz.server_version()
     kz.delete('/kz', recursive=True)
     for c in (kz, other):
-        c.stop()
-        c.close()
+        c.disconnect()
 
 
 def kazoo_recipes(server):
-    first, second = client(server), client(server)
+    first, second = Kazoo(server.hosts), Kazoo(server.hosts)
     held = []
 
     def take(kz, name):
@@ -143,14 +137,13 @@ def kazoo_recipes(server):
     party.join()
     wait_for(lambda: seen[-1] == 1, 'a member seen by a watch')
     for c in (first, second):
-        c.stop()
-        c.close()
+        c.disconnect()
 
 
 def kazoo_session(server):
     """A session and its ephemeral outlive the server, not the client."""
     states = []
-    kz = client(server)
+    kz = Kazoo(server.hosts)
     kz.add_listener(states.append)
     kz.create('/alive', ephemeral=True)
     session = kz.client_id[0]
@@ -161,12 +154,10 @@ def kazoo_session(server):
     assert kz.client_id[0] == session
     assert KazooState.LOST not in states
     assert kz.exists('/alive').ephemeralOwner == session
-    kz.stop()
-    kz.close()
-    other = client(server)
+    kz.disconnect()
+    other = Kazoo(server.hosts)
     assert other.exists('/alive') is None
-    other.stop()
-    other.close()
+    other.disconnect()
 
 
 def run(command, text=None):

@@ -12,8 +12,7 @@ from harness import apache_server, named_tests  # noqa: E402
 from harness.checks import wait_for  # noqa: E402
 from harness.ensemble import Ensemble  # noqa: E402
 from harness.java_clients import JavaClient  # noqa: E402
-
-from kazoo.client import KazooClient  # noqa: E402
+from harness.kazoo_client import Kazoo  # noqa: E402
 
 KIND = os.environ.get('ENSEMBLE_KIND', 'corral')
 DEADLINE = 30
@@ -44,8 +43,7 @@ class Scene:
 
     def kazoo(self, hosts):
         """The client, and the states that it goes through."""
-        kz = KazooClient(hosts=hosts, timeout=TIMEOUT_MS / 1000)
-        kz.start(timeout=DEADLINE)
+        kz = Kazoo(hosts, timeout=TIMEOUT_MS / 1000)
         states = []
         kz.add_listener(states.append)
         self.closing += [kz.close, kz.stop]

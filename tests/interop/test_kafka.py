@@ -17,12 +17,12 @@ import subprocess
 import tempfile
 from typing import Dict, Iterator, Set
 
-from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError
 
 from harness import maven, named_tests
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member, Ports
+from harness.kazoo_client import Kazoo
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
@@ -124,8 +124,7 @@ class Watcher:
     """What Kafka has in Corral."""
 
     def __init__(self, hosts: str) -> None:
-        self.zk = KazooClient(hosts, timeout=20)
-        self.zk.start(DEADLINE)
+        self.zk = Kazoo(hosts, timeout=20)
 
     def controller(self) -> int:
         """The broker that is it; 0 while there is none."""

@@ -8,7 +8,7 @@ import os
 import subprocess
 import threading
 
-from kazoo.client import KazooClient, KazooState
+from kazoo.client import KazooState
 from kazoo.exceptions import BadVersionError, ConnectionLoss
 from kazoo.recipe.cache import TreeCache
 from kazoo.retry import KazooRetry
@@ -16,6 +16,8 @@ from kazoo.retry import KazooRetry
 from harness import apache_server, named_tests
 from harness.checks import wait_for
 from harness.ensemble import Ensemble
+from harness.kazoo_client import Kazoo
+from harness.processes import LineProcess
 
 KIND = os.environ.get('ENSEMBLE_KIND', 'corral')
 DEADLINE = 30
@@ -40,17 +42,15 @@ class Scene:
             print(self.ensemble.log_tails())
         states = list(self.states)  # stop() makes another LOST
         for kz in self.clients:
-            kz.stop()
-            kz.close()
+            kz.disconnect()
         self.ensemble.close()
         if kind is None:
             assert KazooState.LOST not in states, states
 
     def client(self):
         retry = KazooRetry(max_tries=-1, deadline=DEADLINE, max_delay=1)
-        kz = KazooClient(hosts=self.ensemble.hosts, timeout=20,
-                         connection_retry=retry, command_retry=retry)
-        kz.start(timeout=DEADLINE)
+        kz = Kazoo(self.ensemble.hosts, timeout=20, connection_retry=retry,
+                   command_retry=retry)
         kz.add_listener(self.states.append)
         self.clients.append(kz)
         return kz
@@ -337,23 +337,18 @@ def test_tree_cache_follows():
         cache.close()
 
 
-class JavaShell:
+class JavaShell(LineProcess):
     """zkCli.sh, one command after the other."""
 
     def __init__(self, hosts):
         self.lines = []
-        self.process = subprocess.Popen(
+        super().__init__(
             ['java', '-Xmx128m', '-cp', apache_server.class_path(),
              'org.apache.zookeeper.ZooKeeperMain', '-timeout', '20000',
-             '-server', hosts],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, text=True, errors='replace')
-        self.reader = threading.Thread(target=self.read, daemon=True)
-        self.reader.start()
+             '-server', hosts], stderr=subprocess.STDOUT)
 
-    def read(self):
-        for line in self.process.stdout:
-            self.lines.append(line)
+    def on_line(self, line):
+        self.lines.append(line + '\n')
 
     def said(self, text, since):
         return any(text in line for line in self.lines[since:])
@@ -364,14 +359,8 @@ class JavaShell:
 
     def ask(self, command, answer):
         since = len(self.lines)
-        self.process.stdin.write(command + '\n')
-        self.process.stdin.flush()
+        self.send(command)
         self.expect(answer, since)
-
-    def close(self):
-        self.process.kill()
-        self.process.wait()
-        self.reader.join(DEADLINE)
 
 
 def test_java_client_goes_on():
@@ -399,7 +388,7 @@ def test_java_client_goes_on():
             shell.ask('ls /java', '[e, later]')
             assert kz.retry(kz.get, '/java/e')[1].ephemeralOwner == session
         finally:
-            shell.close()
+            shell.kill()
 
 
 if __name__ == '__main__':

@@ -20,9 +20,9 @@ from harness import named_tests
 from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, Ports
 from harness.guard_support import process_ids
+from harness.kazoo_client import Kazoo
 from harness.programs import CORRAL
 import test_kafka as kafka
-from kazoo.client import KazooClient
 
 DEADLINE = 180
 RESTARTS = 3  # of each kind
@@ -59,7 +59,7 @@ class Program:
     servers, as it would on a machine with one of them."""
     node = complaint = ''
 
-    def __init__(self, directory: str, e: Ensemble, zk: KazooClient) -> None:
+    def __init__(self, directory: str, e: Ensemble, zk: Kazoo) -> None:
         self.directory = directory
         self.e = e
         self.zk = zk
@@ -192,8 +192,7 @@ class ClickHouse(Program):
 def restarts(kind: Any) -> None:
     with tempfile.TemporaryDirectory() as directory, \
             Ensemble(config='maxSessionTimeout=120000').running() as e:
-        zk = KazooClient(e.hosts, timeout=30)
-        zk.start(30)
+        zk = Kazoo(e.hosts, timeout=30)
         program = kind(directory, e, zk)
         program.start()
         try:

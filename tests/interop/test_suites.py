@@ -23,9 +23,9 @@ from xml.etree import ElementTree
 HERE = os.path.dirname(os.path.abspath(__file__))
 from harness import apache_server, maven, named_tests  # noqa: E402
 from harness.checks import wait_for  # noqa: E402
+from harness.kazoo_client import Kazoo  # noqa: E402
 from harness.processes import next_line  # noqa: E402
 from harness.programs import BUILD  # noqa: E402
-from kazoo.client import KazooClient  # noqa: E402
 
 OURS = os.path.join(HERE, '..', '..', 'contrib', 'test-suites')
 KAZOO = ('barrier', 'counter', 'election', 'lease', 'lock', 'partitioner',
@@ -147,11 +147,9 @@ def run_lines(language: str) -> None:
                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                  text=True)
         hosts = next_line(suite, 'the address', 600).strip()
-        client = KazooClient(hosts)
-        client.start(30)
+        client = Kazoo(hosts)
         client.create('/suite')
-        client.stop()
-        client.close()
+        client.disconnect()
         suite.communicate(timeout=60)
         assert suite.returncode == 0
         wait_for(lambda: is_refused(hosts), 'the end of the server')

@@ -8,7 +8,7 @@ import json
 import os
 import re
 import tempfile
-from typing import Any, Dict, Iterator, List
+from typing import Any, Dict, Iterator, List, Sequence
 
 import real_system  # This import makes the modules below available.
 from harness import named_tests
@@ -30,6 +30,8 @@ until [ "$stop" ]; do sleep 0.1; done 2>/dev/null
 for _ in {1..10}; do sleep 0.1; done
 echo "holders: $(corral --servers localhost:2181 ls /lock | wc -l)"
 '''
+# The prefix of a command that runs in the machine.
+INSIDE: Sequence[str] = named_tests.UNSET
 
 
 def try_run(script: str) -> Result:

@@ -7,7 +7,6 @@ import json
 import time
 from typing import Any, Dict, Generator, List
 
-from kazoo.client import KazooClient  # type: ignore
 from kazoo.security import make_digest_acl  # type: ignore
 
 from harness import named_tests
@@ -15,14 +14,14 @@ from harness.apache_server import ApacheServer, available
 from harness.checks import equal
 from harness.corral_cli import Cli, corral
 from harness.corral_web import Web
+from harness.kazoo_client import Kazoo
 
 PAIRS, PAIRS_APACHE = 1500, 100  # below /many
 
 
 @contextlib.contextmanager
-def tree(hosts: str, pairs: int = PAIRS) -> Generator[KazooClient, None, None]:
-    client = KazooClient(hosts)
-    client.start(30)
+def tree(hosts: str, pairs: int = PAIRS) -> Generator[Kazoo, None, None]:
+    client = Kazoo(hosts)
     client.create('/app', b'root')
     client.create('/app/large', b'x' * 200000 + b'needle' + b'x' * 100)
     client.create('/app/small', b'needle')
@@ -39,15 +38,14 @@ def tree(hosts: str, pairs: int = PAIRS) -> Generator[KazooClient, None, None]:
     try:
         yield client
     finally:
-        client.stop()
-        client.close()
+        client.disconnect()
 
 
 def found(cli: Cli, *conditions: str) -> List[str]:
     return sorted(cli('find', *conditions).splitlines())
 
 
-def conditions(cli: Cli, client: KazooClient, pairs: int) -> None:
+def conditions(cli: Cli, client: Kazoo, pairs: int) -> None:
     session = '%x' % client.client_id[0]
     lock = '/app/lock/c-0000000000'
     equal(len(found(cli, '/many')), 2 * pairs + 1)

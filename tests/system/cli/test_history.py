@@ -9,7 +9,6 @@ import shutil
 import time
 from typing import Any, Dict, Generator, List, NamedTuple, Tuple
 
-from kazoo.client import KazooClient  # type: ignore
 from kazoo.security import make_acl, make_digest_acl  # type: ignore
 
 from harness import SOURCE, named_tests
@@ -17,6 +16,7 @@ from harness.checks import equal, wait_for
 from harness.corral_cli import CONFIG, Cli, Terminal
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, NamedPorts
+from harness.kazoo_client import Kazoo
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
 
@@ -28,20 +28,13 @@ UNKNOWN = 11  # the exit status
 
 class World(NamedTuple):
     server: CorralServer
-    zk: KazooClient  # logged in as bob
+    zk: Kazoo  # logged in as bob
     cli: Cli  # without a login
     operator: Tuple[str, str]  # options
 
 
-@contextlib.contextmanager
-def bob(hosts: str) -> Generator[KazooClient, None, None]:
-    zk = KazooClient(hosts, auth_data=[('digest', 'bob:secret')])
-    zk.start(30)
-    try:
-        yield zk
-    finally:
-        zk.stop()
-        zk.close()
+def bob(hosts: str) -> Kazoo:
+    return Kazoo(hosts, 'bob:secret')
 
 
 @contextlib.contextmanager
@@ -52,7 +45,7 @@ def world(config: str = '') -> Generator[World, None, None]:
                     ('--auth-file', server.operator_file))
 
 
-def last(zk: KazooClient) -> str:
+def last(zk: Kazoo) -> str:
     zk.sync('/')
     return hex(zk.last_zxid)
 
@@ -70,14 +63,14 @@ def steps(cli: Cli, *words: str, status: int = 0) -> List[str]:
             for step in plan['steps']]
 
 
-def nodes(zk: KazooClient, path: str) -> Dict[str, Any]:
+def nodes(zk: Kazoo, path: str) -> Dict[str, Any]:
     found = {path: (zk.get(path)[0], zk.get_acls(path)[0])}
     for name in zk.get_children(path):
         found.update(nodes(zk, path + '/' + name))
     return found
 
 
-def create_many(zk: KazooClient, parent: str, count: int, data: bytes) -> None:
+def create_many(zk: Kazoo, parent: str, count: int, data: bytes) -> None:
     zk.create(parent)
     batch = 50000 // (len(data) + 100)
     for first in range(0, count, batch):
@@ -463,7 +456,7 @@ def test_undo_below_an_unreadable_root() -> None:
 
 
 @contextlib.contextmanager
-def shifting() -> Generator[Tuple[ShimDisk, KazooClient, Cli], None, None]:
+def shifting() -> Generator[Tuple[ShimDisk, Kazoo, Cli], None, None]:
     """A server whose clock the test sets."""
     with CorralServer(CONFIG, start=False) as server:
         disk = ShimDisk(SHIM, server.data_dir, power=False)

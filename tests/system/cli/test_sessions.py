@@ -8,7 +8,7 @@ import os
 import re
 from typing import Any, Dict, Iterator, List
 
-from kazoo.client import KazooClient, KazooState
+from kazoo.client import KazooState
 
 from harness import apache_server, named_tests, zkwire
 from harness.checks import equal, wait_for
@@ -16,6 +16,7 @@ from harness.corral_cli import Cli
 from harness.corral_web import Api, Web
 from harness.ensemble import Ensemble, Member, NamedPorts
 from harness.fenced import basic
+from harness.kazoo_client import Kazoo
 from harness.server_process import free_port
 from harness.zkwire import NO_AUTH
 
@@ -30,19 +31,11 @@ def operator(hosts: str, member: int = 0) -> Cli:
                ENSEMBLE.servers[member].operator_login())
 
 
-def client(member: Member, name: str = '') -> KazooClient:
-    zk = KazooClient(hosts=member.hosts, timeout=10.0,
-                     auth_data=[('digest', name + ':secret')] if name else [])
-    zk.start(timeout=30)
-    return zk
+def client(member: Member, name: str = '') -> Kazoo:
+    return Kazoo(member.hosts, name and name + ':secret')
 
 
-def close(zk: KazooClient) -> None:
-    zk.stop()
-    zk.close()
-
-
-def id_of(zk: KazooClient) -> str:
+def id_of(zk: Kazoo) -> str:
     return '0x%x' % (zk.client_id[0] & (2 ** 64 - 1))
 
 
@@ -84,7 +77,7 @@ def test_all_are_there_once() -> None:
           [{'address': '127.0.0.1', 'sessions': 3, 'ephemerals': 6,
             'watches': 6}])
     for zk in clients:
-        close(zk)
+        zk.disconnect()
 
 
 def test_without_a_connection() -> None:
@@ -120,8 +113,8 @@ def test_the_end_of_a_session() -> None:
     other = client(ENSEMBLE.servers[0])
     other.sync('/')
     equal(other.exists('/held'), None)
-    close(other)
-    close(zk)
+    other.disconnect()
+    zk.disconnect()
     audit = follower.log_text()
     assert 'operation=endSession' in audit and 'ended=' + session in audit
 
@@ -156,8 +149,8 @@ def test_a_server_is_down() -> None:
           [None, True])
     gone.start()
     ENSEMBLE.wait_serving()
-    close(zk)
-    close(keeper)
+    zk.disconnect()
+    keeper.disconnect()
 
 
 def test_many() -> None:
@@ -172,7 +165,7 @@ def test_many() -> None:
     equal({'0x%x' % link.session for link in links} - set(listed), set())
     text = operator(ENSEMBLE.hosts)('sessions')
     equal(len(text.splitlines()), 21)
-    close(zk)
+    zk.disconnect()
     for link in links:
         link.send_request(1, 'closeSession')
         link.read_reply()
@@ -202,7 +195,7 @@ def check_api(api: Api, **login: str) -> None:
     equal(api('DELETE', '/v1/sessions/' + session, **login).status, 204)
     equal(api('DELETE', '/v1/sessions/' + session, **login).status, 404)
     equal(api('GET', '/v1/sessions').status, 403)
-    close(zk)
+    zk.disconnect()
 
 
 def test_by_http() -> None:
@@ -294,7 +287,7 @@ def test_a_server_asks_others_but_not_for_everybody() -> None:
         equal((unseen['loudest'], len(unseen['slowest']) > 0), (None, True))
         assert not re.search('secret|bobby|127.0.0.1[^:]|0x', str(unseen)), \
             unseen
-        close(zk)
+        zk.disconnect()
 
 
 def test_apaches_servers() -> None:

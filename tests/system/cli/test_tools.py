@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """corral-bench and corral-dump as a user calls them."""
 
-import fcntl
 import json
 import os
 import re
@@ -9,13 +8,12 @@ import socket
 import struct
 import subprocess
 import tarfile
-import termios
 import threading
 
 from harness import SOURCE, named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
-from harness.processes import next_line
+from harness.gap_load import GapLoad
 from harness.programs import CORRAL, CORRAL_BENCH, CORRAL_DUMP
 
 
@@ -93,29 +91,6 @@ def several_servers():
             assert 'none of the servers' in err, err
 
 
-class Gap:
-    """corral-bench gap with marks, as a script drives it."""
-
-    def __init__(self, hosts, arguments):
-        self.process = subprocess.Popen(
-            [CORRAL_BENCH, '-s', hosts, 'gap', '--marks', '--json',
-             '--no-progress', '-w', '0.1'] + arguments.split(),
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        assert next_line(self.process, 'the gap') == 'running\n'
-
-    def mark(self, name):
-        self.process.stdin.write(name + '\n')
-        self.process.stdin.flush()
-        # What happens next must not count for the mark before.
-        wait_for(lambda: fcntl.ioctl(self.process.stdin, termios.FIONREAD,
-                                     bytes(4)) == bytes(4), 'the mark')
-
-    def finish(self, status=0):
-        out, _ = self.process.communicate(timeout=120)
-        assert self.process.returncode == status, out
-        return json.loads(out)
-
-
 def all_write(server, keys):
     """Waits until each key is written; a connection."""
     conn = zkwire.open_session(server.address)
@@ -137,7 +112,7 @@ def all_write(server, keys):
 def gap():
     """A server that is killed and comes back: all is counted, none lost."""
     with CorralServer('maxClientCnxns=0\n') as server:
-        load = Gap(server.hosts, '-c 5 -d 3 -r 500 --timeout 10000')
+        load = GapLoad(server.hosts, '-w 0.1 -c 5 -d 3 -r 500 --timeout 10000')
         for number in range(2):
             load.mark('kill "%d"' % number)
             server.kill()

@@ -8,11 +8,11 @@ from typing import Iterable, List
 from kazoo.client import KazooClient
 
 from harness import named_tests
-from harness.checks import wait_for
+from harness.checks import equal, wait_for
 from harness.recipe_agent import Agent, Call
 from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
                                     agent, check, children, cut_everywhere,
-                                    on_each, proxied, same)
+                                    on_each, proxied)
 
 
 @on_each
@@ -24,16 +24,16 @@ def test_barrier_with_kazoo(address: Address, zk: KazooClient,
         a.ok('raise', path + '/b')
         a.ok('raise', path + '/b')
         check(not theirs.wait(0.1), 'kazoo does not see it')
-        same(a.call('barrier', path + '/b', 0)[0], TIMEOUT)
-        same(a.call('barrier', path + '/b', 200)[0], TIMEOUT)
+        equal(a.call('barrier', path + '/b', 0)[0], TIMEOUT)
+        equal(a.call('barrier', path + '/b', 200)[0], TIMEOUT)
         waiting = a.start('barrier', path + '/b', -1)
         check(theirs.remove(), 'kazoo could not remove it')
-        same(waiting.result()[0], OK)
+        equal(waiting.result()[0], OK)
         theirs.create()
         waiting = a.start('barrier', path + '/b', 20000)
         zk.set(path + '/b', b'changed')
         a.ok('lift', path + '/b')
-        same(waiting.result()[0], OK)
+        equal(waiting.result()[0], OK)
         a.ok('lift', path + '/b')
         check(theirs.wait(5), 'kazoo does not see it lifted')
 
@@ -48,7 +48,7 @@ def test_barrier_survives_a_cut(address: Address, zk: KazooClient,
         proxy.refuse()
         zk.delete(path)
         proxy.allow()
-        same(waiting.result()[0], OK)
+        equal(waiting.result()[0], OK)
 
 
 def enter_all(agents: Iterable[Agent], barriers: List[str]) -> List[Call]:
@@ -64,15 +64,15 @@ def test_double_barrier(address: Address, zk: KazooClient, path: str) -> None:
             first = enter_all(agents[:2], doubles)
             wait_for(lambda: len(children(zk, path)) == 2, 'two')
             check(all(call.pending() for call in first), 'two were let in')
-            same(c.call('enter', doubles[2], 20000)[0], OK)
+            equal(c.call('enter', doubles[2], 20000)[0], OK)
             for call in first:
-                same(call.result()[0], OK)
+                equal(call.result()[0], OK)
             first = [x.start('leave', d, 20000)
                      for x, d in zip(agents[:2], doubles)]
             check(all(call.pending() for call in first), 'two were let out')
-            same(c.call('leave', doubles[2], 20000)[0], OK)
+            equal(c.call('leave', doubles[2], 20000)[0], OK)
             for call in first:
-                same(call.result()[0], OK)
+                equal(call.result()[0], OK)
             check(not children(zk, path), 'something is left')
 
 
@@ -81,15 +81,15 @@ def test_double_barrier_times_out(address: Address, zk: KazooClient,
                                   path: str) -> None:
     with agent(address) as a, agent(address) as b:
         da, db = a.make('double', path, 2), b.make('double', path, 2)
-        same(a.call('enter', da, 0)[0], TIMEOUT)
-        same(a.call('enter', da, 200)[0], TIMEOUT)
-        same(a.call('leave', da, 200)[0], 'CORRAL_INVALID_STATE')
+        equal(a.call('enter', da, 0)[0], TIMEOUT)
+        equal(a.call('enter', da, 200)[0], TIMEOUT)
+        equal(a.call('leave', da, 200)[0], 'CORRAL_INVALID_STATE')
         check(not children(zk, path), 'something is left')
         waiting = a.start('enter', da, 20000)
-        same(b.call('enter', db, 20000)[0], OK)
-        same(waiting.result()[0], OK)
-        same(a.call('leave', da, 200)[0], TIMEOUT)
-        same(b.call('leave', db, 20000)[0], OK)
+        equal(b.call('enter', db, 20000)[0], OK)
+        equal(waiting.result()[0], OK)
+        equal(a.call('leave', da, 200)[0], TIMEOUT)
+        equal(b.call('leave', db, 20000)[0], OK)
         check(not children(zk, path), 'something is left')
 
 
@@ -111,7 +111,7 @@ def test_double_barrier_lets_in_all_or_none(address: Address, zk: KazooClient,
             if codes[0] == OK:
                 for call in [x.start('leave', d, 20000)
                              for x, d in zip(agents, doubles)]:
-                    same(call.result()[0], OK, 'leave')
+                    equal(call.result()[0], OK, 'leave')
             wait_for(lambda: not children(zk, path), 'an empty barrier')
     print('        %s' % ' '.join(sorted(outcomes)))
 
@@ -131,7 +131,7 @@ def test_double_barrier_with_kazoo(address: Address, zk: KazooClient,
             if not kazoo_first:
                 wait_for(lambda: len(children(zk, path)) == 1, 'ours')
                 entering.start()
-            same(call.result()[0], OK)
+            equal(call.result()[0], OK)
             entering.join(20)
             check(theirs.participating, 'kazoo is not in')
             leaving = threading.Thread(target=theirs.leave, daemon=True)
@@ -140,7 +140,7 @@ def test_double_barrier_with_kazoo(address: Address, zk: KazooClient,
             call = a.start('leave', ours, 20000)
             if not kazoo_first:
                 leaving.start()
-            same(call.result()[0], OK)
+            equal(call.result()[0], OK)
             leaving.join(20)
             check(not leaving.is_alive(), 'kazoo did not leave')
             check(not children(zk, path), 'something is left')
@@ -152,10 +152,10 @@ def test_double_barrier_forgets_a_dead_ready(address: Address, zk: KazooClient,
     zk.ensure_path(path + '/ready')
     with agent(address) as a, agent(address) as b:
         da, db = a.make('double', path, 2), b.make('double', path, 2)
-        same(a.call('enter', da, 300)[0], TIMEOUT)
+        equal(a.call('enter', da, 300)[0], TIMEOUT)
         waiting = a.start('enter', da, 20000)
-        same(b.call('enter', db, 20000)[0], OK)
-        same(waiting.result()[0], OK)
+        equal(b.call('enter', db, 20000)[0], OK)
+        equal(waiting.result()[0], OK)
 
 
 @on_each
@@ -168,11 +168,11 @@ def test_double_barrier_missed_while_away(address: Address, zk: KazooClient,
         wait_for(lambda: children(zk, path), 'one to wait')
         a.ok('barrier', path + '/none', 0)  # it has looked
         proxy.refuse()
-        same(b.call('enter', db, 20000)[0], OK)
+        equal(b.call('enter', db, 20000)[0], OK)
         zk.delete(path + '/ready')  # as kazoo does first when it leaves
-        same(b.call('leave', db, 0)[0], TIMEOUT)
+        equal(b.call('leave', db, 0)[0], TIMEOUT)
         proxy.allow()
-        same(waiting.result(10)[0], OK)  # not at the end of its time only
+        equal(waiting.result(10)[0], OK)  # not at the end of its time only
 
 
 @on_each
@@ -185,9 +185,9 @@ def test_double_barrier_cut_while_entering(address: Address, zk: KazooClient,
             da = a.make('double', path, 2)
             arm()
             calls = [a.start('enter', da, 20000), b.start('enter', db, 20000)]
-            same([call.result()[0] for call in calls], [OK, OK])
+            equal([call.result()[0] for call in calls], [OK, OK])
             calls = [a.start('leave', da, 20000), b.start('leave', db, 20000)]
-            same([call.result()[0] for call in calls], [OK, OK])
+            equal([call.result()[0] for call in calls], [OK, OK])
             check(not children(zk, path), 'something is left')
 
         cut_everywhere(address, do, step=37)
@@ -201,7 +201,7 @@ def test_double_barrier_lost(address: Address, zk: KazooClient,
         waiting = a.start('enter', double, -1)
         wait_for(lambda: children(zk, path), 'one to wait')
         proxy.refuse()
-        same(waiting.result()[0], 'CORRAL_LOST')
+        equal(waiting.result()[0], 'CORRAL_LOST')
         proxy.allow()
         wait_for(lambda: not children(zk, path), 'nothing to be left')
 

@@ -9,16 +9,17 @@ import threading
 from typing import Dict, Optional
 
 import kazoo.exceptions
-from kazoo.client import KazooClient
 
 from harness import named_tests
+from harness.checks import equal
+from harness.kazoo_client import Kazoo
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (TIMEOUT_MS, Address, agent, check,
-                                    children, kazoo_client, on_each, picture,
-                                    pressed, proxied, same)
+                                    children, on_each, picture, pressed,
+                                    proxied)
 
 
-def tree(zk: KazooClient, path: str) -> Dict[str, str]:
+def tree(zk: Kazoo, path: str) -> Dict[str, str]:
     """{path: data} of all there is."""
     try:
         found = {path: zk.get(path)[0].decode()}
@@ -30,21 +31,21 @@ def tree(zk: KazooClient, path: str) -> Dict[str, str]:
 
 
 @on_each
-def test_cache_follows(address: Address, zk: KazooClient, path: str) -> None:
+def test_cache_follows(address: Address, zk: Kazoo, path: str) -> None:
     zk.create(path + '/a/b', b'1', makepath=True)
     with agent(address) as a:
         cache = a.make('cache', path)
         a.ok('cache-wait', cache, 10000)
-        same(a.ok('cache-count', cache), ['3'])
-        same(a.ok('cache-get', cache, path + '/a'), ['data=', 'b='])
+        equal(a.ok('cache-count', cache), ['3'])
+        equal(a.ok('cache-get', cache, path + '/a'), ['data=', 'b='])
         zk.set(path + '/a/b', b'2')
         zk.create(path + '/a/c', b'3')
         zk.create(path + '/a/c/d', b'4')
         zk.delete(path + '/a/b')
         a.wait_for(lambda: picture(a.told(cache)) == tree(zk, path),
                    'the tree')
-        same(a.call('cache-get', cache, path + '/a/b')[0], 'CORRAL_NO_NODE')
-        same(a.ok('cache-get', cache, path + '/a/c/d'), ['data=4'])
+        equal(a.call('cache-get', cache, path + '/a/b')[0], 'CORRAL_NO_NODE')
+        equal(a.ok('cache-get', cache, path + '/a/c/d'), ['data=4'])
         zk.delete(path, recursive=True)
         a.wait_for(lambda: picture(a.told(cache)) == {}, 'nothing')
         zk.create(path + '/x', b'5', makepath=True)
@@ -53,22 +54,21 @@ def test_cache_follows(address: Address, zk: KazooClient, path: str) -> None:
         told = len(a.told(cache))
         zk.set(path + '/x', b'6')
         a.ok('members', path)
-        same(len(a.told(cache)), told)
+        equal(len(a.told(cache)), told)
 
 
 @on_each
-def test_cache_of_nothing(address: Address, zk: KazooClient,
-                          path: str) -> None:
+def test_cache_of_nothing(address: Address, zk: Kazoo, path: str) -> None:
     with agent(address) as a:
         cache = a.make('cache', path + '/deep/er')
         a.ok('cache-wait', cache, 10000)
-        same(a.ok('cache-count', cache), ['0'])
+        equal(a.ok('cache-count', cache), ['0'])
         zk.create(path + '/deep/er', b'1', makepath=True)
         a.wait_for(lambda: a.told(cache)[-1][0] == 'added', 'the root')
 
 
 @on_each
-def test_cache_reads_again_after_a_cut(address: Address, zk: KazooClient,
+def test_cache_reads_again_after_a_cut(address: Address, zk: Kazoo,
                                        path: str) -> None:
     for i in range(5):
         for j in range(4):
@@ -78,7 +78,7 @@ def test_cache_reads_again_after_a_cut(address: Address, zk: KazooClient,
         a.ok('cache-wait', cache, 10000)
         proxy.refuse()
         a.wait_for(lambda: a.told(cache)[-1] == ['stale', '-'], 'stale')
-        same(a.ok('cache-get', cache, path + '/0/0'), ['data=x'])
+        equal(a.ok('cache-get', cache, path + '/0/0'), ['data=x'])
         zk.delete(path + '/1', recursive=True)
         zk.delete(path + '/2/0')
         zk.create(path + '/2/0', b'another')
@@ -86,15 +86,14 @@ def test_cache_reads_again_after_a_cut(address: Address, zk: KazooClient,
         zk.create(path + '/4/9/9', b'new', makepath=True)
         proxy.allow()
         a.ok('cache-wait', cache, 20000)
-        same(picture(a.told(cache)), tree(zk, path))
-        same(a.ok('cache-count', cache), [str(len(tree(zk, path)))])
+        equal(picture(a.told(cache)), tree(zk, path))
+        equal(a.ok('cache-count', cache), [str(len(tree(zk, path)))])
         check(['removed', path + '/2/0', 'x'] in a.told(cache),
               'one was replaced')
 
 
 @on_each
-def test_cache_under_changes(address: Address, zk: KazooClient,
-                             path: str) -> None:
+def test_cache_under_changes(address: Address, zk: Kazoo, path: str) -> None:
     """Changes while it reads for the first time, and while the connection is
     cut again and again."""
     for i in range(40):
@@ -102,7 +101,7 @@ def test_cache_under_changes(address: Address, zk: KazooClient,
     stop = threading.Event()
 
     def change(number: int) -> None:
-        with kazoo_client(address) as other:
+        with Kazoo('%s:%d' % address) as other:
             n = 0
             while not stop.is_set():
                 n += 1
@@ -146,8 +145,9 @@ def test_cache_without_add_watch() -> None:
     try:
         with Agent('127.0.0.1:%d' % server.port, TIMEOUT_MS) as a:
             cache = a.make('cache', '/x')
-            same(a.call('cache-wait', cache, 20000)[0], 'CORRAL_UNIMPLEMENTED')
-            same(a.call('cache-get', cache, '/x')[0], 'CORRAL_INVALID_STATE')
+            equal(a.call('cache-wait', cache, 20000)[0],
+                  'CORRAL_UNIMPLEMENTED')
+            equal(a.call('cache-get', cache, '/x')[0], 'CORRAL_INVALID_STATE')
     finally:
         server.close()
 

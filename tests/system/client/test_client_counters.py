@@ -9,10 +9,10 @@ import kazoo.security
 from kazoo.client import KazooClient
 
 from harness import named_tests
-from harness.checks import wait_for
+from harness.checks import equal, wait_for
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (OK, Address, Arm, agent, check, children,
-                                    cut_everywhere, on_each, same)
+                                    cut_everywhere, on_each)
 
 
 @on_each
@@ -20,20 +20,21 @@ def test_counter_with_kazoo(address: Address, zk: KazooClient,
                             path: str) -> None:
     theirs = zk.Counter(path + '/n')
     with agent(address) as a:
-        same(a.ok('add', path + '/n', 'kazoo', 0), ['0'])
-        same(a.ok('add', path + '/n', 'kazoo', 5), ['5'])
+        equal(a.ok('add', path + '/n', 'kazoo', 0), ['0'])
+        equal(a.ok('add', path + '/n', 'kazoo', 5), ['5'])
         theirs += 2
-        same(theirs.value, 7)
-        same(a.ok('add', path + '/n', 'kazoo', -10), ['-3'])
-        same(theirs.value, -3)
-        same(a.ok('add', path + '/n', 'kazoo', 0), ['-3'])
+        equal(theirs.value, 7)
+        equal(a.ok('add', path + '/n', 'kazoo', -10), ['-3'])
+        equal(theirs.value, -3)
+        equal(a.ok('add', path + '/n', 'kazoo', 0), ['-3'])
         zk.set(path + '/n', b'9223372036854775807')
-        same(a.call('add', path + '/n', 'kazoo', 1)[0], 'CORRAL_BAD_ARGUMENTS')
+        equal(a.call('add', path + '/n', 'kazoo', 1)[0],
+              'CORRAL_BAD_ARGUMENTS')
         for bad in (b'1.5', b' 1', b'x', b'-', b'9223372036854775808',
                     b'1' * 40):
             zk.set(path + '/n', bad)
-            same(a.call('add', path + '/n', 'kazoo', 1)[0],
-                 'CORRAL_DATA_INCONSISTENCY', bad)
+            equal(a.call('add', path + '/n', 'kazoo', 1)[0],
+                  'CORRAL_DATA_INCONSISTENCY', bad)
 
 
 @on_each
@@ -41,15 +42,15 @@ def test_counter_with_curator(address: Address, zk: KazooClient,
                               path: str) -> None:
     theirs = zk.Counter(path + '/four', support_curator=True)
     with agent(address) as a:
-        same(a.ok('add', path + '/n', 'curator', 258), ['258'])
-        same(zk.get(path + '/n')[0], struct.pack('>q', 258))
-        same(a.ok('add', path + '/n', 'curator', -259), ['-1'])
+        equal(a.ok('add', path + '/n', 'curator', 258), ['258'])
+        equal(zk.get(path + '/n')[0], struct.pack('>q', 258))
+        equal(a.ok('add', path + '/n', 'curator', -259), ['-1'])
         theirs += 3  # SharedCount: four bytes
-        same(a.ok('add', path + '/four', 'curator', -7), ['-4'])
+        equal(a.ok('add', path + '/four', 'curator', -7), ['-4'])
         theirs += 1
-        same(theirs.value, -3)
-        same(a.call('add', path + '/four', 'curator', 2 ** 31 + 3)[0],
-             'CORRAL_BAD_ARGUMENTS')
+        equal(theirs.value, -3)
+        equal(a.call('add', path + '/four', 'curator', 2 ** 31 + 3)[0],
+              'CORRAL_BAD_ARGUMENTS')
 
 
 @on_each
@@ -59,7 +60,7 @@ def test_counter_adds_once(address: Address, zk: KazooClient,
         calls = [x.start('add', path, 'kazoo', 1)
                  for _ in range(50) for x in (a, b)]
         values = sorted(int(c.result()[1][0]) for c in calls)
-        same(values, list(range(1, 101)))
+        equal(values, list(range(1, 101)))
 
 
 @on_each
@@ -71,11 +72,11 @@ def test_counter_cut_while_adding(address: Address, zk: KazooClient,
     def do(a: Agent, arm: Arm) -> None:
         arm()
         total[0] += 3
-        same(a.ok('add', path, 'kazoo', 3), [str(total[0])])
+        equal(a.ok('add', path, 'kazoo', 3), [str(total[0])])
         wait_for(lambda: not children(zk, path), 'no mark to be left')
 
     cut_everywhere(address, do)
-    same(zk.get(path)[0], b'%d' % total[0])
+    equal(zk.get(path)[0], b'%d' % total[0])
 
 
 @on_each
@@ -95,8 +96,8 @@ def test_counter_without_children(address: Address, zk: KazooClient,
             unknown[0] += 1
             check(now in (total[0], total[0] + 3), 'added twice')
         else:
-            same(code, OK)
-            same((words, now), ([str(total[0] + 3)], total[0] + 3))
+            equal(code, OK)
+            equal((words, now), ([str(total[0] + 3)], total[0] + 3))
         total[0] = now
 
     cut_everywhere(address, do, step=11)

@@ -7,30 +7,30 @@ import uuid
 from kazoo.client import KazooClient
 
 from harness import named_tests
-from harness.checks import wait_for
+from harness.checks import equal, wait_for
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
                                     agent, children, cut_everywhere, on_each,
-                                    pressed, proxied, run_program, same)
+                                    pressed, proxied, run_program)
 
 
 @on_each
 def test_member_joins_and_leaves(address: Address, zk: KazooClient,
                                  path: str) -> None:
     with agent(address) as a, agent(address) as b:
-        same(a.ok('members', path), [])
+        equal(a.ok('members', path), [])
         one = a.make('join', path, 'one', 'x')
         two = b.make('join', path, 'two', '-')
         a.ok('member-wait', one, 10000)
         b.ok('member-wait', two, 10000)
-        same(a.ok('members', path), ['one=x', 'two='])
+        equal(a.ok('members', path), ['one=x', 'two='])
         a.ok('member-set', one, 'y')
-        same(b.ok('members', path), ['one=y', 'two='])
-        same(a.told(one), [[OK]])
+        equal(b.ok('members', path), ['one=y', 'two='])
+        equal(a.told(one), [[OK]])
         a.ok('member-leave', one)
-        same(b.ok('members', path), ['two='])
-        same(a.call('join', path, 'a/b', 'x')[0], 'CORRAL_BAD_ARGUMENTS')
-        same(len(list(zk.ShallowParty(path))), 1)
+        equal(b.ok('members', path), ['two='])
+        equal(a.call('join', path, 'a/b', 'x')[0], 'CORRAL_BAD_ARGUMENTS')
+        equal(len(list(zk.ShallowParty(path))), 1)
 
 
 @on_each
@@ -41,9 +41,9 @@ def test_member_comes_back(address: Address, zk: KazooClient,
         a.ok('member-wait', one, 10000)
         zk.delete(path + '/one')
         a.wait_for(lambda: len(a.told(one)) == 3, 'to be told')
-        same(a.told(one), [[OK], ['CORRAL_LOST'], [OK]])
+        equal(a.told(one), [[OK], ['CORRAL_LOST'], [OK]])
         a.ok('member-wait', one, 10000)
-        same(a.ok('members', path), ['one=x'])
+        equal(a.ok('members', path), ['one=x'])
 
 
 @on_each
@@ -54,16 +54,16 @@ def test_member_waits_for_a_name(address: Address, zk: KazooClient,
         a.ok('member-wait', one, 10000)
         other = b.make('join', path, 'one', 'y')
         b.wait_for(lambda: b.told(other) == [['CORRAL_NODE_EXISTS']], 'told')
-        same(b.call('member-wait', other, 100)[0], TIMEOUT)
+        equal(b.call('member-wait', other, 100)[0], TIMEOUT)
         b.ok('member-set', other, 'z')
         a.ok('member-leave', one)
         b.ok('member-wait', other, 10000)
-        same(a.ok('members', path), ['one=z'])
+        equal(a.ok('members', path), ['one=z'])
         # One who leaves takes no other's node away.
         third = a.make('join', path, 'one', 'x')
         a.wait_for(lambda: a.told(third) == [['CORRAL_NODE_EXISTS']], 'told')
         a.ok('member-leave', third)
-        same(a.ok('members', path), ['one=z'])
+        equal(a.ok('members', path), ['one=z'])
 
 
 @on_each
@@ -73,12 +73,12 @@ def test_member_expires(address: Address, zk: KazooClient, path: str) -> None:
         a.ok('member-wait', one, 10000)
         proxy.refuse()
         a.wait_for(lambda: len(a.told(one)) == 2, 'to be told')
-        same(a.told(one), [[OK], ['CORRAL_LOST']])
+        equal(a.told(one), [[OK], ['CORRAL_LOST']])
         wait_for(lambda: not children(zk, path), 'the session to end', 30)
         proxy.allow()
         a.wait_for(lambda: len(a.told(one)) == 3, 'the end')
-        same(a.told(one)[2], ['CORRAL_SESSION_EXPIRED'])
-        same(a.call('member-wait', one, 100)[0], 'CORRAL_SESSION_EXPIRED')
+        equal(a.told(one)[2], ['CORRAL_SESSION_EXPIRED'])
+        equal(a.call('member-wait', one, 100)[0], 'CORRAL_SESSION_EXPIRED')
 
 
 @on_each
@@ -91,8 +91,8 @@ def test_member_outlives_being_lost(address: Address, zk: KazooClient,
         a.wait_for(lambda: len(a.told(one)) == 2, 'to be told')
         proxy.allow()
         a.wait_for(lambda: len(a.told(one)) == 3, 'to be told')
-        same(a.told(one), [[OK], ['CORRAL_LOST'], [OK]])
-        same(children(zk, path), ['one'])
+        equal(a.told(one), [[OK], ['CORRAL_LOST'], [OK]])
+        equal(children(zk, path), ['one'])
 
 
 @on_each
@@ -102,10 +102,10 @@ def test_member_cut_while_joining(address: Address, zk: KazooClient,
         arm()
         one = a.make('join', path, 'one', 'x')
         a.ok('member-wait', one, 20000)
-        same(children(zk, path), ['one'])
+        equal(children(zk, path), ['one'])
         a.ok('member-leave', one)
         wait_for(lambda: not children(zk, path), 'to have left')
-        same(a.told(one), [[OK]])
+        equal(a.told(one), [[OK]])
 
     cut_everywhere(address, do, step=19)
 
@@ -116,11 +116,11 @@ def test_members_with_kazoo(address: Address, zk: KazooClient,
     party = zk.Party(path, 'k')
     party.join()
     with agent(address) as a:
-        same([w.partition('=')[2] for w in a.ok('members', path)], ['k'])
+        equal([w.partition('=')[2] for w in a.ok('members', path)], ['k'])
         one = a.make('join', path, uuid.uuid4().hex + '__party__', 'c')
         a.ok('member-wait', one, 10000)
-        same(sorted(party), ['c', 'k'])
-        same(len(party), 2)
+        equal(sorted(party), ['c', 'k'])
+        equal(len(party), 2)
     party.leave()
 
 
@@ -136,8 +136,8 @@ def test_group_is_told_of_changes(address: Address, zk: KazooClient,
         a.wait_for(lambda: len(a.told(group)) == 3, 'changed')
         zk.delete(path + '/a')
         a.wait_for(lambda: len(a.told(group)) == 4, 'left')
-        same(a.told(group)[1:], [['joined', 'a', '1'], ['changed', 'a', '2'],
-                                 ['left', 'a']])
+        equal(a.told(group)[1:],
+              [['joined', 'a', '1'], ['changed', 'a', '2'], ['left', 'a']])
         for name in ('a', 'b', 'c', 'd'):
             zk.create('%s/%s' % (path, name), b'x')
         a.wait_for(lambda: len(a.told(group)) == 8, 'four')
@@ -149,7 +149,7 @@ def test_group_is_told_of_changes(address: Address, zk: KazooClient,
         zk.create(path + '/e', b'w')
         proxy.allow()
         a.wait_for(lambda: len(a.told(group)) >= 13, 'the differences')
-        same(sorted(a.told(group)[8:]), [
+        equal(sorted(a.told(group)[8:]), [
             ['changed', 'b', 'y'], ['joined', 'c', 'z'], ['joined', 'e', 'w'],
             ['left', 'a'], ['left', 'c']])
         zk.delete(path, recursive=True)
@@ -159,7 +159,7 @@ def test_group_is_told_of_changes(address: Address, zk: KazooClient,
         a.ok('drop-group', group)
         zk.create(path + '/g')
         a.ok('members', path)
-        same(a.told(group)[-1], ['joined', 'f'])
+        equal(a.told(group)[-1], ['joined', 'f'])
 
 
 @on_each
@@ -172,9 +172,9 @@ def test_group_knows_many(address: Address, zk: KazooClient,
     with agent(address) as a:
         group = a.make('group', path)
         a.wait_for(lambda: ['known', '-'] in a.told(group), 'known')
-        same(len(a.told(group)), 301)
-        same(a.told(group)[-1], ['known', '-'])
-        same(len(a.ok('members', path)), 300)
+        equal(len(a.told(group)), 301)
+        equal(a.told(group)[-1], ['known', '-'])
+        equal(len(a.ok('members', path)), 300)
 
 
 test_with_one_request_at_once = pressed('narrow-member')
@@ -185,9 +185,9 @@ def test_all_on_an_event_base(address: Address, zk: KazooClient,
                               path: str) -> None:
     """Without a thread: a member, and a queue."""
     out = run_program('client-recipes-base', '%s:%d' % address, path)
-    same(out.split()[-1], 'closed')
-    same(children(zk, path + '/group'), [])
-    same(children(zk, path + '/queue/entries'), [])
+    equal(out.split()[-1], 'closed')
+    equal(children(zk, path + '/group'), [])
+    equal(children(zk, path + '/queue/entries'), [])
 
 
 if __name__ == '__main__':

@@ -10,18 +10,18 @@ from typing import Callable, List, Tuple
 from kazoo.client import KazooClient
 
 from harness import ensemble, named_tests
-from harness.checks import wait_for
+from harness.checks import equal, wait_for
 from harness.recipe_agent import Agent
 from harness.recipe_servers import (OK, TIMEOUT, TIMEOUT_MS, Address, Arm,
                                     agent, check, children, cut_everywhere,
-                                    kinds, on_each, pressed, proxied, same)
+                                    kinds, on_each, pressed, proxied)
 
 
 def take(a: Agent, queue: str, wait_ms: int = 5000) -> Tuple[str, str]:
     """(item, data)"""
     call = a.start('take', queue, wait_ms)
     code, words = call.result()
-    same(code, OK, 'take')
+    equal(code, OK, 'take')
     return call.name, words[0].partition('=')[2]
 
 
@@ -36,23 +36,23 @@ def test_queue_first_in_first_out(address: Address, zk: KazooClient,
                                   path: str) -> None:
     with agent(address) as a:
         queue = a.make('queue', path)
-        same(a.call('take', queue, 0)[0], TIMEOUT, 'empty')
+        equal(a.call('take', queue, 0)[0], TIMEOUT, 'empty')
         for text in ('b1', 'b2', 'b3'):
             a.ok('put', queue, text, 100)
         a.ok('put', queue, 'a1', 5)
         a.ok('put', queue, 'c1', 999)
         a.ok('put', queue, '-', 999)
-        same(a.ok('count', queue), ['6'])
-        same(a.call('put', queue, 'x', 1000)[0], 'CORRAL_BAD_ARGUMENTS')
+        equal(a.ok('count', queue), ['6'])
+        equal(a.call('put', queue, 'x', 1000)[0], 'CORRAL_BAD_ARGUMENTS')
         order = []
         for _ in range(6):
             item, data = take(a, queue)
-            same(a.ok('held', item), ['yes'])
+            equal(a.ok('held', item), ['yes'])
             order.append(data)
             a.ok('finish', item)
-        same(order, ['a1', 'b1', 'b2', 'b3', 'c1', ''])
-        same(a.ok('count', queue), ['0'])
-        same(children(zk, path + '/taken'), [], 'marks')
+        equal(order, ['a1', 'b1', 'b2', 'b3', 'c1', ''])
+        equal(a.ok('count', queue), ['0'])
+        equal(children(zk, path + '/taken'), [], 'marks')
 
 
 @on_each
@@ -62,16 +62,16 @@ def test_queue_an_item_is_taken_by_one(address: Address, zk: KazooClient,
         qa, qb = a.make('queue', path), b.make('queue', path)
         a.ok('put', qa, 'one', 100)
         item, _ = take(a, qa)
-        same(b.call('take', qb, 0)[0], TIMEOUT)
-        same(b.ok('count', qb), ['1'])
+        equal(b.call('take', qb, 0)[0], TIMEOUT)
+        equal(b.ok('count', qb), ['1'])
         a.ok('return', item)
         item, data = take(b, qb)
-        same(data, 'one')
+        equal(data, 'one')
         waiting = a.start('take', qa, 10000)
         b.ok('return', item)
-        same(waiting.result()[0], OK)
+        equal(waiting.result()[0], OK)
         a.ok('finish', waiting.name)
-        same(children(zk, path + '/entries'), [])
+        equal(children(zk, path + '/entries'), [])
 
 
 @on_each
@@ -80,7 +80,7 @@ def test_queue_waits_and_times_out(address: Address, zk: KazooClient,
     with agent(address) as a, agent(address) as b:
         qa, qb = a.make('queue', path), b.make('queue', path)
         began = time.monotonic()
-        same(a.call('take', qa, 300)[0], TIMEOUT)
+        equal(a.call('take', qa, 300)[0], TIMEOUT)
         check(0.25 < time.monotonic() - began < 3, 'the time was not kept')
         waiting = [a.start('take', qa, 20000) for _ in range(3)] + \
             [b.start('take', qb, 20000) for _ in range(3)]
@@ -91,10 +91,10 @@ def test_queue_waits_and_times_out(address: Address, zk: KazooClient,
         got = []
         for call in waiting:
             code, words = call.result()
-            same(code, OK)
+            equal(code, OK)
             got.append(words[0].partition('=')[2])
             call.agent.ok('finish', call.name)
-        same(sorted(got), list('012345'))
+        equal(sorted(got), list('012345'))
         wait_for(lambda: not children(zk, path + '/waiting'),
                  'the line to be empty')
 
@@ -108,24 +108,24 @@ def test_queue_with_kazoo(address: Address, zk: KazooClient,
         theirs.put(b'k1', 100)
         a.ok('put', ours, 'c1', 100)
         theirs.put(b'k0', 50)
-        same(theirs.get(5), b'k0')
+        equal(theirs.get(5), b'k0')
         check(theirs.holds_lock(), 'kazoo does not hold')
         item, data = take(a, ours)
-        same(data, 'k1')
+        equal(data, 'k1')
         check(theirs.consume(), 'kazoo could not consume')
         a.ok('finish', item)
-        same(theirs.get(5), b'c1')
-        same(a.call('take', ours, 0)[0], TIMEOUT)
+        equal(theirs.get(5), b'c1')
+        equal(a.call('take', ours, 0)[0], TIMEOUT)
         check(theirs.release(), 'kazoo could not release')
         item, data = take(a, ours)
-        same(data, 'c1')
-        same(theirs.get(0.2), None)
+        equal(data, 'c1')
+        equal(theirs.get(0.2), None)
         waiting = a.start('take', ours, 20000)
         theirs.put_all([b'k2', b'k3'])
-        same(waiting.result()[0], OK)
+        equal(waiting.result()[0], OK)
         a.ok('finish', item)
         a.ok('finish', waiting.name)
-        same(len(theirs), 1)
+        equal(len(theirs), 1)
 
 
 @on_each
@@ -136,10 +136,10 @@ def test_queue_killed_consumer_loses_nothing(address: Address, zk: KazooClient,
         a.ok('put', queue, 'one', 100)
         with agent(address, TIMEOUT_MS) as dies:
             item, _ = take(dies, dies.make('queue', path))
-            same(a.call('take', queue, 0)[0], TIMEOUT)
+            equal(a.call('take', queue, 0)[0], TIMEOUT)
             dies.kill()
         item, data = take(a, queue, 20000)
-        same(data, 'one')
+        equal(data, 'one')
         a.ok('finish', item)
 
 
@@ -152,15 +152,15 @@ def test_queue_lost_item_is_not_finished(address: Address, zk: KazooClient,
         item, _ = take(a, qa)
         proxy.refuse()
         a.wait_for(lambda: 'lost' in a.states, 'lost')
-        same(a.ok('held', item), ['no'])
+        equal(a.ok('held', item), ['no'])
         other, data = take(b, qb, 20000)
-        same(data, 'one')
+        equal(data, 'one')
         b.ok('finish', other)
-        same(a.call('finish', item)[0], 'CORRAL_LOST')
+        equal(a.call('finish', item)[0], 'CORRAL_LOST')
         proxy.allow()
         a.wait_for(lambda: 'expired' in a.states, 'expired')
-        same(a.call('take', qa, 5000)[0], 'CORRAL_SESSION_EXPIRED')
-        same(a.call('put', qa, 'x', 100)[0], 'CORRAL_SESSION_EXPIRED')
+        equal(a.call('take', qa, 5000)[0], 'CORRAL_SESSION_EXPIRED')
+        equal(a.call('put', qa, 'x', 100)[0], 'CORRAL_SESSION_EXPIRED')
 
 
 @on_each
@@ -173,8 +173,8 @@ def test_queue_removed_mark_is_lost(address: Address, zk: KazooClient,
         zk.delete('%s/taken/%s' % (path, children(zk, path + '/taken')[0]))
         wait_for(lambda: a.ok('held', item) == ['no'], 'the mark to be missed')
         again, _ = take(a, queue)
-        same(a.call('finish', item)[0], 'CORRAL_LOST')
-        same(a.ok('held', again), ['yes'])
+        equal(a.call('finish', item)[0], 'CORRAL_LOST')
+        equal(a.ok('held', again), ['yes'])
         a.ok('finish', again)
 
 
@@ -187,15 +187,15 @@ def test_queue_mark_of_another_is_no_mark_of_ours(address: Address,
         qa, qb = a.make('queue', path), b.make('queue', path)
         b.ok('put', qb, 'one', 100)
         item, _ = take(a, qa)
-        same(a.ok('held', item), ['yes'])
+        equal(a.ok('held', item), ['yes'])
         proxy.refuse()
         a.wait_for(lambda: 'connecting' in a.states, 'a lost connection')
         zk.delete('%s/taken/%s' % (path, children(zk, path + '/taken')[0]))
         other, _ = take(b, qb)
         proxy.allow()
         wait_for(lambda: a.ok('held', item) == ['no'], 'the mark to be missed')
-        same(a.call('finish', item)[0], 'CORRAL_LOST')
-        same(b.ok('held', other), ['yes'])
+        equal(a.call('finish', item)[0], 'CORRAL_LOST')
+        equal(b.ok('held', other), ['yes'])
         b.ok('finish', other)
 
 
@@ -210,7 +210,7 @@ def test_queue_cut_while_putting(address: Address, zk: KazooClient,
         a.ok('put', a.make('queue', path), wanted[-1], 100)
 
     cut_everywhere(address, do)
-    same(contents(zk, path), wanted)
+    equal(contents(zk, path), wanted)
 
 
 @on_each
@@ -224,10 +224,10 @@ def test_queue_cut_while_putting_many(address: Address, zk: KazooClient,
         wanted.extend([prefix] + [prefix + str(i) for i in range(250)])
         a.ok('put', queue, prefix, 100)
         arm()
-        same(a.ok('put-many', queue, prefix, 250, 100), ['0'])
+        equal(a.ok('put-many', queue, prefix, 250, 100), ['0'])
 
     cut_everywhere(address, do, step=1511)
-    same(contents(zk, path), wanted)
+    equal(contents(zk, path), wanted)
 
 
 @on_each
@@ -244,10 +244,10 @@ def test_queue_cut_while_taking(address: Address, zk: KazooClient,
                   sequence=True)
         arm()
         item, data = take(a, queue, 20000)
-        same(data, str(number[0]))
+        equal(data, str(number[0]))
         a.ok('finish', item)
-        same(children(zk, path + '/entries'), [])
-        same(children(zk, path + '/taken'), [])
+        equal(children(zk, path + '/entries'), [])
+        equal(children(zk, path + '/taken'), [])
 
     cut_everywhere(address, do)
 
@@ -267,9 +267,9 @@ def test_queue_cut_while_waiting(address: Address, zk: KazooClient,
         zk.create(path + '/entries/entry-100-', b'%d' % number[0],
                   sequence=True)
         code, words = waiting.result()
-        same((code, words[0].partition('=')[2]), (OK, str(number[0])))
+        equal((code, words[0].partition('=')[2]), (OK, str(number[0])))
         a.ok('finish', waiting.name)
-        same(children(zk, path + '/taken'), [])
+        equal(children(zk, path + '/taken'), [])
         wait_for(lambda: not children(zk, path + '/waiting'), 'no line')
 
     cut_everywhere(address, do, step=29)
@@ -286,7 +286,7 @@ def test_queue_cut_while_returning(address: Address, zk: KazooClient,
         item, _ = take(a, a.make('queue', path), 20000)
         arm()
         a.ok('return', item)
-        same(children(zk, path + '/taken'), [])
+        equal(children(zk, path + '/taken'), [])
 
     cut_everywhere(address, do, step=5)
 
@@ -304,10 +304,10 @@ def test_queue_take_that_ends_leaves_nothing(address: Address, zk: KazooClient,
         late = a.start('take', queue, -1)
         wait_for(lambda: children(zk, path + '/waiting'), 'the line')
         a.ok('drop-queue', queue)
-        same(late.result()[0], 'CORRAL_CLOSING')
+        equal(late.result()[0], 'CORRAL_CLOSING')
         wait_for(lambda: not children(zk, path + '/waiting'), 'no line')
         wait_for(lambda: not children(zk, path + '/puts'), 'no ledger')
-        same(a.ok('held', item), ['yes'])  # it is the user's
+        equal(a.ok('held', item), ['yes'])  # it is the user's
         a.ok('finish', item)
 
 
@@ -341,7 +341,7 @@ class Worker:
             self.put.append('%d.%d' % (self.number, len(self.put)))
             code, _ = self.agent.call('put', self.queue, self.put[-1], 100,
                                       deadline_s=90)
-            same(code, OK, 'put')
+            equal(code, OK, 'put')
 
     def run_takes(self) -> None:
         while True:
@@ -350,13 +350,13 @@ class Worker:
             if code == TIMEOUT and self.ends.is_set():
                 return
             if code != OK:
-                same(code, TIMEOUT, 'take')
+                equal(code, TIMEOUT, 'take')
                 continue
             code, _ = self.agent.call('finish', call.name, deadline_s=90)
             if code == OK:
                 self.finished.append(words[0].partition('=')[2])
             else:
-                same(code, 'CORRAL_LOST', 'finish')
+                equal(code, 'CORRAL_LOST', 'finish')
                 self.lost += 1
 
 
@@ -394,8 +394,9 @@ def run_through_failovers(kind: str) -> None:
                 thread.join(120)
                 check(not thread.is_alive(), 'a worker does not end')
     finished = [item for worker in workers for item in worker.finished]
-    same([worker.failure for worker in workers], ['', ''])
-    same(sorted(finished), sorted(workers[0].put + workers[1].put), 'finished')
+    equal([worker.failure for worker in workers], ['', ''])
+    equal(sorted(finished), sorted(workers[0].put + workers[1].put),
+          'finished')
     print('        %d items, %d lost and taken again' % (
         len(finished), sum(worker.lost for worker in workers)))
 

@@ -10,10 +10,10 @@ import threading
 import time
 
 from harness import named_tests, zkwire
-from harness.checks import wait_for
+from harness.checks import equal, wait_for
 from harness.claim_agent import Agent
 from harness.claim_servers import (KINDS, PATIENT_MS, TIMEOUT_MS, Contest,
-                                   Server, each_server, expect)
+                                   Server, each_server)
 from harness.programs import built_test
 from harness.proxy import Proxy
 from harness.recipe_servers import pressed
@@ -32,20 +32,20 @@ def test_a_lock_is_fair_and_its_tokens_grow(s):
         for number, agent in enumerate((b, c)):
             agent.acquire('l')
             s.wait_children(path, number + 2)
-        expect('line', 3, a.ask('line ' + path).count('__lock__'))
+        equal(a.ask('line ' + path).count('__lock__'), 3, 'line')
         for agent, following in ((a, b), (b, c)):
-            expect('others hold', False, following.held('l')[0])
+            equal(following.held('l')[0], False, 'others hold')
             agent.give('l')
-            expect('acquired', 'CORRAL_OK', following.wait('acquired l'))
+            equal(following.wait('acquired l'), 'CORRAL_OK', 'acquired')
             held, next_token, node = following.held('l')
-            expect('held', True, held)
+            equal(held, True, 'held')
             assert next_token > token
             token = next_token
-            expect('czxid', s.zk.exists(path + '/' + node).czxid, token)
-            expect('data', b'me', s.zk.get(path + '/' + node)[0])
+            equal(token, s.zk.exists(path + '/' + node).czxid, 'czxid')
+            equal(s.zk.get(path + '/' + node)[0], b'me', 'data')
         c.give('l')
-        expect('line', [], s.children(path))
-        expect('again', 'CORRAL_INVALID_STATE', c.ask('release l'))
+        equal(s.children(path), [], 'line')
+        equal(c.ask('release l'), 'CORRAL_INVALID_STATE', 'again')
 
 
 @each_server
@@ -56,12 +56,12 @@ def test_below_a_chroot_that_is_not_there(s):
             a.new('l', path=path)
             a.take('l')
             whole = top + path.replace('/', '-') + (path if path != '/' else '')
-            expect('line', [a.node('l')], s.children(whole))
+            equal(s.children(whole), [a.node('l')], 'line')
             a.give('l')
     with Agent(s.hosts + top + '/no/parent', PATIENT_MS) as a:
         a.new('l')
         a.acquire('l')
-        expect('code', 'CORRAL_NO_NODE', a.wait('acquired l'))
+        equal(a.wait('acquired l'), 'CORRAL_NO_NODE', 'code')
 
 
 @each_server
@@ -92,8 +92,7 @@ def test_a_release_wakes_only_the_next(s):
         before = packets()
         for number in range(10):
             a.give(names[number])
-            expect('next', 'CORRAL_OK', a.wait('acquired ' +
-                                               names[number + 1]))
+            equal(a.wait('acquired ' + names[number + 1]), 'CORRAL_OK', 'next')
         # A delete, a look at the line, each ten times; and some pings.
         asked = packets() - before
         assert 20 <= asked <= 60, asked  # a herd would make hundreds
@@ -103,9 +102,9 @@ def test_a_release_wakes_only_the_next(s):
 def test_callbacks_and_threads(s):
     path = s.path()
     with s.agent() as a:
-        expect('callbacks', 'callbacks 0', a.ask('callbacks ' + path))
+        equal(a.ask('callbacks ' + path), 'callbacks 0', 'callbacks')
         asked, called = a.ask('storm %s 1500' % path).split(' ')[1:]
-        expect('callbacks of the storm', asked, called)
+        equal(called, asked, 'callbacks of the storm')
         assert int(asked) > 100, asked
         s.wait_children(path, 0)
 
@@ -120,18 +119,18 @@ def test_wait_ms_leaves_nothing_behind(s):
         for wait_ms in (0, 1, 5, 300):
             began = time.monotonic()
             b.acquire('l', wait_ms)
-            expect('code', 'CORRAL_OPERATION_TIMEOUT', b.wait('acquired l'))
+            equal(b.wait('acquired l'), 'CORRAL_OPERATION_TIMEOUT', 'code')
             took_ms = 1000 * (time.monotonic() - began)
             assert wait_ms - 1 <= took_ms, took_ms
             s.wait_children(path, 1)
-            expect('state', 'CORRAL_INVALID_STATE', b.ask('release l'))
+            equal(b.ask('release l'), 'CORRAL_INVALID_STATE', 'state')
         b.acquire('l', 20000)
         s.wait_children(path, 2)
         a.give('l')
-        expect('code', 'CORRAL_OK', b.wait('acquired l'))
+        equal(b.wait('acquired l'), 'CORRAL_OK', 'code')
         b.give('l')
         b.acquire('l', 0)
-        expect('try', 'CORRAL_OK', b.wait('acquired l'))
+        equal(b.wait('acquired l'), 'CORRAL_OK', 'try')
         b.give('l')
 
 
@@ -143,15 +142,15 @@ def test_who_stops_waiting_leaves_the_line(s):
         b.new('l', path=path)
         a.take('l')
         b.acquire('l')
-        expect('twice', 'CORRAL_INVALID_STATE', b.ask('acquire l -1'))
+        equal(b.ask('acquire l -1'), 'CORRAL_INVALID_STATE', 'twice')
         s.wait_children(path, 2)
         b.give('l')
-        expect('acquire', 'CORRAL_REVOKED', b.wait('acquired l'))
-        expect('line', 1, len(s.children(path)))
+        equal(b.wait('acquired l'), 'CORRAL_REVOKED', 'acquire')
+        equal(len(s.children(path)), 1, 'line')
         b.acquire('l')
         s.wait_children(path, 2)
         b.ask('destroy l')
-        expect('acquire', 'CORRAL_CLOSING', b.wait('acquired l'))
+        equal(b.wait('acquired l'), 'CORRAL_CLOSING', 'acquire')
         s.wait_children(path, 1)
         a.give('l')
 
@@ -171,12 +170,12 @@ def test_readers_hold_together_and_writers_alone(s):
             b.give('r')
             b.acquire('r')  # behind the writer
             s.wait_children(path, 3)
-            expect('writer', False, a.held('w')[0])
+            equal(a.held('w')[0], False, 'writer')
             a.give('r')
-            expect('writer', 'CORRAL_OK', a.wait('acquired w'))
-            expect('reader', False, b.held('r')[0])
+            equal(a.wait('acquired w'), 'CORRAL_OK', 'writer')
+            equal(b.held('r')[0], False, 'reader')
             a.give('w')
-            expect('reader', 'CORRAL_OK', b.wait('acquired r'))
+            equal(b.wait('acquired r'), 'CORRAL_OK', 'reader')
             b.give('r')
 
 
@@ -194,16 +193,16 @@ def test_a_semaphore_has_as_many_as_leases(s):
                 a.acquire(name)
             a.new('t', 'semaphore', path, layout, 3)
             a.acquire('t', 200)
-            expect('fourth', 'CORRAL_OPERATION_TIMEOUT', a.wait('acquired t'))
+            equal(a.wait('acquired t'), 'CORRAL_OPERATION_TIMEOUT', 'fourth')
             a.give('s1')
-            expect('next', 'CORRAL_OK', a.wait('acquired s3'))
-            expect('last', False, a.held('s4')[0])
+            equal(a.wait('acquired s3'), 'CORRAL_OK', 'next')
+            equal(a.held('s4')[0], False, 'last')
             a.give('s0')
-            expect('next', 'CORRAL_OK', a.wait('acquired s4'))
+            equal(a.wait('acquired s4'), 'CORRAL_OK', 'next')
             for name in ('s2', 's3', 's4'):
                 a.give(name)
         pool = path if layout == 'kazoo' else path + '/leases'
-        expect('leases', [], s.children(pool))
+        equal(s.children(pool), [], 'leases')
 
 
 @each_server
@@ -217,18 +216,18 @@ def test_a_leader_is_known_by_its_data(s):
             b.acquire('e')
             s.wait_children(path, 2)
             line = a.ask('line ' + path).split(' ')
-            expect('code', 'CORRAL_OK', line[1])
-            expect('data', ['alice', 'bob'],
-                   [item.split('=')[1] for item in line[2:]])
+            equal(line[1], 'CORRAL_OK', 'code')
+            equal([item.split('=')[1] for item in line[2:]], ['alice', 'bob'],
+                  'data')
             assert all(word in item for item in line[2:]), line
             a.ask('destroy e')
-            expect('next', 'CORRAL_OK', b.wait('acquired e'))
-    expect('nobody', 'line CORRAL_OK', s_line(s, s.path()))
+            equal(b.wait('acquired e'), 'CORRAL_OK', 'next')
+    equal(s_line(s, s.path()), 'line CORRAL_OK', 'nobody')
 
 
 def s_line(s, path):
     with s.agent() as a:
-        expect('revoke', 'revoke CORRAL_NO_NODE', a.ask('revoke ' + path))
+        equal(a.ask('revoke ' + path), 'revoke CORRAL_NO_NODE', 'revoke')
         return a.ask('line ' + path)
 
 
@@ -241,19 +240,19 @@ def test_revoked_is_told_and_still_held(s):
         a.take('l')
         node = path + '/' + a.node('l')
         s.zk.set(node, b'something else')
-        expect('revoke', 'revoke CORRAL_OK', b.ask('revoke ' + path))
-        expect('told', 'CORRAL_REVOKED', a.wait('changed l'))
-        expect('data', b'__REVOKE__', s.zk.get(node)[0])  # Curator's form
-        expect('held', True, a.held('l')[0])
+        equal(b.ask('revoke ' + path), 'revoke CORRAL_OK', 'revoke')
+        equal(a.wait('changed l'), 'CORRAL_REVOKED', 'told')
+        equal(s.zk.get(node)[0], b'__REVOKE__', 'data')  # Curator's form
+        equal(a.held('l')[0], True, 'held')
         # Who waits is told once it holds.
         b.acquire('l')
         s.wait_children(path, 2)
         s.zk.set(path + '/' + b.node('l'), b'__REVOKE__')
         a.give('l')
-        expect('acquired', 'CORRAL_OK', b.wait('acquired l'))
-        expect('told', 'CORRAL_REVOKED', b.wait('changed l'))
+        equal(b.wait('acquired l'), 'CORRAL_OK', 'acquired')
+        equal(b.wait('changed l'), 'CORRAL_REVOKED', 'told')
         b.give('l')
-        expect('told once', False, a.has('changed') or b.has('changed'))
+        equal(a.has('changed') or b.has('changed'), False, 'told once')
 
 
 @each_server
@@ -269,9 +268,9 @@ def test_numbers_below_zero_are_later(s):
         a.new('l', path=path)
         a.acquire('l')
         s.wait_children(path, 3)
-        expect('held', False, a.held('l')[0])
+        equal(a.held('l')[0], False, 'held')
         s.zk.delete(early)
-        expect('acquired', 'CORRAL_OK', a.wait('acquired l'))
+        equal(a.wait('acquired l'), 'CORRAL_OK', 'acquired')
     s.zk.delete(late)
 
 
@@ -285,16 +284,16 @@ def test_on_an_event_base(s):
         a.take('l')
         b.acquire('l')
         s.wait_children(path, 2)
-        expect('a wait', 'revoke CORRAL_WOULD_DEADLOCK',
-               a.ask('revoke ' + path))
+        equal(a.ask('revoke ' + path), 'revoke CORRAL_WOULD_DEADLOCK',
+              'a wait')
         a.give('l')
-        expect('next', 'CORRAL_OK', b.wait('acquired l'))
+        equal(b.wait('acquired l'), 'CORRAL_OK', 'next')
         a.acquire('l', 50)
-        expect('time', 'CORRAL_OPERATION_TIMEOUT', a.wait('acquired l'))
+        equal(a.wait('acquired l'), 'CORRAL_OPERATION_TIMEOUT', 'time')
         a.acquire('l')
         s.wait_children(path, 2)
         a.ask('destroy l')
-        expect('destroyed', 'CORRAL_CLOSING', a.wait('acquired l'))
+        equal(a.wait('acquired l'), 'CORRAL_CLOSING', 'destroyed')
         s.wait_children(path, 1)
         a.new('m', path=path)
         a.acquire('m')  # for the end to take
@@ -354,11 +353,10 @@ def test_a_reader_of_kazoos_and_ours(s):
         a.acquire('w')
         s.wait_children(path, 3)
         a.give('r')
-        expect('writer beside a reader', False, a.held('w')[0])
+        equal(a.held('w')[0], False, 'writer beside a reader')
         theirs.release()
-        expect('writer', 'CORRAL_OK', a.wait('acquired w'))
-        expect('reader beside a writer', False,
-               theirs.acquire(blocking=False))
+        equal(a.wait('acquired w'), 'CORRAL_OK', 'writer')
+        equal(theirs.acquire(blocking=False), False, 'reader beside a writer')
         a.give('w')
         assert theirs.acquire(timeout=10)
         theirs.release()
@@ -382,11 +380,11 @@ def test_kazoos_number_of_leases_is_checked(s):
     with s.agent() as a:
         a.new('s', 'semaphore', path, 'kazoo', 5)
         a.acquire('s')
-        expect('another number', 'CORRAL_BAD_ARGUMENTS', a.wait('acquired s'))
+        equal(a.wait('acquired s'), 'CORRAL_BAD_ARGUMENTS', 'another number')
         a.new('t', 'semaphore', path, 'kazoo', 4)
         a.take('t')
-        expect('holders', {a.identity(), 'k'}, set(semaphore.lease_holders()))
-        expect('holders', {a.identity(), 'k'}, set(a.holders(path)))
+        equal(set(semaphore.lease_holders()), {a.identity(), 'k'}, 'holders')
+        equal(set(a.holders(path)), {a.identity(), 'k'}, 'holders')
     semaphore.release()
 
 
@@ -401,24 +399,23 @@ def test_who_holds_and_who_waits(s):
         a.take('l')
         b.acquire('l')
         s.wait_children(ours, 2)
-        expect('contenders', [a.identity(), 'b'],
-               s.zk.Lock(ours).contenders())
-        expect('holders', [a.identity()], b.holders(ours))
+        equal(s.zk.Lock(ours).contenders(), [a.identity(), 'b'], 'contenders')
+        equal(b.holders(ours), [a.identity()], 'holders')
         lock.acquire()
         b.new('t', path=theirs)
         b.acquire('t')
         s.wait_children(theirs, 2)
-        expect('holders', ['k'], a.holders(theirs))
+        equal(a.holders(theirs), ['k'], 'holders')
         lock.release()
-        expect('theirs', 'CORRAL_OK', b.wait('acquired t'))
-        expect('holders', [b.identity()], a.holders(theirs))
+        equal(b.wait('acquired t'), 'CORRAL_OK', 'theirs')
+        equal(a.holders(theirs), [b.identity()], 'holders')
         # Readers hold together, up to the first writer.
         for name in ('r1', 'r2', 'w', 'r3'):
             a.new(name, 'write' if name == 'w' else 'read', path + '/rw',
                   data=name)
             a.acquire(name)
             a.node(name)
-        expect('holders', ['r1', 'r2'], b.holders(path + '/rw'))
+        equal(b.holders(path + '/rw'), ['r1', 'r2'], 'holders')
         # A semaphore's queue waits, also when nobody has a lease.
         for layout in ('kazoo', 'curator'):
             pool = path + '/' + layout
@@ -446,15 +443,15 @@ def test_our_leader_and_kazoos_election(s):
                                   daemon=True)
         thread.start()
         s.wait_children(path, 2)
-        expect('contenders', ['ours', 'k'], election.contenders())
-        expect('kazoo leads', False, leads.is_set())
+        equal(election.contenders(), ['ours', 'k'], 'contenders')
+        equal(leads.is_set(), False, 'kazoo leads')
         a.give('e')
         assert leads.wait(30), 'kazoo was not elected'
         a.acquire('e')
         s.wait_children(path, 2)
-        expect('ours leads', False, a.held('e')[0])
+        equal(a.held('e')[0], False, 'ours leads')
         stop.set()
-        expect('ours', 'CORRAL_OK', a.wait('acquired e'))
+        equal(a.wait('acquired e'), 'CORRAL_OK', 'ours')
         thread.join(30)
 
 
@@ -493,12 +490,12 @@ def test_a_session_that_ends_takes_the_claim(s):
         code = b.wait('acquired l')
         assert code in ('CORRAL_SESSION_EXPIRED', 'CORRAL_LOST'), code
         end_session(s, a)
-        expect('holding', 'CORRAL_LOST', a.wait('changed l'))
-        expect('held', (False, 0, ''), a.held('l'))
-        expect('release', 'CORRAL_INVALID_STATE', a.ask('release l'))
+        equal(a.wait('changed l'), 'CORRAL_LOST', 'holding')
+        equal(a.held('l'), (False, 0, ''), 'held')
+        equal(a.ask('release l'), 'CORRAL_INVALID_STATE', 'release')
         a.acquire('l')
-        expect('again', 'CORRAL_SESSION_EXPIRED', a.wait('acquired l'))
-        expect('next', 'CORRAL_OK', c.wait('acquired l'))
+        equal(a.wait('acquired l'), 'CORRAL_SESSION_EXPIRED', 'again')
+        equal(c.wait('acquired l'), 'CORRAL_OK', 'next')
     a.close()
     b.close()
 
@@ -513,13 +510,13 @@ def test_a_node_that_somebody_deletes_takes_the_claim(s):
         b.acquire('l')
         s.wait_children(path, 2)
         s.zk.delete(path + '/' + b.node('l'))
-        expect('waiting', 'CORRAL_LOST', b.wait('acquired l'))
+        equal(b.wait('acquired l'), 'CORRAL_LOST', 'waiting')
         b.acquire('l')
         s.wait_children(path, 2)
         s.zk.delete(path + '/' + a.node('l'))
-        expect('holding', 'CORRAL_LOST', a.wait('changed l'))
-        expect('held', (False, 0, ''), a.held('l'))
-        expect('next', 'CORRAL_OK', b.wait('acquired l'))
+        equal(a.wait('changed l'), 'CORRAL_LOST', 'holding')
+        equal(a.held('l'), (False, 0, ''), 'held')
+        equal(b.wait('acquired l'), 'CORRAL_OK', 'next')
         b.give('l')
         a.take('l')
         a.give('l')
@@ -530,12 +527,12 @@ def test_a_node_that_somebody_deletes_takes_the_claim(s):
         b.acquire('s')
         s.wait_children(path + 's-__lock__', 1)
         s.zk.delete(path + 's/' + a.node('s'))
-        expect('lease', 'CORRAL_LOST', a.wait('changed s'))
-        expect('next', 'CORRAL_OK', b.wait('acquired s'))
+        equal(a.wait('changed s'), 'CORRAL_LOST', 'lease')
+        equal(b.wait('acquired s'), 'CORRAL_OK', 'next')
         a.acquire('s')
         s.wait_children(path + 's-__lock__', 1)
         s.zk.delete(path + 's-__lock__/' + a.node('s'))
-        expect('door', 'CORRAL_LOST', a.wait('acquired s'))
+        equal(a.wait('acquired s'), 'CORRAL_LOST', 'door')
 
 
 @each_server
@@ -550,16 +547,16 @@ def test_a_server_that_says_nothing_takes_the_claim(s):
         s.wait_children(path, 2)
         proxy.refuse()
         began = time.monotonic()
-        expect('told', 'CORRAL_LOST', a.wait('changed l'))
+        equal(a.wait('changed l'), 'CORRAL_LOST', 'told')
         after = time.monotonic() - began
         assert after > TIMEOUT_MS / 3000.0 - 0.2, 'lost after %.2f s' % after
-        expect('held', False, a.held('l')[0])
-        expect('before another is let in', False, b.has('acquired'))
+        equal(a.held('l')[0], False, 'held')
+        equal(b.has('acquired'), False, 'before another is let in')
         proxy.allow()
         # The session may live on: what is left of it goes, either way.
-        expect('next', 'CORRAL_OK', b.wait('acquired l'))
-        expect('not taken back', False, a.held('l')[0])
-        expect('line', 1, len(s.children(path)))
+        equal(b.wait('acquired l'), 'CORRAL_OK', 'next')
+        equal(a.held('l')[0], False, 'not taken back')
+        equal(len(s.children(path)), 1, 'line')
     proxy.close()
 
 
@@ -574,14 +571,14 @@ def test_a_process_that_was_stopped_does_not_hold(s):
         s.wait_children(path, 2)
         os.kill(a.process.pid, signal.SIGSTOP)
         try:
-            expect('next', 'CORRAL_OK', b.wait('acquired l'))
+            equal(b.wait('acquired l'), 'CORRAL_OK', 'next')
         finally:
             # Asked before it wakes: the thread that answers may be the first
             # to run, ahead of the client's.
             a.send('held l')
             os.kill(a.process.pid, signal.SIGCONT)
-        expect('held', 'held l 0 0', a.answers.get(timeout=30)[:10])
-        expect('told', 'CORRAL_LOST', a.wait('changed l'))
+        equal(a.answers.get(timeout=30)[:10], 'held l 0 0', 'held')
+        equal(a.wait('changed l'), 'CORRAL_LOST', 'told')
 
 
 @each_server
@@ -599,11 +596,11 @@ def test_a_client_closed_before_its_claims(s):
         # LOST where the server told of our nodes' end first.
         code = a.wait('acquired m')
         assert code in ('CORRAL_CLOSING', 'CORRAL_LOST'), code
-        expect('holding', 'CORRAL_LOST', a.wait('changed l'))
+        equal(a.wait('changed l'), 'CORRAL_LOST', 'holding')
         b.new('l', path=path)
         b.take('l')
         b.give('l')
-    expect('status', 0, a.close())
+    equal(a.close(), 0, 'status')
 
 
 # ---- connections cut at each byte ---------------------------------------------
@@ -625,12 +622,11 @@ def cut_at(s, kind, layout, path, way, at):
         proxy.cut_after(at, way)
         token = agent.take('l')
         node = agent.node('l')
-        expect('line, ' + where, [node], s.children(pool))
-        expect('token, ' + where,
-               s.zk.exists(pool + '/' + node).czxid, token)
+        equal(s.children(pool), [node], 'line, ' + where)
+        equal(token, s.zk.exists(pool + '/' + node).czxid, 'token, ' + where)
         agent.give('l')
-        expect('after release, ' + where, [], s.children(pool))
-        expect('lost, ' + where, False, agent.has('changed'))
+        equal(s.children(pool), [], 'after release, ' + where)
+        equal(agent.has('changed'), False, 'lost, ' + where)
         cut = proxy.cuts > 0
         proxy.cut_after(None, way)
     proxy.close()
@@ -674,15 +670,15 @@ def test_a_time_that_ends_while_the_create_is_cut(s):
                     agent.wait('state connected')
                     proxy.cut_after(at, way)
                     agent.acquire('l', 3)
-                    expect('code', 'CORRAL_OPERATION_TIMEOUT',
-                           agent.wait('acquired l'))
+                    equal(agent.wait('acquired l'), 'CORRAL_OPERATION_TIMEOUT',
+                          'code')
                     proxy.cut_after(None, way)
                     # A node that was not made yet may be, and must go.
                     agent.new('other', path=path + '-other')
                     agent.take('other')
                     s.wait_children(path, 1)
                 proxy.close()
-        expect('held', True, holder.held('l')[0])
+        equal(holder.held('l')[0], True, 'held')
 
 
 if __name__ == '__main__':

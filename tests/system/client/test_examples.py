@@ -11,11 +11,10 @@ import subprocess
 import threading
 import time
 
-from kazoo.client import KazooClient
-
 from harness import apache_server, named_tests
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
+from harness.kazoo_client import Kazoo
 from harness.programs import BUILD, built_test
 from harness.seeds import SEED
 from harness.server_process import free_port
@@ -88,17 +87,6 @@ class Program:
         self.end()
         self.process.stdout.close()
         self.process.stderr.close()
-
-
-@contextlib.contextmanager
-def kazoo(hosts):
-    client = KazooClient(hosts, timeout=10)
-    client.start(timeout=30)
-    try:
-        yield client
-    finally:
-        client.stop()
-        client.close()
 
 
 def one_after_the_other(hosts, _):
@@ -187,7 +175,7 @@ def all_in_all_out(hosts, _):
             Program('barrier', hosts, '/steps/1', 3) as b:
         for p in a, b:
             p.when('^waiting for 3')
-        with kazoo(hosts) as kz:  # both stand there
+        with Kazoo(hosts) as kz:  # both stand there
             wait_for(lambda: kz.exists('/steps/1') and
                      len(kz.get_children('/steps/1')) == 2, 'two to wait')
         assert 'all are in' not in a.texts() + b.texts()
@@ -203,7 +191,7 @@ def another_leads(hosts, server):
     with Program('election', hosts, '/leader', 'alpha') as a:
         a.when('^leading$')
         with Program('election', hosts, '/leader', 'beta') as b:
-            with kazoo(hosts) as kz:
+            with Kazoo(hosts) as kz:
                 wait_for(lambda: len(kz.get_children('/leader')) == 2,
                          'two in line')
             assert b.texts() == [], str(b)
@@ -225,7 +213,7 @@ def another_leads(hosts, server):
 
 
 def every_change_is_shown(hosts, _):
-    with Program('config', hosts, '/config/web') as c, kazoo(hosts) as kz:
+    with Program('config', hosts, '/config/web') as c, Kazoo(hosts) as kz:
         c.when('^nothing there yet$')
         kz.create('/config/web', b'port=1', makepath=True)
         c.when('^version 0: port=1$')
@@ -239,7 +227,7 @@ def every_change_is_shown(hosts, _):
 
 
 def a_switch_is_in_memory(hosts, server):
-    with kazoo(hosts) as kz:
+    with Kazoo(hosts) as kz:
         kz.create('/switches/new', b'off', makepath=True)
         with Program('cache', hosts, '/switches', 'new') as c:
             c.when('^all of it is in memory$')
@@ -261,7 +249,7 @@ def one_loop_for_all(hosts, _):
         with Program('loop', hosts, '/counter') as p:
             assert p.end() == 0, str(p)
             assert p.texts() == ['added'] * 4, str(p)
-        with kazoo(hosts) as kz:
+        with Kazoo(hosts) as kz:
             assert kz.get('/counter')[0] == total
 
 
@@ -316,7 +304,7 @@ def on_apache(scenario):
             if not os.environ.get('LONG'):
                 having = [having[SEED % len(having)]]
             for release in having:
-                with kazoo(hosts) as client:
+                with Kazoo(hosts) as client:
                     client.create('/' + release)
                 Program.folder = os.path.join(RELEASED, release)
                 try:
@@ -339,7 +327,7 @@ def test_released_programs_that_need_corral() -> None:
     """Release 0.3.0 added these, and Apache's server has no history."""
     Program.folder = os.path.join(RELEASED, '0.3.0')
     try:
-        with CorralServer(SHORT) as server, kazoo(server.hosts) as client:
+        with CorralServer(SHORT) as server, Kazoo(server.hosts) as client:
             a_switch_is_in_memory(server.hosts, server)
             with Program('mirror', server.hosts, '/switches') as mirror:
                 mirror.when('^known')

@@ -20,12 +20,11 @@ from harness.checks import equal, wait_for
 from harness.corral_cli import CONFIG, Cli
 from harness.corral_server import CorralServer
 from harness.fenced import SUPER, SUPER_CONFIG
+from harness.kazoo_client import Kazoo
 from harness.libcorral import (EXPIRED, LOST, NO_AUTH, OK, QUOTA, Client, call,
                                check, create, reason)
 from harness.programs import SHIM
 from harness.shim_disk import ShimDisk
-
-from kazoo.client import KazooClient
 
 DEADLINE_S = 30
 CLOSED = 'digest:other:secret:cdrwa'
@@ -344,8 +343,7 @@ def test_subtree_acl_that_comes_and_goes() -> None:
 
 
 def start_kazoo(world: World) -> Any:
-    kazoo = KazooClient(world.hosts, timeout=30)
-    kazoo.start()
+    kazoo = Kazoo(world.hosts, timeout=30)
     world.stack.callback(kazoo.stop)
     return kazoo
 

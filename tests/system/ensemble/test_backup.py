@@ -6,17 +6,16 @@ import os
 import random
 import re
 import tempfile
-import threading
 import time
 from typing import Dict, Iterator, List, Tuple
 
-from kazoo.client import KazooClient
-
 from harness import named_tests
+from harness.background import Background
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.ensemble import Ensemble
 from harness.fenced import SUPER_CONFIG
+from harness.kazoo_client import Kazoo
 from harness.proxy import Proxy
 
 Tree = Dict[str, Tuple[bytes, int, int, int, int]]
@@ -32,15 +31,8 @@ def operator(hosts: str) -> Cli:
     return Cli(hosts, CORRAL_AUTH='digest:super:test')
 
 
-def client(hosts: str) -> KazooClient:
-    zk = KazooClient(hosts=hosts, timeout=4.0)
-    zk.start(timeout=30)
-    return zk
-
-
-def close(zk: KazooClient) -> None:
-    zk.stop()
-    zk.close()
+def client(hosts: str) -> Kazoo:
+    return Kazoo(hosts, timeout=4.0)
 
 
 def tree(hosts: str) -> Tree:
@@ -57,37 +49,26 @@ def tree(hosts: str) -> Tree:
         todo += [path.rstrip('/') + '/' + name
                  for name in zk.get_children(path)
                  if path != '/' or '/' + name != OUTSIDE]
-    close(zk)
+    zk.disconnect()
     return found
 
 
-class Writer:
+class Writer(Background):
     """Two counters, always set in one transaction."""
 
     def __init__(self, hosts: str) -> None:
         self.zk = client(hosts)
-        self.count = 0
-        self.ended = False
-        self.thread = threading.Thread(target=self.run, daemon=True)
         for path in ('/pair', '/pair/a', '/pair/b'):
             self.zk.create(path, b'0')
-        self.thread.start()
+        super().__init__(self.write)
 
-    def run(self) -> None:
-        while not self.ended:
-            value = b'%d' % (self.count + 1)
-            transaction = self.zk.transaction()
-            transaction.set_data('/pair/a', value)
-            transaction.create('/pair/n%d' % self.count, b'x' * 1000)
-            transaction.set_data('/pair/b', value)
-            transaction.commit()
-            self.count += 1
-
-    def end(self) -> None:
-        self.ended = True
-        self.thread.join(60)
-        assert not self.thread.is_alive(), 'a transaction has no answer'
-        close(self.zk)
+    def write(self) -> None:
+        value = b'%d' % (self.count + 1)
+        transaction = self.zk.transaction()
+        transaction.set_data('/pair/a', value)
+        transaction.create('/pair/n%d' % self.count, b'x' * 1000)
+        transaction.set_data('/pair/b', value)
+        transaction.commit()
 
 
 def test_one_moment() -> None:
@@ -99,7 +80,8 @@ def test_one_moment() -> None:
     before = writer.count
     CLI('backup', '--rate', '1', name)
     after = writer.count
-    writer.end()
+    writer.stop()
+    writer.zk.disconnect()
     assert after > before
     facts = CLI.json('backup', 'verify', name)[0]
     CLI('restore', '--yes', name)
@@ -137,14 +119,14 @@ def test_same_again() -> None:
              not zk.exists('/mine'), 'the end of the old session')
     wait_for(lambda: reader.connected and reader.client_id[0] != session,
              'the end of the other one')
-    close(reader)
-    close(zk)
+    reader.disconnect()
+    zk.disconnect()
     zk = client(ENSEMBLE.hosts)
     equal(zk.create('/kept/n-', sequence=True), '/kept/n-0000000003')
     assert zk.get('/kept')[1].pzxid > last
     found_members, found_stat = zk.get('/zookeeper/config')
     equal((found_members, found_stat.version), (members, stat.version))
-    close(zk)
+    zk.disconnect()
 
 
 def test_a_subtree_comes_back() -> None:
@@ -168,7 +150,7 @@ def test_a_subtree_comes_back() -> None:
     equal(CLI.result('backup', 'export', name, '/lost/a/b')[1].count(b'\n'), 3)
     CLI('deleteall', '/lost')
     CLI('delete', '/lost.not')
-    close(zk)
+    zk.disconnect()
 
 
 def test_two_at_once() -> None:
@@ -184,7 +166,7 @@ def test_two_at_once() -> None:
     equal([each for each in os.listdir(DIRECTORY) if 'part' in each], [])
     for i in range(8):
         zk.delete('/twice%d' % i)
-    close(zk)
+    zk.disconnect()
 
 
 def test_refused() -> None:
@@ -230,7 +212,7 @@ def test_deaths() -> None:
     for i in range(40):
         zk.delete('/old%d' % i)
     zk.create('/new')
-    close(zk)
+    zk.disconnect()
     for number, server in enumerate(ENSEMBLE.servers):
         lines = 'event=restore ' if number % 2 else 'event=restore_begins'
         seen = sum(each.log_text().count(lines) for each in ENSEMBLE.servers)
@@ -247,7 +229,7 @@ def test_deaths() -> None:
             Cli(each.hosts)('ls', '/')
             zk = client(each.hosts)
             zk.sync('/')
-            close(zk)
+            zk.disconnect()
             states.append(tree(each.hosts))
         equal(states[0], states[1])
         equal(states[0], states[2])
@@ -262,7 +244,7 @@ def test_deaths() -> None:
             for i in range(40):
                 zk.delete('/old%d' % i)
             zk.create('/new')
-            close(zk)
+            zk.disconnect()
 
 
 def test_connection_lost() -> None:
@@ -312,12 +294,12 @@ def test_point_in_time() -> None:
                      (stamp(first.mtime), b'1'),
                      ('0x%x' % last, b'2')):
         CLI('restore', '--yes', '--archive', ARCHIVE, '--at', at, name)
-        close(zk)
+        zk.disconnect()
         zk = client(ENSEMBLE.hosts)
         found, stat = zk.get('/pit')
         equal((at, found), (at, data))
         equal(stat.children_count, 0)
-    close(zk)
+    zk.disconnect()
     # Before the backup, and later than all that there is.
     for at in ('0x1', '2001-01-01T00:00:00Z', '2999-01-01T00:00:00Z'):
         CLI('restore', '--yes', '--archive', ARCHIVE, '--at', at, name,
@@ -329,7 +311,7 @@ def stamp(ms: int) -> str:
                                        time.gmtime(ms // 1000)), ms % 1000)
 
 
-def archived(zk: KazooClient, zxid: int) -> None:
+def archived(zk: Kazoo, zxid: int) -> None:
     """Until the archive has it; segments end by writes."""
     def has() -> bool:
         zk.set('/', b'')
@@ -350,7 +332,7 @@ def test_disaster() -> None:
         newest = max(entry[2] for entry in wanted.values())
         zk = client(e.hosts)
         assert zk.create('/next', include_data=True)[1].czxid > newest
-        close(zk)
+        zk.disconnect()
         e.servers[0].stop()
         e.servers[0].start()
         e.wait_serving()

@@ -10,7 +10,7 @@ import shutil
 import threading
 import time
 
-from kazoo.client import KazooClient, KazooState
+from kazoo.client import KazooState
 from kazoo.exceptions import (ConnectionLoss, NoAuthError, NoNodeError,
                               NotReadOnlyCallError, RolledBackError,
                               SessionExpiredError)
@@ -20,6 +20,7 @@ from kazoo.security import make_digest_acl
 from harness import named_tests, sessions, zkwire
 from harness.checks import wait_for
 from harness.ensemble import Ensemble
+from harness.kazoo_client import Kazoo
 from harness.zkwire import SESSION_MOVED
 
 KIND = os.environ.get('ENSEMBLE_KIND', 'corral')
@@ -36,16 +37,12 @@ def corral_only(why):
 
 
 def client(hosts, **options):
-    options.setdefault('timeout', 10)
-    kz = KazooClient(hosts=hosts, randomize_hosts=False, **options)
-    kz.start(timeout=DEADLINE)
-    return kz
+    return Kazoo(hosts, randomize_hosts=False, **options)
 
 
 def done(*clients):
     for kz in clients:
-        kz.stop()
-        kz.close()
+        kz.disconnect()
 
 
 def raw(server, **fields):

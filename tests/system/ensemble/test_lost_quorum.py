@@ -12,11 +12,10 @@ import os
 import subprocess
 from typing import List, Union
 
-from kazoo.client import KazooClient
-
 from harness import named_tests
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
+from harness.kazoo_client import Kazoo
 from harness.programs import CORRALD
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
@@ -31,22 +30,14 @@ def run(member: Member, *words: str, answer: str = '') -> str:
 
 
 def names(member: Member) -> List[str]:
-    zk = KazooClient(member.hosts)
-    zk.start(60)
-    found: List[str] = zk.get_children('/')
-    zk.stop()
-    zk.close()
-    return sorted(found)
+    with Kazoo(member.hosts) as zk:
+        return sorted(zk.get_children('/'))
 
 
 def write(e: Union[Ensemble, Member], name: str) -> int:
     """Gives the zxid."""
-    zk = KazooClient(e.hosts)
-    zk.start(60)
-    zxid: int = zk.create(name, include_data=True)[1].czxid
-    zk.stop()
-    zk.close()
-    return zxid
+    with Kazoo(e.hosts) as zk:
+        return int(zk.create(name, include_data=True)[1].czxid)
 
 
 def archive_of(e: Ensemble) -> str:

@@ -20,59 +20,37 @@ from kazoo.client import KazooClient
 from kazoo.retry import KazooRetry
 
 from harness import apache_server, named_tests
-from harness.checks import wait_for
+from harness.background import Background
+from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, Growing, Member
 from harness.fenced import SUPER, hashed
+from harness.kazoo_client import Kazoo, despite_connection_loss
 from harness.programs import CORRAL
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 
-class Writer:
+class Writer(Background):
     """Counts up in one session, which must stay the same."""
 
     def __init__(self, hosts: str) -> None:
-        self.zk = KazooClient(hosts, timeout=20, connection_retry=KazooRetry(
+        self.zk = Kazoo(hosts, timeout=20, connection_retry=KazooRetry(
             max_tries=-1, delay=0.01, max_delay=0.1))
-        self.zk.start(20)
         self.session = self.zk.client_id[0]
         self.zk.create('/here', ephemeral=True)
         self.zk.create('/count', b'0')
-        self.stop = threading.Event()
-        self.count = 0
-        self.error = ''
-        self.thread = threading.Thread(target=self.run, daemon=True)
-        self.thread.start()
+        super().__init__(self.write, 0.002)
 
-    def run(self) -> None:
-        while not self.stop.is_set() and not self.error:
-            try:
-                self.zk.set('/count', b'%d' % (self.count + 1))
-                self.count += 1
-            except (exceptions.ConnectionLoss,
-                    exceptions.ConnectionClosedError,
-                    exceptions.SessionMovedError):
-                pass  # the same number again
-            except Exception as e:
-                self.error = repr(e)
-            self.stop.wait(0.002)  # the rate of the load
-
-    def moves(self) -> None:
-        """Until it has written since now."""
-        before = self.count
-        wait_for(lambda: self.count > before or self.error, 'a write', 30)
-        assert not self.error, self.error
+    def write(self) -> None:
+        despite_connection_loss(self.zk.set, '/count',
+                                b'%d' % (self.count + 1))
 
     def end(self) -> None:
-        self.stop.set()
-        self.thread.join(30)
-        assert not self.error, self.error
+        self.stop()
         assert self.zk.client_id[0] == self.session
         assert self.zk.exists('/here')
-        data = int(self.zk.get('/count')[0])
-        assert data in (self.count, self.count + 1), (data, self.count)
-        self.zk.stop()
-        self.zk.close()
+        equal(int(self.zk.get('/count')[0]), self.count)
+        self.zk.disconnect()
 
 
 def modes(e: Growing) -> List[Optional[str]]:
@@ -92,7 +70,7 @@ def one_to_three_and_back(e: Growing) -> None:
     wait_for(lambda: 'no member yet' in two.log_text(), 'a reason')
     one.corral('member', 'add', e.line(one), e.line(two), e.line(three))
     assert sorted(map(str, modes(e)[:3])) == ['follower', 'follower', 'leader']
-    writer.moves()
+    writer.wait_progress()
     assert 'server.3=' in one.corral('config')
 
     # It starts again on the files that it has written itself.
@@ -100,12 +78,12 @@ def one_to_three_and_back(e: Growing) -> None:
     with mock.patch.object(one, 'write_files'):
         one.start()
     one.wait_serving()
-    writer.moves()
+    writer.wait_progress()
 
     # The leader itself leaves, and says so.
     two.corral('member', 'remove', '1')
     wait_for(lambda: 'leader' in modes(e)[1:3], 'another leader')
-    writer.moves()
+    writer.wait_progress()
     assert one.mode() is None, one.mode()
     wait_for(lambda: 'no member: it was removed' in one.log_text(), 'a reason')
     one.stop()
@@ -119,7 +97,7 @@ def one_to_three_and_back(e: Growing) -> None:
     one.wipe()
     one.start()
     two.corral('member', 'add', e.line(one))
-    writer.moves()
+    writer.wait_progress()
 
     # So does one with another address, whoever dials whom.
     for member in (one, three):
@@ -130,13 +108,13 @@ def one_to_three_and_back(e: Growing) -> None:
         member.start()
         two.corral('member', 'replace', e.line(member))
         wait_for(lambda: member.mode() == 'follower', 'it to follow')
-    writer.moves()
+    writer.wait_progress()
 
     # Leadership goes where it is wanted.
     for member in (one, two):
         two.corral('leader', 'move', str(member.id))
         wait_for(lambda: member.mode() == 'leader', 'it to lead')
-    writer.moves()
+    writer.wait_progress()
 
     # An observer, promoted and demoted.
     four.start()
@@ -157,7 +135,7 @@ def one_to_three_and_back(e: Growing) -> None:
         member.stop()
     for member in e.servers:
         member.start()
-    writer.moves()
+    writer.wait_progress()
     assert 'nobody would vote' in one.corral(
         'member', 'remove', '1', '2', '3', '4', status=1)
     one.corral('leader', 'move', '1')
@@ -166,7 +144,7 @@ def one_to_three_and_back(e: Growing) -> None:
     assert 'server 3 is removed' in one.corral('member', 'remove', '3')
     wait_for(lambda: one.mode() == 'standalone', 'one that is alone')
     assert 'server 33 is no member' in one.corral('member', 'remove', '33')
-    writer.moves()
+    writer.wait_progress()
     writer.end()
 
 
@@ -227,10 +205,7 @@ def test_reconfig() -> None:
                   hashed(SUPER)).running() as e:
         first_change(e)
         kazoos_own(e.hosts)
-        anybody = KazooClient(e.hosts)
-        admin = KazooClient(e.hosts, auth_data=[('digest', 'super:test')])
-        anybody.start(20)
-        admin.start(20)
+        anybody, admin = Kazoo(e.hosts), Kazoo(e.hosts, SUPER)
         ports = [e.ports.take() for _ in range(3)]
         joining = 'server.100=127.0.0.1:%d:%d:observer;0.0.0.0:%d' % (
             ports[0], ports[1], ports[2])
@@ -329,9 +304,7 @@ def add_joiner(present: int) -> None:
                  hashed(SUPER)) as e:
         e.start()
         new = e.servers[-1]
-        admin = KazooClient(e.servers[0].hosts,
-                            auth_data=[('digest', 'super:test')])
-        admin.start(20)
+        admin = Kazoo(e.servers[0].hosts, 'super:test')
         line = 'server.%d=127.0.0.1:%d:%d:participant;127.0.0.1:%d' % (
             new.id, new.quorum_port, new.election_port, new.port)
         wait_for(lambda: not code_of(admin, joining=line),

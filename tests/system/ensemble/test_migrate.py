@@ -13,96 +13,17 @@ import tempfile
 import threading
 import time
 import urllib.request
-from typing import Any, Dict, List
-
-from kazoo.client import KazooClient
-from kazoo.exceptions import KazooException
+from typing import Any, Dict
 
 from harness import apache_server, named_tests
 from harness.certificates import Authority
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
-from harness.migration import Migration
+from harness.kazoo_client import Kazoo
+from harness.migration import SESSION_S, Client, Migration, fill
 from harness.programs import CORRAL, CORRALD
 
-SESSION_S = 15.0
 CLIENTS = 6
-
-
-class Client:
-    """Holds an ephemeral and a place at a lock, watches a node and writes.
-    acked: what its servers have acknowledged."""
-
-    # Whoever has the lock in the ensemble takes the one here.
-    held: Dict[str, threading.Lock] = {}
-    turns = 0
-
-    def __init__(self, number: int, hosts: str,
-                 lock: str = '/lock') -> None:
-        retry = {'max_tries': -1, 'delay': 0.02, 'backoff': 1,
-                 'max_delay': 0.1}
-        self.number, self.lock = number, lock
-        Client.held.setdefault(lock, threading.Lock())
-        self.zk = KazooClient(hosts, timeout=SESSION_S, connection_retry=retry,
-                              command_retry=dict(retry))
-        self.zk.start(60)
-        self.session = self.zk.client_id
-        self.acked: List[str] = []
-        self.events: List[Any] = []
-        self.stopping = False
-        self.error = ''
-        self.zk.create('/ephemerals/%d' % number, b'', ephemeral=True)
-        self.thread = threading.Thread(target=self.run, daemon=True)
-        self.thread.start()
-
-    def run(self) -> None:
-        lock = self.zk.Lock(self.lock, str(self.number))
-        held = Client.held[self.lock]
-        try:
-            while not self.stopping:
-                with lock:
-                    if not held.acquire(blocking=False):
-                        self.error = 'the lock was held twice'
-                        return
-                    Client.turns += 1
-                    self.write()
-                    held.release()
-        except (KazooException, AssertionError) as e:
-            self.error = repr(e)
-
-    def write(self) -> None:
-        """Creates a node; one whose answer was lost may be there."""
-        path = '/writes/%d-%d' % (self.number, len(self.acked))
-        self.zk.retry(self.create, path)
-        self.acked.append(path)
-
-    def create(self, path: str) -> None:
-        if not self.zk.exists(path):
-            self.zk.create(path, path.encode())
-
-    def watch(self) -> None:
-        assert self.zk.retry(self.zk.get, '/watched',
-                             watch=self.events.append)
-
-    def end(self) -> None:
-        self.stopping = True
-        self.thread.join(60)
-        assert not self.thread.is_alive(), self.number
-        assert not self.error, self.error
-        assert self.zk.client_id == self.session, 'another session'
-
-
-def fill(zk: Any) -> None:
-    """What is there before Corral comes."""
-    for path in ('/ephemerals', '/writes', '/lock', '/kinds'):
-        zk.create(path, b'')
-    zk.create('/watched', b'old')
-    zk.create('/kinds/null', None)
-    zk.create('/kinds/sequence-', b'x' * 5000, sequence=True)
-    zk.create('/kinds/deleted', b'')
-    zk.delete('/kinds/deleted')
-    for version in range(3):
-        zk.set('/kinds/null', b'%d' % version)
 
 
 def dump(zk: Any, path: str = '/kinds') -> Dict[str, Any]:
@@ -112,12 +33,6 @@ def dump(zk: Any, path: str = '/kinds') -> Dict[str, Any]:
     for name in zk.get_children(path):
         found.update(dump(zk, path + '/' + name))
     return found
-
-
-def connect(hosts: str) -> Any:
-    zk = KazooClient(hosts, timeout=SESSION_S)
-    zk.start(60)
-    return zk
 
 
 def restarts(m: Migration) -> None:
@@ -216,7 +131,7 @@ def needs_its_lines(member: Any) -> None:
                     '--yes', alone], check=True, timeout=60,
                    stdout=subprocess.DEVNULL)
     with CorralServer(lines, directory=kept) as server:
-        zk = connect(server.hosts)
+        zk = Kazoo(server.hosts, timeout=SESSION_S)
         assert zk.exists('/kinds')
         zk.stop()
     member.start()
@@ -301,7 +216,7 @@ def test_by_hand_with_tls_and_sasl() -> None:
                        ['-Djava.security.auth.login.config=' + jaas],
                        servers=1, clients_move=False) as m:
             m.old.start().wait_serving()
-            zk = connect(m.hosts)
+            zk = Kazoo(m.hosts, timeout=SESSION_S)
             fill(zk)
             before, session = dump(zk), zk.client_id
             m.follow()
@@ -354,7 +269,7 @@ def test_clients_keep_their_sessions() -> None:
     apache_server.require()
     with Migration() as m:
         m.old.start().wait_serving()
-        zk = connect(m.old.hosts)
+        zk = Kazoo(m.old.hosts, timeout=SESSION_S)
         fill(zk)
         before = dump(zk)
         m.follow()
@@ -382,7 +297,7 @@ def test_clients_keep_their_sessions() -> None:
         turns = Client.turns
         wait_for(lambda: Client.turns > turns + 10, 'the lock to go round',
                  60)
-        after = connect(m.new.hosts)
+        after = Kazoo(m.new.hosts, timeout=SESSION_S)
         assert dump(after) == before
         after.set('/watched', b'new')
         for client in clients:

@@ -15,24 +15,25 @@ kazoo and 10 bench clients and one round; --full: 50 of each, three rounds.
 Apache's servers are only restarted."""
 
 import argparse
-import json
+import contextlib
+import functools
 import logging
 import os
 import subprocess
-import threading
 import time
 from typing import Callable, List
 
-from kazoo import exceptions
-from kazoo.client import KazooClient, KazooState
+from kazoo.client import KazooState
 from kazoo.retry import KazooRetry
 
 from harness import named_tests
-from harness.checks import wait_for
+from harness.background import Background
+from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.ensemble import Ensemble, Member
-from harness.processes import next_line
-from harness.programs import CORRALD, CORRAL_BENCH
+from harness.gap_load import GapLoad
+from harness.kazoo_client import Kazoo, despite_connection_loss
+from harness.programs import CORRALD
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
@@ -53,80 +54,38 @@ READS_ALL = RELEASE != '0.1.0'
 HAS_HISTORY = args.kind == 'corral' and RELEASE not in ('0.1.0', '0.2.0')
 
 
-class Client:
+class Client(Background):
     """One kazoo session with an ephemeral node and a counter, at work until
     stopped."""
 
-    def __init__(self, hosts, number, stop):
-        self.number = number
-        self.stop = stop
+    def __init__(self, hosts, number):
+        self.here = '/rolling/here-%02d' % number
+        self.counter = '/rolling/count-%02d' % number
+        self.zk = Kazoo(hosts, timeout=TIMEOUT_S, connection_retry=KazooRetry(
+            max_tries=-1, delay=0.01, max_delay=0.2))
         self.states = []
-        self.errors = []
-        self.done = self.retried = self.counter = 0
-        self.zk = KazooClient(
-            hosts, timeout=TIMEOUT_S,
-            connection_retry=KazooRetry(max_tries=-1, delay=0.01,
-                                        max_delay=0.2))
         self.zk.add_listener(self.states.append)
-        self.thread = threading.Thread(target=self.run, daemon=True)
-
-    def open(self):
-        self.zk.start(TIMEOUT_S)
         self.session = self.zk.client_id[0]
-        self.zk.ensure_path('/rolling')
-        self.zk.create(self.path('here'), ephemeral=True)
-        self.zk.create(self.path('count'), b'0')
-
-    def path(self, name):
-        return '/rolling/%s-%02d' % (name, self.number)
-
-    def run(self):
-        try:
-            while not self.stop.is_set():
-                self.step()
-        except Exception as e:
-            self.errors.append('%s: %s' % (type(e).__name__, e))
+        self.zk.create(self.here, ephemeral=True, makepath=True)
+        self.zk.create(self.counter, b'0')
+        super().__init__(self.step, 0.02)
 
     def step(self):
-        """A write and a read: each mended by a retry, if at all."""
-        self.counter += 1
-        self.mended(lambda: self.zk.set(self.path('count'),
-                                        b'%d' % self.counter))
-        data, _ = self.mended(lambda: self.zk.get(self.path('count')))
-        if int(data) != self.counter:
-            self.errors.append('%s: %r after %d' % (self.path('count'), data,
-                                                    self.counter))
-        if self.mended(lambda: self.zk.exists(self.path('here'))) is None:
-            self.errors.append('%s is gone' % self.path('here'))
-        self.done += 3
-        self.stop.wait(0.02)  # the rate of the load
+        retry = functools.partial(despite_connection_loss,
+                                  deadline_s=TIMEOUT_S)
+        value = b'%d' % (self.count + 1)
+        retry(self.zk.set, self.counter, value)
+        equal(retry(self.zk.get, self.counter)[0], value, self.counter)
+        assert retry(self.zk.exists, self.here), '%s is gone' % self.here
 
-    def mended(self, operation):
-        deadline = time.monotonic() + TIMEOUT_S
-        while True:
-            try:
-                return operation()
-            except (exceptions.ConnectionLoss,
-                    exceptions.ConnectionClosedError,
-                    exceptions.SessionMovedError):
-                if time.monotonic() > deadline:
-                    raise
-                self.retried += 1
-                time.sleep(0.01)  # the next try finds a server or waits
+    def __enter__(self):
+        return self
 
-    def close(self):
-        """What became of it, as texts of what is wrong."""
-        self.thread.join(3 * TIMEOUT_S)
-        if self.thread.is_alive():
-            self.errors.append('hangs')
-        elif self.zk.client_id is None or \
-                self.zk.client_id[0] != self.session:
-            self.errors.append('another session than at first')
-        if KazooState.LOST in self.states:
-            self.errors.append('state LOST')
-        self.zk.stop()
-        self.zk.close()
-        return ['client %d: %s' % (self.number, e) for e in self.errors]
+    def __exit__(self, *_):
+        with self.zk:
+            self.stop()
+            equal(self.zk.client_id[0], self.session, self.here)
+            assert KazooState.LOST not in self.states, self.here
 
 
 def older(member: Member) -> None:
@@ -155,10 +114,8 @@ def newer(member: Member) -> None:
 
 
 def all_work(clients: List[Client]) -> None:
-    before = [c.done for c in clients]
-    wait_for(lambda: all(c.done > b or c.errors
-                         for c, b in zip(clients, before)),
-             'all clients to be at work', 60)
+    for client in clients:
+        client.wait_progress(60)
 
 
 def restart(member: Member, release: Callable[[Member], None]) -> None:
@@ -270,7 +227,6 @@ def finish(e: Ensemble, clients: List[Client]) -> None:
 
 def test_rolling_restarts():
     count, rounds = (50, 3) if args.full else (10, 1)
-    wrong = []
     with Ensemble(servers=3, observers=1, kind=args.kind) as e:
         steps = [newer] * rounds
         if args.kind == 'corral':
@@ -279,19 +235,11 @@ def test_rolling_restarts():
                 older(member)
         e.start()
         e.wait_serving()
-        stop = threading.Event()
-        clients = [Client(e.hosts, i, stop) for i in range(count)]
-        for client in clients:
-            client.open()
-        load = subprocess.Popen(
-            [CORRAL_BENCH, '-s', e.hosts, '-c', str(count), '-r', '500',
-             '--timeout', str(TIMEOUT_S * 1000), '--json', '--no-progress',
-             '--marks', 'gap'], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            text=True)
-        try:
-            assert next_line(load, 'the load') == 'running\n'
-            for client in clients:
-                client.thread.start()
+        with contextlib.ExitStack() as stack:
+            clients = [stack.enter_context(Client(e.hosts, i))
+                       for i in range(count)]
+            options = '-c %d -r 500 --timeout %d' % (count, TIMEOUT_S * 1000)
+            load = stack.enter_context(GapLoad(e.hosts, options))
             began = time.monotonic()
             values: List[str] = []
             for release in steps:
@@ -303,27 +251,12 @@ def test_rolling_restarts():
             if args.kind == 'corral':
                 (comes_back if READS_ALL else finish)(e, clients)
             seconds = time.monotonic() - began
-            stop.set()
-            out, _ = load.communicate(timeout=120)
-            result = json.loads(out)
-        finally:
-            stop.set()
-            load.kill()
-            load.wait()
-            for client in clients:
-                wrong += client.close()
-        for name in ('expired', 'lost', 'twice', 'zxids_back', 'refused',
-                     'unverified', 'unanswered'):
-            if result[name]:
-                wrong.append('bench: %s: %d' % (name, result[name]))
-        assert result['operations'] > 0 and result['resumed'] >= count
-        assert not wrong, '\n'.join(wrong)
+            result = load.finish(resumed=count)
         print('rolling: %d restarts in %.1f s, %d sessions kept; kazoo: %d '
-              'operations, %d tried again; bench: %d writes, %d sent again, '
+              'operations; bench: %d writes, %d sent again, '
               'longest gap %.0f ms' % (
                   len(steps) * len(e.servers), seconds, 2 * count,
-                  sum(c.done for c in clients),
-                  sum(c.retried for c in clients), result['operations'],
+                  sum(3 * c.count for c in clients), result['operations'],
                   result['retried'], result['longest_gap_ms']))
 
 

@@ -21,11 +21,11 @@ from harness.corral_cli import Cli
 from harness.ensemble import Ensemble
 from harness.guard_support import (HOLDER, Guard, holder, process_ids, saved,
                                    state_file, wait_gone)
+from harness.kazoo_client import Kazoo
 from harness.processes import freeze, next_line
 from harness.programs import CORRAL
 from harness.proxy import Proxy
 from harness.server_process import free_port
-from kazoo.client import KazooClient
 
 CPU = min(os.sched_getaffinity(0))
 PING = b'\xff\xff\xff\xfe\0\0\0\x0b'
@@ -297,8 +297,7 @@ def test_taken_over_at_another_server() -> None:
         with Ensemble(kind=kind) as e, state_file() as state:
             e.start()
             e.wait_serving()
-            zk = KazooClient(e.leader().hosts, timeout=10)
-            zk.start(30)
+            zk = Kazoo(e.leader().hosts)
             here, there = e.followers()
             with Guard(here.hosts, state, sys.executable, HOLDER,
                        '/taken') as guard, zkwire.Conn(there.address) as other:
@@ -313,8 +312,7 @@ def test_taken_over_at_another_server() -> None:
                 other.send(PING)
                 equal(other.read_raw_reply().err, 0)
                 equal(zk.exists('/taken').ephemeralOwner, guard.session)
-            zk.stop()
-            zk.close()
+            zk.disconnect()
 
 
 # ---- the relay --------------------------------------------------------------

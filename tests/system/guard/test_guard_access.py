@@ -21,11 +21,11 @@ from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
 from harness.guard_support import (Client, Guard, Program, holder, process_ids,
                                    saved, state_file, wait_gone)
+from harness.kazoo_client import Kazoo
 from harness.processes import next_line
 from harness.programs import CORRAL
 from harness.proxy import Proxy
 from harness.server_process import free_port
-from kazoo.client import KazooClient
 
 STACK = contextlib.ExitStack()
 AUTH = ('--auth', 'digest:alice:hers')
@@ -88,8 +88,7 @@ class Strict:
                 'zookeeper.server.auth.SASLAuthenticationProvider']).start()
             STACK.callback(server.close)
         self.plain = server.hosts
-        self.zk = KazooClient(self.plain, auth_data=[('digest', 'looks:on')])
-        self.zk.start(30)
+        self.zk = Kazoo(self.plain, 'looks:on')
         STACK.callback(self.zk.stop)
 
     def path(self) -> str:
@@ -180,13 +179,11 @@ def test_what_passes() -> None:
         path = s.path()
         get = struct.pack('>ii', 4, len(path)) + path.encode() + b'\0'
         with relay(s.hosts, place().tls + AUTH) as (_, port):
-            zk = KazooClient('127.0.0.1:%d' % port)
-            zk.start(30)
+            zk = Kazoo('127.0.0.1:%d' % port)
             zk.create(path)
             for result in [zk.set_async(path, data) for _ in range(5)]:
                 result.get()
-            zk.stop()
-            zk.close()
+            zk.disconnect()
             with zkwire.Conn(('127.0.0.1', port)) as client:
                 client.send(zkwire.connect(timeout=40000) +
                             b''.join(zkwire.frame(zkwire.i32(xid) + get)

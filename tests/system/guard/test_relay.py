@@ -18,8 +18,8 @@ from harness.claim_servers import KINDS, each_server
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 from harness.guard_support import Guard, saved, state_file
+from harness.kazoo_client import Kazoo
 from harness.seeds import SEED
-from kazoo.client import KazooClient
 from kazoo.exceptions import NotReadOnlyCallError
 from kazoo.protocol.states import KeeperState
 
@@ -52,17 +52,6 @@ def relay_to(servers: str, **more: Any) -> Iterator[Relay]:
             yield relay
 
 
-@contextlib.contextmanager
-def kazoo(hosts: str, **options: Any) -> Iterator[KazooClient]:
-    zk = KazooClient(hosts, timeout=30, **options)
-    zk.start(60)
-    try:
-        yield zk
-    finally:
-        zk.stop()
-        zk.close()
-
-
 def answer(address: Address, sent: bytes) -> bytes:
     """All that comes until the connection ends."""
     with socket.create_connection(address, 20) as conn:
@@ -90,7 +79,8 @@ def test_words(s: Any) -> None:
 def test_chroot(s: Any) -> None:
     root = s.path()
     s.zk.create(root)
-    with relay_to(s.hosts + root) as relay, kazoo(relay.hosts) as zk:
+    with relay_to(s.hosts + root) as relay, \
+            Kazoo(relay.hosts, timeout=30) as zk:
         events: Any = []
         zk.exists('/node', watch=events.append)
         s.zk.create(root + '/node', b'inside')
@@ -116,7 +106,7 @@ def test_large_frames(s: Any) -> None:
     rng = random.Random(SEED)
     values = [rng.randbytes(1000000) for _ in range(20)]
     with relay_to(s.hosts) as relay:
-        with kazoo(relay.hosts) as zk:
+        with Kazoo(relay.hosts, timeout=30) as zk:
             zk.create(path)
             calls = [(zk.create_async('%s/%d' % (path, number), value),
                       zk.get_async('%s/%d' % (path, number)))
@@ -136,14 +126,14 @@ def test_read_only_servers() -> None:
         with Ensemble(kind=kind, **how) as e, relay_to(e.hosts) as relay:
             e.start().wait_serving()
             last, *others = e.servers
-            with kazoo(last.hosts) as zk:
+            with Kazoo(last.hosts, timeout=30) as zk:
                 zk.create('/kept', b'kept')
             for member in others:
                 member.kill()
             wait_for(lambda: last.word('isro') == 'ro', 'read-only mode', 60)
             equal(answer(relay.address, b'isro'), b'ro')
             assert not zkwire.Conn(relay.address).handshake(read_only=False)
-            with kazoo(relay.hosts, read_only=True) as zk:
+            with Kazoo(relay.hosts, timeout=30, read_only=True) as zk:
                 equal(zk.client_state, KeeperState.CONNECTED_RO)
                 equal(zk.get('/kept')[0], b'kept')
                 write = zk.set_async('/kept', b'')
@@ -166,7 +156,7 @@ def test_crowd() -> None:
     with CorralServer('maxClientCnxns=0\ntickTime=6000') as server, relay_to(
             server.hosts,
             prefix=('prlimit', '--nofile=%d:' % (count + 24))) as relay, \
-            kazoo(server.hosts) as zk:
+            Kazoo(server.hosts, timeout=30) as zk:
         zk.create('/crowd')
         conns = [zkwire.Conn(relay.address) for _ in range(count)]
         for number, conn in enumerate(conns):

@@ -20,9 +20,9 @@ from harness.claim_servers import KINDS, each_server
 from harness.ensemble import Ensemble
 from harness.guard_support import (HOLDER, Guard, holder, process_ids, saved,
                                    state_file, wait_gone)
+from harness.kazoo_client import Kazoo
 from harness.processes import freeze
 from harness.proxy import Proxy
-from kazoo.client import KazooClient
 
 LONG = bool(os.environ.get('LONG'))
 CHANGES = 1000 if LONG else 12
@@ -33,19 +33,18 @@ QUIET = ('sh', '-c', 'exec "$@" 2>/dev/null', 'quiet')
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 
-def ensembles() -> Iterator[Tuple[Ensemble, KazooClient]]:
+def ensembles() -> Iterator[Tuple[Ensemble, Kazoo]]:
     """Each with a client to look with, at its leader."""
     for kind in KINDS if LONG else ['corral']:
         with Ensemble(kind=kind, config='tickTime=2000').running() as e:
-            zk = KazooClient(e.leader().hosts, timeout=40)
-            zk.start(30)
+            zk = Kazoo(e.leader().hosts, timeout=40)
             try:
                 yield e, zk
             finally:
                 zk.stop()
 
 
-def owner(zk: KazooClient, path: str) -> int:
+def owner(zk: Kazoo, path: str) -> int:
     zk.retry(zk.sync, path)
     stat = zk.retry(zk.exists, path)
     return 0 if stat is None else int(stat.ephemeralOwner)

@@ -9,15 +9,15 @@ import os
 import shutil
 import tempfile
 import threading
-from typing import Iterator, List
+from typing import List
 
 from harness import apache_server, named_tests
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, Follower
 from harness.fenced import SHOP, Team
 from harness.java_clients import JavaClient, curator_agent, curator_new
+from harness.kazoo_client import Kazoo
 
-from kazoo.client import KazooClient
 from kazoo.recipe.cache import TreeCache
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
@@ -33,17 +33,9 @@ with open(os.path.join(place.name, 'jaas.conf'), 'w') as file:
 SASL = 'java.security.auth.login.config=' + file.name
 
 
-@contextlib.contextmanager
-def kazoo(team: Team) -> Iterator[KazooClient]:
-    client = KazooClient(team.hosts + '/shop', timeout=20,
-                         auth_data=[('digest', SHOP)],
-                         command_retry={'max_tries': -1, 'deadline': DEADLINE})
-    client.start(DEADLINE)
-    try:
-        yield client
-    finally:
-        client.stop()
-        client.close()
+def kazoo(team: Team) -> Kazoo:
+    return Kazoo(team.hosts + '/shop', SHOP, timeout=20,
+                 command_retry={'max_tries': -1, 'deadline': DEADLINE})
 
 
 def test_kazoo() -> None:

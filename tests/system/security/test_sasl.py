@@ -17,6 +17,7 @@ from harness import apache_server, kerberos, named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.corral_web import Answer, Web
+from harness.kazoo_client import Kazoo
 from harness.programs import CORRAL
 
 from kazoo.client import KazooClient, KazooState
@@ -103,8 +104,7 @@ def test_kazoo_with_a_password() -> None:
     bob.create('/bobs', b'x', acl=[
         kazoo.security.make_acl('sasl', 'bob', all=True)])
     assert bob.get('/bobs')[0] == b'x'
-    nobody = KazooClient(scene.server.hosts)
-    nobody.start(timeout=DEADLINE)
+    nobody = Kazoo(scene.server.hosts)
     try:
         nobody.get('/bobs')
         raise AssertionError('read without a right')

@@ -8,20 +8,18 @@ session is lost, and strangers get no link.
 --old: the servers begin as that program, an earlier release."""
 
 import argparse
-import json
 import os
 import re
 import socket
 import subprocess
 import time
-from typing import Any, Dict, List
+from typing import Any, List
 
 from harness import named_tests
 from harness.certificates import Authority
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
-from harness.processes import next_line
-from harness.programs import CORRAL_BENCH
+from harness.gap_load import GapLoad
 
 SESSIONS = 6
 TIMEOUT_MS = 20000
@@ -101,27 +99,12 @@ def test_security_is_enabled_under_load() -> None:
             member.binary = args.old
         e.start()
         e.wait_serving()
-        load = subprocess.Popen(
-            [CORRAL_BENCH, '-s', e.hosts, '-c', str(SESSIONS), '-r', '200',
-             '--timeout', str(TIMEOUT_MS), '--json', '--no-progress',
-             '--marks', 'gap'],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        try:
-            assert load.stdout is not None
-            assert next_line(load, 'the load') == 'running\n'
+        with GapLoad(e.hosts, '-c %d -r 200 --timeout %d' %
+                     (SESSIONS, TIMEOUT_MS)) as load:
             began = time.monotonic()
             change(e, e.directory)
             seconds = time.monotonic() - began
-            out, _ = load.communicate(timeout=120)
-        finally:
-            load.kill()
-            load.wait()
-        result: Dict[str, Any] = json.loads(out)
-        wrong = {name: result[name] for name in (
-            'expired', 'lost', 'twice', 'zxids_back', 'refused', 'unverified',
-            'unanswered') if result[name]}
-        assert not wrong, wrong
-        assert result['operations'] > 0 and result['resumed'] >= SESSIONS
+            result = load.finish(resumed=SESSIONS)
         print('secure ensemble: 9 restarts in %.1f s, %d sessions kept, %d '
               'writes, longest gap %.0f ms' % (
                   seconds, SESSIONS, result['operations'],

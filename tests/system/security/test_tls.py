@@ -12,16 +12,16 @@ import ssl
 import subprocess
 import tempfile
 import time
-from typing import Any, Iterator, List, Optional
+from typing import Any, Dict, Iterator, List, Optional
 
 from harness import SOURCE, apache_server, named_tests, zkwire
 from harness.certificates import Authority
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
+from harness.kazoo_client import Kazoo
 from harness.programs import BUILD, CORRAL, CORRALD
 from harness.server_process import free_port
 
-from kazoo.client import KazooClient
 from kazoo.security import make_acl
 
 DEADLINE_S = 60
@@ -96,15 +96,13 @@ class TlsClient(zkwire.Conn):
 scene = Scene()
 
 
-def kazoo(name: Optional[str], **more: Any) -> KazooClient:
+def kazoo(name: Optional[str], **more: Any) -> Kazoo:
     """A started client, with this certificate; None: without TLS."""
-    files = {} if name is None else {
+    files: Dict[str, Any] = {} if name is None else {
         'use_ssl': True, 'ca': scene.authority.file,
         'certfile': scene.authority.path(name + '.crt'),
         'keyfile': scene.authority.path(name + '.key')}
-    client = KazooClient(scene.server.hosts, timeout=20, **files, **more)
-    client.start(timeout=DEADLINE_S)
-    return client
+    return Kazoo(scene.server.hosts, timeout=20, **files, **more)
 
 
 def test_apaches_client() -> None:
@@ -152,8 +150,7 @@ def test_ids_are_users() -> None:
             assert type(e).__name__ == 'InvalidACLError', repr(e)
     finally:
         for client in (alice, root, plain):
-            client.stop()
-            client.close()
+            client.disconnect()
 
 
 def test_a_resumed_connection_is_the_same_user() -> None:

@@ -21,8 +21,8 @@ from harness import SOURCE, apache_c_client, apache_server, named_tests
 from harness.certificates import Authority
 from harness.corral_server import CorralServer
 from harness.java_clients import JavaClient
+from harness.kazoo_client import Kazoo
 from harness.server_process import free_port
-from kazoo.client import KazooClient
 
 TIMEOUT_MS = 3600000
 DEADLINE_S = 30
@@ -48,12 +48,10 @@ def tls_server(threads: int = 0) -> Iterator[Tuple[int, Authority]]:
 
 def test_kazoo() -> None:
     with tls_server() as (port, authority):
-        client = KazooClient(
-            '127.0.0.1:%d' % port, timeout=TIMEOUT_MS / 1000, use_ssl=True,
-            ca=authority.file, certfile=authority.path('client.crt'),
-            keyfile=authority.path('client.key'))
-        client.start(timeout=DEADLINE_S)
-        try:
+        with Kazoo('127.0.0.1:%d' % port, timeout=TIMEOUT_MS / 1000,
+                   use_ssl=True, ca=authority.file,
+                   certfile=authority.path('client.crt'),
+                   keyfile=authority.path('client.key')) as client:
             changed = threading.Event()
             client.create('/a')
             client.exists('/a', watch=lambda event: changed.set())
@@ -63,9 +61,6 @@ def test_kazoo() -> None:
             reads = [client.get_async('/a') for _ in range(100)]
             for read in reads:
                 assert read.get(timeout=DEADLINE_S)[0] == b'x'
-        finally:
-            client.stop()
-            client.close()
 
 
 def test_java_client() -> None:

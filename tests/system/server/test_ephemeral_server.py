@@ -10,6 +10,7 @@ from typing import List
 
 from harness import SOURCE, named_tests
 from harness.checks import wait_for
+from harness.kazoo_client import Kazoo
 from harness.processes import lives
 from harness.programs import BUILD, CORRALD
 from harness.server_process import free_port
@@ -55,8 +56,7 @@ def test_two_at_once_know_nothing_of_each_other() -> None:
 
 def test_sessions_expire_as_quickly_as_tests_want() -> None:
     with start([]) as process:
-        client = KazooClient(hosts=first_line(process), timeout=0.2)
-        client.start()
+        client = Kazoo(first_line(process), timeout=0.2)
         assert client._session_timeout == 200  # pylint: disable=W0212
         client.stop()
         client.close()
@@ -65,8 +65,7 @@ def test_sessions_expire_as_quickly_as_tests_want() -> None:
 
 def test_its_history_takes_little_memory() -> None:
     with start([]) as process:
-        client = KazooClient(hosts=first_line(process))
-        client.start()
+        client = Kazoo(first_line(process))
         metrics = client.command(b'mntr')
         client.stop()
         client.close()
@@ -162,8 +161,7 @@ def test_suites_that_call_java_get_corral() -> None:
                  'org.apache.zookeeper.server.quorum.QuorumPeerMain', config],
                 env=environment) as server:
             try:
-                client = KazooClient(hosts='127.0.0.1:%d' % port)
-                client.start()
+                client = Kazoo('127.0.0.1:%d' % port)
                 client.create('/suite', b'', ephemeral=True)
                 client.stop()
                 client.close()

@@ -4,11 +4,11 @@ receive the most expensive form of every operation, while another client keeps
 writing."""
 
 import os
-import threading
-from typing import List, Optional, Tuple
+from typing import List, Tuple
 
 from harness import (expensive_requests as table, history_wire as history,
                      named_tests)
+from harness.background import Background
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
 from harness.zkwire import MARSHALLING_ERROR
@@ -17,24 +17,11 @@ from harness.zkwire import MARSHALLING_ERROR
 MAY_BE_TOO_LARGE = {'getChildren', 'getChildren2', 'getEphemerals', 'multi'}
 
 
-class Writer(threading.Thread):
+def start_writer(address: table.Address) -> Background:
     """Another user, who writes until it is stopped or until a write fails."""
-
-    def __init__(self, address: table.Address) -> None:
-        super().__init__(daemon=True)
-        self.client = table.Client(address, logins=0)
-        self.written = 0
-        self.error: Optional[Exception] = None
-        self.stop = threading.Event()
-        self.start()
-
-    def run(self) -> None:
-        try:
-            while not self.stop.wait(0.005):
-                self.client.must([table.request('setData', path='/')])
-                self.written += 1
-        except (OSError, AssertionError) as error:
-            self.error = error
+    client = table.Client(address, logins=0)
+    return Background(
+        lambda: client.must([table.request('setData', path='/')]), 0.005)
 
 
 def epochs(ensemble: Ensemble) -> List[int]:
@@ -42,15 +29,15 @@ def epochs(ensemble: Ensemble) -> List[int]:
             for member in ensemble.servers]
 
 
-def run_row(name: str, member: Member, writers: List[Writer]) -> None:
+def run_row(name: str, member: Member, writers: List[Background]) -> None:
     requests = table.ROWS[name]()
     client = table.connect(name, member.address)
-    before = [writer.written for writer in writers]
+    before = [writer.count for writer in writers]
 
     def writers_went_on() -> bool:
         for writer in writers:
             assert writer.error is None, (name, writer.error)
-        return all(writer.written > count + 1
+        return all(writer.count > count + 1
                    for writer, count in zip(writers, before))
 
     codes = table.send(client, requests)
@@ -73,15 +60,15 @@ def test_servers_survive_every_operation() -> None:
         leader, follower = ensemble.leader(), ensemble.followers()[0]
         table.build(leader.address)
         first_epochs = epochs(ensemble)
-        writers = [Writer(leader.address), Writer(follower.address)]
+        writers = [start_writer(leader.address),
+                   start_writer(follower.address)]
         for name in os.environ.get('ROWS', '').split() or table.ROWS:
             for member in (leader, follower):
                 run_row(name, member, writers)
             assert all(member.alive() for member in ensemble.servers), name
             assert epochs(ensemble) == first_epochs, name
         for writer in writers:
-            writer.stop.set()
-            writer.join()
+            writer.stop()
         # Whatever is in the log must also be safe to apply at the next start.
         follower.kill()
         follower.start().wait_serving()

@@ -43,7 +43,8 @@ def test_a_table_that_the_disk_does_not_give() -> None:
         for i in range(200):
             conn.must('create', path='/%d' % i, data=b'%d' % i)
         assert values(conn, '/0') == [b'0']
-        conn = zkwire.open_session(server.restart().address)  # LevelDB makes a table of its log
+        server.restart()  # LevelDB makes a table of its log
+        conn = zkwire.open_session(server.address)
         assert values(conn, '/0') == [b'0']
         table, = glob.glob(server.data_dir + '/history/1/index/*.ldb')
         os.truncate(table, 0)

@@ -12,14 +12,13 @@ import tempfile
 import urllib.parse
 from typing import Any, Dict, Iterator, List, Set
 
-from kazoo.client import KazooClient
-
 from harness import SOURCE, named_tests
 from harness.certificates import Authority
 from harness.checks import wait_for
 from harness.corral_server import ADMIN
 from harness.corral_web import ask
 from harness.ensemble import Ensemble
+from harness.kazoo_client import Kazoo
 from harness.server_process import free_port
 
 CONTRIB = os.path.join(SOURCE, 'contrib')
@@ -147,8 +146,7 @@ def test_expressions_of_contrib() -> None:
     with Ensemble(3, config=ADMIN) as ensemble:
         ensemble.start()
         ports = [m.http_port() for m in ensemble.servers]
-        client = KazooClient(ensemble.leader().hosts, timeout=20)
-        client.start(timeout=30)
+        client = Kazoo(ensemble.leader().hosts, timeout=20)
         client.create('/a', b'')
         with Prometheus(ports) as prometheus:
             wait_for(lambda: len(prometheus.query('up == 1')) == 3,
@@ -170,8 +168,7 @@ def test_expressions_of_contrib() -> None:
             for name in ('CorralDown', 'CorralFollowerMissing'):
                 expr = alerts()[name]
                 wait_for(lambda: prometheus.query(expr), name, 30)
-        client.stop()
-        client.close()
+        client.disconnect()
 
 
 if __name__ == '__main__':

@@ -10,12 +10,12 @@ import subprocess
 import tempfile
 import threading
 
-from kazoo.client import KazooClient
 from kazoo.exceptions import NoNodeError, NodeExistsError
 
 from harness import named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
+from harness.kazoo_client import Kazoo
 from harness.programs import CORRALD
 
 OPEN_ACL = struct.pack(">ii", 1, 31) + b"\0\0\0\5world\0\0\0\6anyone"
@@ -34,17 +34,6 @@ def request(xid, op, body=b""):
 def create(xid, path, data=b""):
     return request(xid, CREATE, text(path) + struct.pack(">i", len(data)) +
                    data + OPEN_ACL + struct.pack(">i", 0))
-
-
-def kazoo(server):
-    client = KazooClient(hosts=server.hosts, timeout=10)
-    client.start(timeout=20)
-    return client
-
-
-def done(client):
-    client.stop()
-    client.close()
 
 
 def test_raw_frames():
@@ -68,7 +57,7 @@ def test_raw_frames():
 
 def test_kazoo():
     with CorralServer() as server:
-        client = kazoo(server)
+        client = Kazoo(server.hosts)
         changed = threading.Event()
         client.create("/app/config", b"1", makepath=True)
         data, stat = client.get("/app/config", watch=lambda _: changed.set())
@@ -96,13 +85,13 @@ def test_kazoo():
         assert results == ["/app/t", True], results
         assert sorted(client.get_children("/app")) == [
             "n-0000000001", "n-0000000002", "n-0000000003", "t"]
-        done(client)
+        client.disconnect()
         assert not server.slow_steps()
 
 
 def test_lock_is_exclusive():
     with CorralServer() as server:
-        clients = [kazoo(server) for _ in range(3)]
+        clients = [Kazoo(server.hosts) for _ in range(3)]
         held, worst, rounds = [0], [0], [0]
 
         def work(client):
@@ -122,12 +111,12 @@ def test_lock_is_exclusive():
             thread.join(60)
         assert worst[0] == 1 and rounds[0] == 15, (worst, rounds)
         for client in clients:
-            done(client)
+            client.disconnect()
 
 
 def test_data_and_sessions_survive_a_kill():
     with CorralServer() as server:
-        client = kazoo(server)
+        client = Kazoo(server.hosts)
         client.create("/kept", b"yes")
         client.create("/here", b"", ephemeral=True)
         session = client.client_id
@@ -140,15 +129,15 @@ def test_data_and_sessions_survive_a_kill():
         assert client.retry(client.get, "/kept")[0] == b"yes"
         assert len(client.retry(client.get_children, "/kept")) == 50
         assert client.exists("/here").ephemeralOwner == session[0]
-        done(client)
-        other = kazoo(server)
+        client.disconnect()
+        other = Kazoo(server.hosts)
         assert other.exists("/here") is None
-        done(other)
+        other.disconnect()
         assert server.stop() == 0
         server.start()
-        other = kazoo(server)
+        other = Kazoo(server.hosts)
         assert len(other.get_children("/kept")) == 50
-        done(other)
+        other.disconnect()
 
 
 def test_ends_cleanly_at_any_moment():
@@ -160,9 +149,9 @@ def test_ends_cleanly_at_any_moment():
             server.start(wait=False)
             assert server.stop() in (0, -signal.SIGTERM)
         server.start()
-        client = kazoo(server)
+        client = Kazoo(server.hosts)
         client.create("/fine")
-        done(client)
+        client.disconnect()
         assert server.stop() == 0
 
 
@@ -206,9 +195,9 @@ def test_command_line():
 
 def test_bare_server_needs_no_file():
     with CorralServer(config=None) as server:
-        client = kazoo(server)
+        client = Kazoo(server.hosts)
         client.create("/a")
-        done(client)
+        client.disconnect()
         assert server.word("ruok") == "imok"
         assert "Mode: standalone" in server.word("srvr")
         assert "zk_znode_count\t" in server.word("mntr")
@@ -224,7 +213,7 @@ def test_words_with_a_config():
 
 def test_hostile_connections():
     with CorralServer() as server:
-        client = kazoo(server)
+        client = Kazoo(server.hosts)
         crowd = [socket.create_connection(server.address) for _ in range(50)]
         for i, s in enumerate(crowd):
             s.sendall((b"", b"\0", b"\xff\xf4\xff\xfd", b"\x7f\xff\xff\xff",
@@ -237,13 +226,13 @@ def test_hostile_connections():
         wait_for(lambda: "Connections: 2" in server.word("srvr"),
                  "the crowd to be gone")
         assert client.exists("/") is not None
-        done(client)
+        client.disconnect()
         assert not server.slow_steps()
 
 
 def test_slow_reader_does_not_disturb():
     with CorralServer() as server:
-        client = kazoo(server)
+        client = Kazoo(server.hosts)
         client.create("/big", b"x" * 1000000)
         slow = zkwire.open_session(server.address, timeout=10000)
         for xid in range(1, 101):  # 100 MB that nobody reads for a while
@@ -256,7 +245,7 @@ def test_slow_reader_does_not_disturb():
             assert (got.xid, got.err, len(got.body)) == (xid, 0, 1000072), \
                 got[:3]
         slow.close()
-        done(client)
+        client.disconnect()
 
 
 def test_few_descriptors():
@@ -266,7 +255,7 @@ def test_few_descriptors():
         resource.setrlimit(resource.RLIMIT_NOFILE, (128, 128))
 
     with CorralServer("maxClientCnxns=0\n", preexec=limit) as server:
-        first = kazoo(server)
+        first = Kazoo(server.hosts)
         crowd = [socket.create_connection(server.address) for _ in range(200)]
         for i in range(50):
             first.create("/few-%d" % i, b"x" * 1000)
@@ -275,10 +264,10 @@ def test_few_descriptors():
         assert server.cpu_s() - before < 5
         for s in crowd:
             s.close()
-        second = kazoo(server)
+        second = Kazoo(server.hosts)
         assert len(second.get_children("/")) == 51
-        done(second)
-        done(first)
+        second.disconnect()
+        first.disconnect()
         assert server.stop() == 0
 
 
@@ -328,12 +317,12 @@ def test_a_clean_stop_under_load_loses_nothing():
             pass
         assert server.wait_exit() == 0
         server.start()
-        other = kazoo(server)
+        other = Kazoo(server.hosts)
         names = set(other.get_children("/"))
         assert acknowledged > 0
         for i in range(acknowledged):
             assert "n%d" % i in names, "lost /n%d of %d" % (i, acknowledged)
-        done(other)
+        other.disconnect()
 
 
 if __name__ == '__main__':

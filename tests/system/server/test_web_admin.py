@@ -15,14 +15,13 @@ import tempfile
 import threading
 from typing import Any, Dict, Iterator, List, Optional, Set, Tuple
 
-from kazoo.client import KazooClient
-
 from harness import apache_server, named_tests, zkwire
 from harness.certificates import Authority
 from harness.checks import wait_for
 from harness.corral_server import ADMIN, CorralServer
 from harness.corral_web import ask
 from harness.ensemble import Ensemble
+from harness.kazoo_client import Kazoo
 from harness.programs import CORRAL
 from harness.server_process import free_port
 
@@ -64,17 +63,12 @@ def all_fields(port: int) -> Set[str]:
 
 
 def with_clients(hosts: str, port: int) -> Set[str]:
-    client = KazooClient(hosts, timeout=20)
-    client.start(timeout=30)
-    try:
+    with Kazoo(hosts, timeout=20) as client:
         client.create('/a', b'', ephemeral=True)
         for _ in range(130):  # for a digest
             client.set('/a', b'')
         client.get('/a', watch=lambda event: None)
         return all_fields(port)
-    finally:
-        client.stop()
-        client.close()
 
 
 def test_fields_are_apaches() -> None:
@@ -104,8 +98,7 @@ def test_commands_that_change_something() -> None:
         port = server.http_port()
         shed = '/commands/shed_connections'
         body = '{"percentage": 50}'
-        client = KazooClient(server.hosts, timeout=20)
-        client.start(timeout=30)
+        client = Kazoo(server.hosts, timeout=20)
         others = [zkwire.Conn(server.address) for _ in range(3)]
         session = client.client_id
         assert ask(port, shed).status == 405
@@ -128,8 +121,7 @@ def test_commands_that_change_something() -> None:
                    {'Authorization': 'digest a:b'}).status == 403
         for other in others:
             other.sock.close()
-        client.stop()
-        client.close()
+        client.disconnect()
 
 
 def test_pages_of_other_sites_change_nothing() -> None:
@@ -225,8 +217,7 @@ def test_dump_for_a_slow_reader_is_whole() -> None:
     with CorralServer(ADMIN + 'jute.maxbuffer=16777216\n') as server, \
             zkwire.Conn(server.address) as watcher:
         port = server.http_port()
-        client = KazooClient(server.hosts, timeout=20)
-        client.start(timeout=30)
+        client = Kazoo(server.hosts, timeout=20)
         assert watcher.handshake(timeout=30000)
         watcher.watch_new([b'/%s%d' % (name.encode(), i)
                            for i in range(count)])
@@ -246,8 +237,7 @@ def test_dump_for_a_slow_reader_is_whole() -> None:
         thread.join(60)
         assert answers and len(answers[0].json['path_to_session_ids']) == count
         assert server.slow_steps() == []
-        client.stop()
-        client.close()
+        client.disconnect()
 
 
 def check_metrics(text: str) -> None:

@@ -8,12 +8,11 @@ import socket
 import struct
 import threading
 
-from kazoo.client import KazooClient
-
 from harness import apache_server, named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
+from harness.kazoo_client import Kazoo
 
 WORDS = ('ruok isro srvr stat cons crst srst conf envi dump wchs wchc wchp dirs '
          'mntr hash gtmk stmk').split()
@@ -141,11 +140,7 @@ class Scene:
     """Two sessions, three ephemerals, three data watches, 300 writes."""
 
     def __init__(self, hosts):
-        self.clients = [KazooClient(hosts=hosts, timeout=20),
-                        KazooClient(hosts=hosts, timeout=10)]
-        one, two = self.clients
-        one.start(timeout=20)
-        two.start(timeout=20)
+        one, two = self.clients = [Kazoo(hosts, timeout=20), Kazoo(hosts)]
         one.create('/a', b'x')
         one.create('/b', b'y', ephemeral=True)
         one.create('/c', b'y', ephemeral=True)
@@ -163,8 +158,7 @@ class Scene:
     def __exit__(self, *_):
         self.clients[0].delete('/a')
         for client in self.clients:
-            client.stop()
-            client.close()
+            client.disconnect()
 
 
 def all_words(address, ids, forms=None):
@@ -418,8 +412,7 @@ def test_peers_in_mntr():
 
 
 def quota_metrics(server):
-    client = KazooClient(hosts=server.hosts, timeout=10)
-    client.start(timeout=20)
+    client = Kazoo(server.hosts)
     for path, limits in (('/q', b'count=5,bytes=-1'),
                          ('/deep/er', b'count=5,bytes=77=;byteHardLimit=88;'
                                       b'countHardLimit=99')):
@@ -430,8 +423,7 @@ def quota_metrics(server):
     for path, data in (('/q', b'123'), ('/q/1', b''), ('/q/2', b'4'),
                        ('/deep', b'not counted'), ('/deep/er', b'56789')):
         client.create(path, data)
-    client.stop()
-    client.close()
+    client.disconnect()
     lines = ask(server.address, b'mntr').splitlines()
     return dict(line.split('\t') for line in lines if '_quota_' in line)
 
@@ -503,14 +495,11 @@ def test_no_secret_in_any_word():
     with CorralServer(config) as server, zkwire.Conn(server.address) as raw:
         assert raw.handshake(timeout=10000)
         password = raw.password
-        client = KazooClient(hosts=server.hosts,
-                             auth_data=[('digest', 'user:quietpassword')])
-        client.start(timeout=20)
+        client = Kazoo(server.hosts, 'user:quietpassword')
         client.create('/x', b'')
         said = ''.join(ask(server.address, word.encode() + bytes(8))
                        for word in WORDS)
-        client.stop()
-        client.close()
+        client.disconnect()
         said += server.log_text()
         for hidden in ('D/InIHSb7yEE', 'quietname', 'quietpassword',
                        password.hex(), repr(password)[2:-1]):
@@ -520,8 +509,7 @@ def test_no_secret_in_any_word():
 def test_dumps_leave_the_others_their_turn():
     """Dumps in a loop over many watches: requests go on between them."""
     with CorralServer(CONFIG) as server:
-        writer = KazooClient(hosts=server.hosts, timeout=20)
-        writer.start(timeout=20)
+        writer = Kazoo(server.hosts, timeout=20)
         with zkwire.Conn(server.address) as watcher:
             assert watcher.handshake(timeout=30000)
             watcher.watch_new([b'/n%06d' % i for i in range(60000)])
@@ -547,8 +535,7 @@ def test_dumps_leave_the_others_their_turn():
                     thread.join(60)
                     assert not thread.is_alive(), 'a dump has no end'
             assert set(dumps) == {60000}, set(dumps)
-        writer.stop()
-        writer.close()
+        writer.disconnect()
         assert server.slow_steps() == []
 
 
