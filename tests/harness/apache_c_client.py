@@ -9,9 +9,9 @@ import os
 import shutil
 import subprocess
 
-from harness import apache_server
-from harness import dropin
+from harness import apache_server, dropin
 from harness.named_tests import Skip
+from harness.processes import capture
 
 KEYRING = '/usr/share/keyrings/debian-archive-keyring.gpg'
 SOURCES_LIST = ('deb-src [signed-by=%s] http://deb.debian.org/debian bookworm '
@@ -36,9 +36,8 @@ def download(directory: str) -> str:
         ('Etc::SourceList', 'sources.list'), ('Etc::SourceParts', 'parts'),
         ('State::Lists', 'lists'), ('Cache', 'cache'))]
     for words in (['update'], ['source', '--download-only', 'zookeeper']):
-        done = subprocess.run(['apt-get', '-q', *options, *words],
-                              cwd=directory, capture_output=True, text=True,
-                              timeout=DEADLINE_S)
+        done = capture(['apt-get', '-q', *options, *words], cwd=directory,
+                       timeout=DEADLINE_S)
         if done.returncode != 0:
             raise Skip("cannot download ZooKeeper's source (set "
                        'APACHE_SOURCE): ' + done.stderr.strip())

@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+from pathlib import Path
 from typing import Iterable
 
 
@@ -34,16 +35,14 @@ class Authority:
         openssl('req', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256',
                 '-nodes', '-keyout', key, '-out', request, '-utf8',
                 '-subj', subject or '/CN=' + name)
-        with open(options, 'w') as out:
-            out.write('subjectAltName=%s\n' % san)
+        Path(options).write_text('subjectAltName=%s\n' % san)
         openssl('x509', '-req', '-in', request, '-CA', self.file, '-CAkey',
                 self.key, '-days', str(days), '-extfile', options, '-out',
                 made)
         both = self.path(name + '.pem')
         with open(both + '.new', 'w') as out:
             for part in (key, made):
-                with open(part) as text:
-                    out.write(text.read())
+                out.write(Path(part).read_text())
         os.replace(both + '.new', both)
         return both
 

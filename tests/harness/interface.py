@@ -23,6 +23,7 @@ import string
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
 from typing import Any, Callable, Dict, Iterable, Iterator, List, Set
 
 from harness import SOURCE
@@ -32,6 +33,7 @@ from harness.corral_server import ADMIN
 from harness.corral_web import Api
 from harness.ensemble import Ensemble
 from harness.fenced import SUPER, SUPER_CONFIG, basic
+from harness.processes import capture
 from harness.programs import BUILD
 
 UNKNOWN = 'zzunknown'
@@ -182,9 +184,8 @@ class Build:
         """Returns the exit status and everything that the program prints."""
         key = program, words, stdin
         if key not in self.outputs:
-            done = subprocess.run(
-                [os.path.join(BUILD, program), *words], input=stdin, text=True,
-                env=self.root.env, capture_output=True, timeout=60)
+            done = capture([os.path.join(BUILD, program), *words], input=stdin,
+                           env=self.root.env)
             self.outputs[key] = '%d %s%s' % (done.returncode, done.stdout,
                                              done.stderr)
         return self.outputs[key]
@@ -301,8 +302,7 @@ class Build:
         source = read(SOURCE, '**/*.[ch]')
         content = b''
         for program in programs:
-            with open(os.path.join(BUILD, program), 'rb') as file:
-                content += file.read()
+            content += Path(BUILD, program).read_bytes()
         return {name for name in names if name.encode() + b'\0' in content and
                 '"%s"' % name in source}
 
@@ -328,8 +328,7 @@ def read(source: str, *patterns: str) -> str:
     for pattern in patterns:
         for path in glob.glob(os.path.join(source, pattern), recursive=True):
             if not re.match('tests|build', os.path.relpath(path, source)):
-                with open(path) as file:
-                    text += file.read()
+                text += Path(path).read_text()
     return text
 
 

@@ -64,8 +64,7 @@ class Realm:
         for path, text in ((self.conf, KRB5_CONF),
                            (self.env['KRB5_KDC_PROFILE'], KDC_CONF),
                            (os.path.join(self.dir, 'leaks'), LEAKS)):
-            with open(path, 'w', encoding='ascii') as out:
-                out.write(text % fields)
+            Path(path).write_text(text % fields, encoding='ascii')
 
     def run(self, *command: str) -> None:
         subprocess.run(command, env=dict(os.environ, **self.env), check=True,

@@ -17,7 +17,7 @@ from harness.background import Background
 from harness.checks import wait_for
 from harness.ensemble import Ensemble
 from harness.kazoo_client import Kazoo
-from harness.processes import next_line
+from harness.processes import capture, next_line
 from harness.programs import CORRAL
 
 SESSION_S = 15.0
@@ -93,11 +93,8 @@ class Migration:
     def corral(self, *args: str,
                pages: str = '') -> 'subprocess.CompletedProcess[str]':
         try:
-            return subprocess.run(
-                [CORRAL, 'migrate', args[0],
-                 pages or self.pages, *args[1:]], stdout=subprocess.PIPE,
-                stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, text=True,
-                timeout=60)
+            return capture([CORRAL, 'migrate', args[0], pages or self.pages,
+                            *args[1:]], merge=True)
         except subprocess.TimeoutExpired as e:
             print((e.stdout or b'').decode())
             raise

@@ -6,7 +6,6 @@ SERVERS: "corral", "apache" or both with a comma (the default)."""
 
 import contextlib
 import os
-import subprocess
 import uuid
 from typing import Callable, Dict, Iterator, List, Tuple
 
@@ -15,6 +14,7 @@ import kazoo.exceptions
 from harness import claim_servers
 from harness.checks import equal
 from harness.kazoo_client import Kazoo
+from harness.processes import capture
 from harness.programs import built_test
 from harness.proxy import Proxy
 from harness.recipe_agent import Agent
@@ -97,9 +97,7 @@ def children(zk: Kazoo, path: str) -> List[str]:
 
 def run_program(name: str, *words: str) -> str:
     """Runs a test program, which must succeed. Returns its output."""
-    done = subprocess.run(
-        [built_test(name), *words], timeout=120,
-        text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    done = capture([built_test(name), *words], merge=True, timeout=120)
     equal(done.returncode, 0, done.stdout[-2000:])
     return done.stdout
 

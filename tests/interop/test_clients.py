@@ -10,6 +10,7 @@ from harness import apache_server, named_tests
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.kazoo_client import Kazoo
+from harness.processes import capture
 
 import kazoo.exceptions
 from kazoo.client import KazooState
@@ -161,9 +162,7 @@ def kazoo_session(server):
 
 
 def run(command, text=None):
-    done = subprocess.run(command, input=text, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, timeout=60, text=True,
-                          errors='replace')
+    done = capture(command, merge=True, input=text, errors='replace')
     return done.stdout
 
 

@@ -25,6 +25,7 @@ from harness import named_tests
 from harness.certificates import Authority
 from harness.checks import equal, wait_for
 from harness.fenced import SHOP, Team
+from harness.processes import capture
 from test_stale_ephemerals import CLICKHOUSE_USERS
 
 DEADLINE = 180
@@ -232,10 +233,9 @@ class Patroni(Program):
         wait_for(lambda: self.sql('SELECT 1') == '!', 'its end', DEADLINE)
 
     def sql(self, text: str) -> str:
-        done = subprocess.run(
-            [os.path.join(self.programs, 'psql'), '-h', '127.0.0.1', '-p',
-             str(self.database), '-U', 'postgres', '-qAtc', text],
-            capture_output=True, text=True, timeout=DEADLINE)
+        done = capture([os.path.join(self.programs, 'psql'), '-h', '127.0.0.1',
+                        '-p', str(self.database), '-U', 'postgres', '-qAtc',
+                        text], timeout=DEADLINE)
         return done.stdout if done.returncode == 0 else '!'
 
     def has_role(self, role: str) -> bool:

@@ -14,6 +14,7 @@ import signal
 import subprocess
 import tempfile
 import urllib.request
+from pathlib import Path
 from typing import Any, Iterator, List, Optional
 
 from harness import named_tests
@@ -71,8 +72,7 @@ class Program:
 
     def write(self, name: str, text: str) -> str:
         path = os.path.join(self.directory, name)
-        with open(path, 'w') as out:
-            out.write(text)
+        Path(path).write_text(text)
         return path
 
     def command(self, port: int) -> List[str]:
@@ -101,8 +101,7 @@ class Program:
         self.process.wait(DEADLINE)
 
     def log(self) -> str:
-        with open(os.path.join(self.directory, 'log'), errors='replace') as f:
-            return f.read()
+        return Path(self.directory, 'log').read_text(errors='replace')
 
     def session(self) -> int:
         stat = self.zk.exists(self.node)

@@ -24,7 +24,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 from harness import apache_server, maven, named_tests  # noqa: E402
 from harness.checks import wait_for  # noqa: E402
 from harness.kazoo_client import Kazoo  # noqa: E402
-from harness.processes import next_line  # noqa: E402
+from harness.processes import capture, next_line  # noqa: E402
 from harness.programs import BUILD  # noqa: E402
 
 OURS = os.path.join(HERE, '..', '..', 'contrib', 'test-suites')
@@ -74,9 +74,8 @@ def passed(server: str, command: List[str], env: Dict[str, str],
     """
     began, cpu = time.monotonic(), cpu_s()
     with tempfile.TemporaryDirectory(prefix='suite-') as place:
-        done = subprocess.run(command, env=dict(env, TMPDIR=place), cwd=place,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              text=True, errors='replace', timeout=3600)
+        done = capture(command, merge=True, env=dict(env, TMPDIR=place),
+                       cwd=place, errors='replace', timeout=3600)
         path = os.path.join(place, report)
         assert os.path.exists(path), done.stdout[:4000]
         cases = list(ElementTree.parse(path).iter('testcase'))

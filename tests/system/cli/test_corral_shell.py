@@ -11,6 +11,7 @@ import tempfile
 from harness import SOURCE, named_tests
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli, FakeServer, Terminal, corral
+from harness.processes import capture
 from harness.programs import CORRAL
 
 
@@ -237,9 +238,7 @@ complete_line %s queue take --rep
 complete_line %s -- noth
 ''' % (SOURCE, CORRAL, CORRAL, CORRAL, server.hosts, CORRAL, CORRAL, CORRAL)
         env = dict(cli.env)
-        done = subprocess.run(['bash', '-c', script], env=env, timeout=60,
-                              stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                              text=True)
+        done = capture(['bash', '-c', script], env=env)
         equal(done.stderr, '')
         equal(done.stdout.splitlines(),
               ['delete -o nospace', '/apples/ -o nospace', '/apples/red',

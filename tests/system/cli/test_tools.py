@@ -6,7 +6,6 @@ import os
 import re
 import socket
 import struct
-import subprocess
 import tarfile
 import threading
 
@@ -14,15 +13,12 @@ from harness import SOURCE, named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.gap_load import GapLoad
+from harness.processes import capture
 from harness.programs import CORRAL, CORRAL_BENCH, CORRAL_DUMP
 
 
 def run(*command, status=0):
-    done = subprocess.run(command, stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE, timeout=120, text=True,
-                          errors='replace')
-    assert done.returncode == status, (command, done.returncode, done.stdout,
-                                       done.stderr)
+    done = capture(command, status=status, timeout=120, errors='replace')
     return done.stdout, done.stderr
 
 

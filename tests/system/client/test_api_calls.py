@@ -14,6 +14,7 @@ from typing import Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 from harness import dropin, named_tests
 from harness.corral_server import CorralServer
+from harness.processes import capture
 from harness.programs import LIBRARIES
 
 BAD_ARGUMENTS, INVALID_STATE = -8, -9
@@ -204,8 +205,7 @@ def program(library: Library) -> str:
 def outcomes(library: Library, mode: str) -> List[Outcome]:
     """Fails if a call crashes, hangs or harms the shared session."""
     with CorralServer('forceSync=no\nmaxClientCnxns=0\n') as server:
-        done = subprocess.run([program(library), server.hosts, mode],
-                              capture_output=True, text=True, timeout=600)
+        done = capture([program(library), server.hosts, mode], timeout=600)
     lines = done.stdout.splitlines()
     assert done.returncode == 0, 'status %d after %s\n%s' % (
         done.returncode, lines[-1:], done.stderr[-500:])
@@ -280,9 +280,8 @@ def test_dropin_after_fork() -> None:
 def test_unthreaded_dropin_after_fork() -> None:
     """Either process may use such a handle, but not both."""
     with CorralServer('forceSync=no\n') as server:
-        done = subprocess.run(
-            [program(UNTHREADED), server.hosts, 'fork', 'special'],
-            capture_output=True, text=True, timeout=120)
+        done = capture([program(UNTHREADED), server.hosts, 'fork', 'special'],
+                       timeout=120)
     assert done.returncode == 0, done.stderr[-500:]
 
 

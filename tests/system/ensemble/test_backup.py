@@ -7,6 +7,7 @@ import random
 import re
 import tempfile
 import time
+from pathlib import Path
 from typing import Dict, Iterator, List, Tuple
 
 from harness import named_tests
@@ -175,15 +176,13 @@ def test_refused() -> None:
     wrong = os.path.join(DIRECTORY, 'wrong')
     CLI('backup', name)
     wanted = tree(ENSEMBLE.hosts)
-    with open(name, 'rb') as file:
-        whole = file.read()
+    whole = Path(name).read_bytes()
     at = DICE.randrange(64, len(whole))
     flipped = bytearray(whole)
     flipped[at] ^= 1 << DICE.randrange(8)
     for content, place in ((bytes(flipped), True), (whole[:-1], False),
                            (b'#!/bin/sh\n' * 10, False), (whole * 2, False)):
-        with open(wrong, 'wb') as file:
-            file.write(content)
+        Path(wrong).write_bytes(content)
         for command in (('backup', 'verify'), ('restore', '--yes')):
             status, _, error = CLI.result(*command, wrong)
             assert status in (1, 2), error

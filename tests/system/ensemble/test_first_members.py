@@ -11,13 +11,12 @@ from typing import List
 from harness import named_tests
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
+from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
 
 
 def shell(*command: str) -> str:
-    done = subprocess.run(command, stdout=subprocess.PIPE, text=True,
-                          stderr=subprocess.STDOUT, timeout=60)
-    assert done.returncode == 0, (command, done.stdout)
+    done = capture(command, status=0, merge=True)
     return done.stdout
 
 

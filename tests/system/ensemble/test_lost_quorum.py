@@ -9,13 +9,13 @@ archive still have what was lost.
 import glob
 import logging
 import os
-import subprocess
 from typing import List, Union
 
 from harness import named_tests
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
 from harness.kazoo_client import Kazoo
+from harness.processes import capture
 from harness.programs import CORRALD
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
@@ -23,9 +23,8 @@ logging.getLogger('kazoo').setLevel(logging.CRITICAL)
 
 def run(member: Member, *words: str, answer: str = '') -> str:
     """Of the stopped server; gives what it prints, and its exit status."""
-    done = subprocess.run(
-        [CORRALD, '--new-ensemble', *words, member.config_path],
-        input=answer, capture_output=True, text=True, timeout=60)
+    done = capture([CORRALD, '--new-ensemble', *words, member.config_path],
+                   input=answer)
     return '%s%s= %d' % (done.stdout, done.stderr, done.returncode)
 
 

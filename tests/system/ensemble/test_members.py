@@ -25,6 +25,7 @@ from harness.checks import equal, wait_for
 from harness.ensemble import Ensemble, Growing, Member
 from harness.fenced import SUPER, hashed
 from harness.kazoo_client import Kazoo, despite_connection_loss
+from harness.processes import capture
 from harness.programs import CORRAL
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
@@ -189,11 +190,11 @@ def zkcli(hosts: str) -> None:
     """Java's ZooKeeperAdmin, as zkCli calls it."""
     if not apache_server.available():
         return
-    done = subprocess.run(
+    done = capture(
         ['java', '-cp', apache_server.class_path(),
          'org.apache.zookeeper.ZooKeeperMain', '-server', hosts],
         input='addauth digest super:test\nreconfig -remove 3\nconfig\nquit\n',
-        capture_output=True, text=True, timeout=120)
+        timeout=120)
     assert 'Committed new configuration' in done.stdout, done
     assert 'server.3=' not in done.stdout.rpartition('Committed')[2], done
 
@@ -244,9 +245,8 @@ def test_reconfig() -> None:
 
 
 def change(e: Ensemble, *words: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        [CORRAL, '-s', e.hosts, '--auth', 'digest:super:test',
-         'member'] + list(words), capture_output=True, text=True, timeout=60)
+    return capture([CORRAL, '-s', e.hosts, '--auth', 'digest:super:test',
+                    'member'] + list(words))
 
 
 def first_change(e: Ensemble) -> None:
@@ -342,10 +342,8 @@ def slips(e: Ensemble, whole: str) -> None:
             ('--members', ' ', 'no server is named'),
             ('--add', '', 'no server is named'),
             ('--remove', ',', 'no server is named')):
-        done = subprocess.run(
-            [CORRAL, '-s', e.hosts, '--auth', 'digest:super:test',
-             'reconfig', option, value],
-            capture_output=True, text=True, timeout=60)
+        done = capture([CORRAL, '-s', e.hosts, '--auth', 'digest:super:test',
+                        'reconfig', option, value])
         assert done.returncode != 0 and named in done.stderr, (value, done)
 
 

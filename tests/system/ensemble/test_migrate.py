@@ -13,6 +13,7 @@ import tempfile
 import threading
 import time
 import urllib.request
+from pathlib import Path
 from typing import Any, Dict
 
 from harness import apache_server, named_tests
@@ -21,6 +22,7 @@ from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.kazoo_client import Kazoo
 from harness.migration import SESSION_S, Client, Migration, fill
+from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
 
 CLIENTS = 6
@@ -79,8 +81,7 @@ def gives_back(m: Migration, zk: Any) -> None:
     assert done.returncode == 0, done.stdout
     for member in m.old.servers:
         assert os.path.exists(os.path.join(member.directory, 'wanted'))
-        with open(os.path.join(member.data_dir, 'myid')) as file:
-            assert int(file.read()) == member.id
+        assert int(Path(member.data_dir, 'myid').read_text()) == member.id
         assert not member.alive() or member.wait_exit() is not None
         member.start()
     m.old.wait_serving()
@@ -115,18 +116,14 @@ def needs_its_lines(member: Any) -> None:
     assert member.stop() == 0
     kept = os.path.join(member.directory, 'kept')
     shutil.copytree(member.data_dir, os.path.join(kept, 'data'))
-    done = subprocess.run(
-        [CORRALD, '--port', '0', '--data-dir',
-         member.data_dir], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-        text=True, timeout=60)
+    done = capture([CORRALD, '--port', '0', '--data-dir', member.data_dir])
     assert done.returncode == 1 and 'migrateFrom' in done.stderr, done
     assert 'corrald --new-ensemble' in done.stderr, done
     alone = os.path.join(kept, 'alone.cfg')
     lines = ('standaloneEnabled=false\ninitLimit=5\nsyncLimit=5\n'
              'server.%d=127.0.0.1:%d:%d\n' %
              (member.id, member.quorum_port, member.election_port))
-    with open(alone, 'w') as out:
-        out.write('dataDir=%s/data\nclientPort=0\n%s' % (kept, lines))
+    Path(alone).write_text('dataDir=%s/data\nclientPort=0\n%s' % (kept, lines))
     subprocess.run([CORRALD, '--new-ensemble',
                     '--yes', alone], check=True, timeout=60,
                    stdout=subprocess.DEVNULL)
@@ -205,8 +202,7 @@ def test_by_hand_with_tls_and_sasl() -> None:
             file.write(JAAS % ('QuorumServer', 'user_jürgen="ein käse"') +
                        JAAS % ('QuorumLearner',
                                'username="jürgen" password="ein käse"'))
-        with open(password, 'w', encoding='utf-8') as file:
-            file.write('jürgen:ein käse\n')
+        Path(password).write_text('jürgen:ein käse\n', encoding='utf-8')
         with Migration(tls + 'standaloneEnabled=false\n'
                        'ssl.quorum.trustStore.type=PEM\n'
                        'quorum.auth.enableSasl=true\n'
@@ -256,10 +252,8 @@ def test_is_known_by_any_name() -> None:
 
     with http.server.HTTPServer(('127.0.0.1', 0), Listener) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        done = subprocess.run(
-            [CORRAL, 'migrate', 'status',
-             '127.0.0.1:%d' % server.server_port], stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, text=True, timeout=60)
+        done = capture([CORRAL, 'migrate', 'status',
+                        '127.0.0.1:%d' % server.server_port], merge=True)
         server.shutdown()
     assert hosts == ['localhost'], hosts
     assert done.returncode != 0 and 'another name' in done.stdout, done.stdout
@@ -290,8 +284,7 @@ def test_clients_keep_their_sessions() -> None:
         print('finish took %.1f s' % (time.monotonic() - began))
         ids = []
         for old in m.old.servers:
-            with open(os.path.join(old.data_dir, 'myid')) as file:
-                ids.append(file.read().strip())
+            ids.append(Path(old.data_dir, 'myid').read_text().strip())
         assert ids == ['moved to Corral', 'moved to Corral', '3']
         finishes_the_rest(m, late)
         turns = Client.turns

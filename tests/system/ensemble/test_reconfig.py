@@ -13,6 +13,7 @@ Exit status 77 without a compiler, or what --upstream needs."""
 import os
 import subprocess
 import sys
+from pathlib import Path
 from typing import List, Tuple
 
 from harness import SOURCE, dropin, named_tests
@@ -176,15 +177,13 @@ def upstream(source: str) -> int:
     with dropin.Scratch() as root:
         os.mkdir(os.path.join(root, 'bin'))
         script = os.path.join(root, 'bin', 'zkServer.sh')
-        with open(os.path.join(source, 'TestReconfigServer.cc')) as theirs:
-            tests = theirs.read()
+        tests = Path(source, 'TestReconfigServer.cc').read_text()
         # The version is the zxid of the change. Showing the first members
         # takes one here, and a change takes two.
         tests = tests.replace('"100000002"', '"100000004"')
         for path, text in ((script, SERVER), (root + '/main.cc', MAIN),
                            (root + '/tests.cc', tests)):
-            with open(path, 'w') as out:
-                out.write(text)
+            Path(path).write_text(text)
         os.chmod(script, 0o755)
         subprocess.run(
             [dropin.compiler('c++'), '-DTHREADED', '-include', 'time.h',

@@ -5,13 +5,13 @@ go backward, sessions do not resume, and change feed cursors are rejected."""
 import os
 import re
 import shutil
-import subprocess
 from typing import Any
 
 from harness import named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, Member
+from harness.processes import capture
 from harness.programs import CORRALD
 from harness.server_process import ServerProcess
 
@@ -19,11 +19,8 @@ TOO_OLD = 11  # the exit status of corral follow
 
 
 def recover(server: ServerProcess, *words: str, status: int = 0) -> str:
-    done = subprocess.run(
-        [CORRALD, '--new-ensemble', '--yes', *words,
-         os.path.join(server.directory, 'zoo.cfg')],
-        capture_output=True, text=True, timeout=60)
-    assert done.returncode == status, done
+    done = capture([CORRALD, '--new-ensemble', '--yes', *words,
+                    os.path.join(server.directory, 'zoo.cfg')], status=status)
     return done.stdout + done.stderr
 
 
@@ -211,10 +208,8 @@ def test_refusals_name_the_next_step() -> None:
     with CorralServer() as server:
         assert 'stop that server first' in recover(server, status=1)
         server.stop()
-        unconfirmed = subprocess.run(
-            [CORRALD, '--new-ensemble',
-             os.path.join(server.directory, 'zoo.cfg')],
-            input='', capture_output=True, text=True, timeout=60)
+        unconfirmed = capture([CORRALD, '--new-ensemble', os.path.join(
+            server.directory, 'zoo.cfg')], input='')
         assert 'use --yes' in unconfirmed.stderr, unconfirmed
         shutil.rmtree(server.data_dir)
         assert server.data_dir + ' has no data; pass the zoo.cfg' in recover(

@@ -33,6 +33,7 @@ from harness.corral_cli import Cli
 from harness.ensemble import Ensemble, Member
 from harness.gap_load import GapLoad
 from harness.kazoo_client import Kazoo, despite_connection_loss
+from harness.processes import capture
 from harness.programs import CORRALD
 
 logging.getLogger('kazoo').setLevel(logging.CRITICAL)
@@ -101,9 +102,8 @@ def put_back(member: Member) -> None:
     if READS_ALL:
         older(member)
         return
-    said = subprocess.run([CORRALD, '--downgrade', member.config_path],
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          text=True, timeout=120)
+    said = capture([CORRALD, '--downgrade', member.config_path], merge=True,
+                   timeout=120)
     assert said.returncode == 0 and 'may start now' in said.stdout, said
     older(member)
 

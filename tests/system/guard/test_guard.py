@@ -12,6 +12,7 @@ import tempfile
 import threading
 import time
 import uuid
+from pathlib import Path
 from typing import Any
 
 from harness import named_tests, zkwire
@@ -563,8 +564,7 @@ def test_refusals() -> None:
     port = '127.0.0.1:%d' % taken.getsockname()[1]
     with state_file() as state:
         other = state + '-other'
-        with open(other, 'w') as file:
-            file.write('precious\n')
+        Path(other).write_text('precious\n')
         for path, options, wanted in (
                 (state, ('--listen', port), 'in use'),
                 (state, ('--listen', '0.0.0.0:2181'), '127.0.0.1:PORT'),
@@ -582,8 +582,7 @@ def test_refusals() -> None:
                 equal(guard.rest(), b'')
                 errors = guard.errors()
                 assert wanted in errors, errors
-        with open(other) as file:
-            equal(file.read(), 'precious\n')
+        equal(Path(other).read_text(), 'precious\n')
         with Guard('127.0.0.1:1', state, 'true',
                    prefix=('prlimit', '--nofile=8')) as guard:
             equal((guard.wait(), 'ulimit' in guard.errors()), (1, True))

@@ -5,6 +5,7 @@ ZooKeeper."""
 
 import os
 import signal
+from pathlib import Path
 from typing import Any, List
 
 from harness import named_tests, zkwire
@@ -20,8 +21,7 @@ from harness.proxy import Proxy
 def helpers(client: Client) -> List[int]:
     """They are not its children, but have its environment."""
     def environment(pid: Any) -> bytes:
-        with open('/proc/%s/environ' % pid, 'rb') as file:
-            return file.read()
+        return Path('/proc/%s/environ' % pid).read_bytes()
 
     found = []
     for pid in filter(str.isdigit, os.listdir('/proc')):
@@ -201,8 +201,7 @@ def test_refusals() -> None:
     s = servers('corral')
     with state_file() as state:
         other = state + '-other'
-        with open(other, 'w') as file:
-            file.write('precious\n')
+        Path(other).write_text('precious\n')
         for options, wanted in (
                 ({'state_file': other}, 'BAD_ARGUMENTS: state_file: another'),
                 ({'state_file': '/no/such'}, 'No such file'),
@@ -212,8 +211,7 @@ def test_refusals() -> None:
             with Client(s.hosts, '/refused', **options) as client:
                 line = client.line()
                 assert wanted in line, line
-        with open(other) as file:
-            equal(file.read(), 'precious\n')
+        equal(Path(other).read_text(), 'precious\n')
     equal(Cli(s.hosts).result('_keep')[0], 2)
 
 

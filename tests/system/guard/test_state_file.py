@@ -6,6 +6,7 @@ import os
 import shutil
 import signal
 import subprocess
+from pathlib import Path
 from typing import Any, Callable, Dict, Tuple
 
 from harness import named_tests, zkwire
@@ -74,15 +75,13 @@ def test_mistakes_are_named() -> None:
 def test_other_files_stay_as_they_are() -> None:
     with state_file() as state:
         for content in b'precious\n', HEAD.encode('utf-16'), b'\x7fELF\2':
-            with open(state, 'wb') as file:
-                file.write(content)
+            Path(state).write_bytes(content)
             os.chmod(state, 0o644)
             with Guard('127.0.0.1:1', state, 'echo', 'started') as guard:
                 equal(guard.wait(), 1)
                 equal(guard.rest(), b'')
                 assert state in guard.errors()
-            with open(state, 'rb') as kept:
-                equal(kept.read(), content)
+            equal(Path(state).read_bytes(), content)
             equal(oct(os.stat(state).st_mode & 0o777), '0o644')
 
 

@@ -5,6 +5,7 @@ says what is left out."""
 import base64
 import json
 import tempfile
+from pathlib import Path
 from typing import Any, Dict, Iterator, List
 
 from harness import named_tests
@@ -247,10 +248,8 @@ def test_an_import_is_whole() -> None:
     equal(web('POST', '/v1/node/into').status, 201)
     with tempfile.NamedTemporaryFile(suffix='.jsonl') as file:
         cli('export', '/file', file.name)
-        with open(file.name, encoding='utf-8') as text:
-            lines = text.read()
-        with open(file.name, 'w', encoding='utf-16') as out:
-            out.write(lines)
+        lines = Path(file.name).read_text(encoding='utf-8')
+        Path(file.name).write_text(lines, encoding='utf-16')
         page.open_node('/into')
         page.choose('Import')
         page.find('dialog input[type=file]').send_keys(file.name)

@@ -69,10 +69,6 @@ def private_names() -> Tuple[bytes, ...]:
     return SECRET, b'hidden', b'bobby', b'%x' % owner.session
 
 
-ANSWERED: Dict[str, List[Dict[str, Any]]] = {
-    'load': [{}, {'query': 'history'}],
-    'find': [{}, {'depth': 0}, {'depth': 5}, {'text': SECRET}, {'sizeMin': 1},
-             {'owner': owner.session}, {'kinds': 1}, {'name': 'h*'}]}
 PAGES = ('load', 'load?history', 'find', 'du', 'ensemble', 'find?larger=1')
 COMMANDS = ('top', 'find', 'find -l', 'du', 'du --nodes', 'status')
 
@@ -86,7 +82,12 @@ def test_somebody_without_rights() -> None:
     link = client()
     equal(ask(link, 'sessions'), NO_AUTH)
     equal(ask(link, 'endSession', session=owner.session), NO_AUTH)
-    for op, several in ANSWERED.items():
+    answered: Dict[str, List[Dict[str, Any]]] = {
+        'load': [{}, {'query': 'history'}],
+        'find': [{}, {'depth': 0}, {'depth': 5}, {'text': SECRET},
+                 {'sizeMin': 1}, {'owner': owner.session}, {'kinds': 1},
+                 {'name': 'h*'}]}
+    for op, several in answered.items():
         for fields in several:
             body = ask(link, op, path='/', **fields)
             shows_nothing(repr(body).encode(), (op, fields))

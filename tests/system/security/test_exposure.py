@@ -11,6 +11,7 @@ import ssl
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
 from typing import Dict, List, Optional
 
 from harness import named_tests
@@ -21,6 +22,7 @@ from harness.corral_server import CorralServer
 from harness.corral_web import Api
 from harness.ensemble import Ports
 from harness.fenced import SUPER, SUPER_CONFIG, basic, hashed
+from harness.processes import capture
 from harness.programs import BUILD, CORRALD
 
 directory = tempfile.mkdtemp()
@@ -44,8 +46,7 @@ class Server(CorralServer):
 
     def command(self) -> List[str]:
         path = os.path.join(self.directory, 'zoo.cfg')
-        with open(path, 'w') as file:
-            file.write('dataDir=%s\n%s' % (self.data_dir, self.config))
+        Path(path).write_text('dataDir=%s\n%s' % (self.data_dir, self.config))
         return [CORRALD, path]
 
     def api(self, host: str = '127.0.0.1') -> Api:
@@ -157,11 +158,8 @@ def test_commands_can_require_an_administrator() -> None:
 def check_config(lines: str) -> Dict[str, str]:
     """Returns the effective settings, and the warnings under the key ''."""
     path = os.path.join(directory, 'check.cfg')
-    with open(path, 'w') as file:
-        file.write('dataDir=%s/data\n%s\n' % (directory, lines))
-    done = subprocess.run([CORRALD, '--check-config', path], timeout=60,
-                          capture_output=True, text=True)
-    assert done.returncode == 0, done
+    Path(path).write_text('dataDir=%s/data\n%s\n' % (directory, lines))
+    done = capture([CORRALD, '--check-config', path], status=0)
     return {'': done.stderr, **dict(
         line.partition('=')[::2] for line in done.stdout.splitlines())}
 

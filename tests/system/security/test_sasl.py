@@ -11,6 +11,7 @@ import re
 import shutil
 import signal
 import subprocess
+from pathlib import Path
 from typing import Any, Iterator, List, Optional, Sequence
 
 from harness import apache_server, kerberos, named_tests, zkwire
@@ -18,6 +19,7 @@ from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.corral_web import Answer, Web
 from harness.kazoo_client import Kazoo
+from harness.processes import capture
 from harness.programs import CORRAL
 
 from kazoo.client import KazooClient, KazooState
@@ -151,13 +153,11 @@ def test_users_change_while_it_serves() -> None:
     server = scene.server
     log_in = scene.kazoo
     path = os.path.join(scene.realm.dir, 'server.conf')
-    with open(path, encoding='utf-8') as file:
-        before = file.read()
+    before = Path(path).read_text(encoding='utf-8')
 
     def change(text: str, event: str) -> None:
         seen = server.log_text().count(event)
-        with open(path, 'w', encoding='utf-8') as out:
-            out.write(text)
+        Path(path).write_text(text, encoding='utf-8')
         server.process.send_signal(signal.SIGHUP)
         wait_for(lambda: server.log_text().count(event) > seen, event)
 
@@ -214,14 +214,10 @@ def test_java_with_a_keytab_is_who_it_is_to_apache() -> None:
 def corral(*options: str, status: int = 0, port: int = 0,
            **env: str) -> str:
     """What whoami says, or the error."""
-    done = subprocess.run(
-        [CORRAL,
-         '-s', 'localhost:%d' % (port or scene.server.port),
-         '-t', '%ds' % DEADLINE, *options, 'whoami'],
-        env={**os.environ, **scene.realm.env, **env}, text=True,
-        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE, timeout=2 * DEADLINE)
-    assert done.returncode == status, (done.stdout, done.stderr)
+    done = capture([CORRAL, '-s', 'localhost:%d' % (port or scene.server.port),
+                    '-t', '%ds' % DEADLINE, *options, 'whoami'], status=status,
+                   env={**os.environ, **scene.realm.env, **env},
+                   timeout=2 * DEADLINE)
     return done.stderr if status else done.stdout
 
 
@@ -380,8 +376,7 @@ def test_the_default_realm_is_that_of_krb5_conf() -> None:
     scene.realm.log_in('app/host1', scene.users)
     assert 'sasl:app\n' in who('short', '')
     other = os.path.join(scene.realm.dir, 'krb5-other.conf')
-    with open(scene.realm.conf, encoding='ascii') as file:
-        text = file.read()
+    text = Path(scene.realm.conf).read_text(encoding='ascii')
     with open(other, 'w', encoding='ascii') as out:
         out.write(text.replace('default_realm = ', 'default_realm = OTHER.'))
     said = who(

@@ -12,6 +12,7 @@ import ssl
 import subprocess
 import tempfile
 import time
+from pathlib import Path
 from typing import Any, Dict, Iterator, List, Optional
 
 from harness import SOURCE, apache_server, named_tests, zkwire
@@ -19,6 +20,7 @@ from harness.certificates import Authority
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.kazoo_client import Kazoo
+from harness.processes import capture
 from harness.programs import BUILD, CORRAL, CORRALD
 from harness.server_process import free_port
 
@@ -119,11 +121,10 @@ def test_apaches_client() -> None:
     flags = ['-Xmx64m', '-XX:TieredStopAtLevel=1', '-cp',
              apache_server.class_path()]
     flags += ['-Dzookeeper.%s=%s' % item for item in properties.items()]
-    ran = subprocess.run(
-        [path, '-server', 'localhost:%d' % scene.secure_port],
+    ran = capture(
+        [path, '-server', 'localhost:%d' % scene.secure_port], merge=True,
         input='create /java x auth::cdrwa\ngetAcl /java\nwhoami\nquit\n',
         env=dict(os.environ, CLIENT_JVMFLAGS=' '.join(flags)),
-        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
         timeout=DEADLINE_S)
     # As Apache's server has it, on which this was tried first.
     assert 'Created /java' in ran.stdout, ran.stdout
@@ -310,9 +311,8 @@ def test_a_key_with_a_password_of_its_own_is_named() -> None:
                      'ssl.keyStore.location=%s\nssl.keyStore.password=%s\n'
                      'ssl.clientAuth=none\n'
                      % (scene.directory, store, PASSWORD))
-    ran = subprocess.run([CORRALD, '--check-config', file], text=True,
-                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                         timeout=DEADLINE_S)
+    ran = capture([CORRALD, '--check-config', file], merge=True,
+                  timeout=DEADLINE_S)
     assert ran.returncode != 0 and 'keytool -keypasswd' in ran.stdout, ran
 
 
@@ -339,11 +339,9 @@ def test_certificates_change_under_connected_clients() -> None:
     old = serial(clients[0])
     assert re.search('zk_certificate_days_left\t[12]\n',
                      scene.server.word('mntr'))
-    with open(scene.certificate) as file:
-        good = file.read()
+    good = Path(scene.certificate).read_text()
     # A broken one is one line, and the old one stays.
-    with open(scene.certificate, 'w') as file:
-        file.write(good[:300])
+    Path(scene.certificate).write_text(good[:300])
     wait_for(lambda: 'event=certificates_failed' in scene.server.log_text(),
              'the line about the broken file')
     with TlsClient(scene.alice) as client:
@@ -372,8 +370,7 @@ def status_by(certificate: str) -> str:
 
 
 def test_whose_certificate_has_expired() -> None:
-    with open(scene.certificate) as file:
-        good = file.read()
+    good = Path(scene.certificate).read_text()
     old = scene.authority.issue('old', days=-1)
     try:
         said = status_by(old)
@@ -386,8 +383,7 @@ def test_whose_certificate_has_expired() -> None:
         assert 'Renew a certificate' in said, said
         assert 'certificate_ended\t1\n' in scene.server.word('hlth')
     finally:
-        with open(scene.certificate, 'w') as file:
-            file.write(good)
+        Path(scene.certificate).write_text(good)
     wait_for(lambda: 'certificate_ended\t0\n' in scene.server.word('hlth'),
              'the good certificate')
 
@@ -395,16 +391,14 @@ def test_whose_certificate_has_expired() -> None:
 def test_the_page() -> None:
     """docs/security.md: from nothing to mutual TLS, but for the port."""
     page = os.path.join(SOURCE, 'docs', 'security.md')
-    with open(page) as file:
-        text = file.read().split('\n## TLS for clients\n')[1]
+    text = Path(page).read_text().split('\n## TLS for clients\n')[1]
     block = text[text.index('\n    '):]
     block = block[:block.index('\n\n', 1)].replace('2281', str(free_port()))
     here = tempfile.mkdtemp(dir=scene.directory)
     path = BUILD + ':' + os.environ['PATH']
-    ran = subprocess.run(
-        ['sh', '-euc', block + '\nkill $!\nwait $!'], cwd=here,
-        env=dict(os.environ, PATH=path), stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT, text=True, timeout=DEADLINE_S)
+    ran = capture(['sh', '-euc', block + '\nkill $!\nwait $!'], merge=True,
+                  cwd=here, env=dict(os.environ, PATH=path),
+                  timeout=DEADLINE_S)
     assert ran.returncode == 0 and 'CN=alice' in ran.stdout, ran.stdout
 
 

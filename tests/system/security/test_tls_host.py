@@ -12,6 +12,7 @@ from harness.certificates import Authority
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 from harness.ensemble import Ports
+from harness.processes import capture
 from harness.programs import LIBRARIES
 
 SCRATCH = tempfile.TemporaryDirectory(prefix='tls-host-')
@@ -45,11 +46,8 @@ def run(*scenario: str, times: int = 1) -> None:
             'ssl.keyStore.location': authority.issue('server'),
             'ssl.trustStore.location': authority.file}) as server:
         for _ in range(times):
-            done = subprocess.run(
-                [program(), '127.0.0.1:%d' % port, authority.file, certificate,
-                 *scenario], capture_output=True, text=True, timeout=300,
-                env=env)
-            assert done.returncode == 0, done
+            capture([program(), '127.0.0.1:%d' % port, authority.file,
+                     certificate, *scenario], status=0, timeout=300, env=env)
         assert 'held' not in Cli(server.hosts)('ls', '/')
     ports.close()
 

@@ -12,6 +12,7 @@ import time
 from typing import Dict, Iterator, List, Tuple
 
 from harness import apache_server, corral_cli, corral_server, named_tests
+from harness.processes import capture
 from harness.programs import CORRAL, CORRAL_BENCH, built_test
 from harness.server_process import free_port
 
@@ -26,10 +27,7 @@ JAAS = '''Server {
 def run(*command: str, **env: str) -> Tuple[int, str, str]:
     clean = {name: value for name, value in os.environ.items()
              if not name.startswith(('CORRAL_TLS', 'CORRAL_SASL'))}
-    done = subprocess.run(command, stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE, universal_newlines=True,
-                          stdin=subprocess.DEVNULL, timeout=DEADLINE_S,
-                          env=dict(clean, **env))
+    done = capture(command, timeout=DEADLINE_S, env=dict(clean, **env))
     return done.returncode, done.stdout, done.stderr
 
 

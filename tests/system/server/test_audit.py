@@ -6,12 +6,12 @@ reader that stops reading."""
 import os
 import re
 import signal
-import subprocess
 import threading
 
 from harness import named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
+from harness.processes import capture
 from harness.programs import CORRALD
 
 LONG = 'x' * 1000
@@ -183,9 +183,7 @@ def test_a_file_that_cannot_be_opened_stops_the_start() -> None:
     with open(config, 'w', encoding='ascii') as file:
         file.write('dataDir=%s\nclientPort=0\n%s' %
                    (server.data_dir, server.config))
-    ended = subprocess.run([CORRALD, config], text=True,
-                           capture_output=True, timeout=30, check=False)
-    assert ended.returncode == 1
+    ended = capture([CORRALD, config], status=1)
     assert 'audit_not_opened file=/nowhere/audit' in ended.stderr
     server.close()
 

@@ -6,6 +6,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
 from typing import List
 
 from harness import SOURCE, named_tests
@@ -124,8 +125,7 @@ def test_it_outlives_a_shell_that_wrote_its_address_to_a_file() -> None:
             CORRALD, address))
         try:
             wait_for(lambda: os.path.getsize(address) > 0, 'the address')
-            with open(address) as text:
-                client = KazooClient(hosts=text.read().strip())
+            client = KazooClient(hosts=Path(address).read_text().strip())
             client.start()
             client.stop()
             client.close()
@@ -140,13 +140,10 @@ def test_suites_that_call_java_get_corral() -> None:
         config, jaas = [os.path.join(place, name) for name in
                         ('zoo.cfg', 'jaas.conf')]
         port = free_port()
-        with open(config, 'w') as file:
-            file.write('clientPort=%d\ndataDir=%s' % (port, place))
-        with open(jaas, 'w') as file:
-            file.write('Client { some.Module required; };\n')
+        Path(config).write_text('clientPort=%d\ndataDir=%s' % (port, place))
+        Path(jaas).write_text('Client { some.Module required; };\n')
         java = os.path.join(place, 'java')
-        with open(java, 'w') as file:
-            file.write('#!/bin/sh\necho "the next java: $*"\n')
+        Path(java).write_text('#!/bin/sh\necho "the next java: $*"\n')
         os.chmod(java, 0o755)
         path = ':'.join((ours, BUILD, place, os.environ['PATH']))
         environment = dict(os.environ, PATH=path)

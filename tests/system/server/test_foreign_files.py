@@ -7,6 +7,7 @@ import os
 import shutil
 import subprocess
 import tempfile
+from pathlib import Path
 from typing import Dict, Tuple
 
 from harness import named_tests
@@ -14,7 +15,7 @@ from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, NamedPorts
-from harness.processes import next_line
+from harness.processes import capture, next_line
 from harness.programs import BUILD, CORRALD
 
 SMALL = 'diskReserve=0\npreAllocSize=1024\n'
@@ -27,19 +28,16 @@ atexit.register(shutil.rmtree, top)
 def plant(*parts: str) -> str:
     path = os.path.join(*parts)
     os.makedirs(os.path.dirname(path), exist_ok=True)
-    with open(path, 'w') as file:
-        file.write(TEXT)
+    Path(path).write_text(TEXT)
     return path
 
 
 def read(path: str) -> str:
-    with open(path) as file:
-        return file.read()
+    return Path(path).read_text()
 
 
 def corrald(*arguments: str) -> Tuple[int, str]:
-    done = subprocess.run([CORRALD, *arguments], timeout=20, text=True,
-                          stdin=subprocess.DEVNULL, capture_output=True)
+    done = capture([CORRALD, *arguments])
     return done.returncode, done.stderr
 
 

@@ -8,6 +8,7 @@ import os
 import re
 import subprocess
 import tempfile
+from pathlib import Path
 from typing import Any, Dict, List
 
 from harness import history_wire as h, named_tests
@@ -71,8 +72,7 @@ def test_foreign_files_survive_every_kind_of_cleanup() -> None:
         history = server.data_dir + '/history/'
         for name in names:
             os.makedirs(os.path.dirname(history + name), exist_ok=True)
-            with open(history + name, 'w') as file:
-                file.write(name.ljust(100))
+            Path(history + name).write_text(name.ljust(100))
         with h.Wire(server.start().address) as wire:
             wire.must('create', path='/a')
             wait_for(lambda: overwrite(wire, '/a', 1) and
@@ -89,8 +89,7 @@ def test_foreign_files_survive_every_kind_of_cleanup() -> None:
 def test_a_file_named_history_survives() -> None:
     with CorralServer(start=False) as server:
         os.mkdir(server.data_dir)
-        with open(server.data_dir + '/history', 'w') as file:
-            file.write('ls -l\n')
+        Path(server.data_dir + '/history').write_text('ls -l\n')
         with h.Wire(server.start().address) as wire:
             equal(wire.page(h.LOG, '/')['outcome'], h.OFF)
         equal(os.path.getsize(server.data_dir + '/history'), 6)

@@ -16,11 +16,13 @@ import struct
 import subprocess
 import tempfile
 import time
+from pathlib import Path
 from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
 
 from harness import SOURCE, apache_server, ensemble, named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
+from harness.processes import capture
 from harness.programs import CORRALD
 
 SAMPLES = os.path.join(SOURCE, '../shared/zookeeper-data')
@@ -36,10 +38,8 @@ Tree = Dict[str, Dict[str, Any]]
 
 
 def corrald(*args: str, status: int = 0) -> str:
-    done = subprocess.run([CORRALD, *args], capture_output=True, text=True,
-                          timeout=120, errors='replace')
-    assert done.returncode == status, (args, done.returncode, done.stdout,
-                                       done.stderr)
+    done = capture([CORRALD, *args], status=status, timeout=120,
+                   errors='replace')
     return done.stdout + done.stderr
 
 
@@ -240,8 +240,7 @@ def test_set_aside() -> None:
             'server.%d=127.0.0.1:%d:%d\n' % (n, 9 + n, 19 + n)
             for n in (1, 2, 3))) as place:
         zookeepers(place, b'/a')
-        with open(place.data + '/myid', 'w') as out:
-            out.write('1\n')
+        Path(place.data + '/myid').write_text('1\n')
         corrald('--import', place.data, place.config)
         corrald('--set-aside', place.config)
         said = corrald('--check-config', place.config)
@@ -395,8 +394,7 @@ def kill_export(out: str, config: str) -> None:
     assert process.wait(30) == -signal.SIGKILL
     os.close(pipe)
     os.remove(unfinished)
-    with open(unfinished, 'w') as file:
-        file.write('half of it' * 100000)
+    Path(unfinished).write_text('half of it' * 100000)
 
 
 class WithDynamicFiles(ensemble.Ensemble):
@@ -404,8 +402,7 @@ class WithDynamicFiles(ensemble.Ensemble):
 
     def config_text(self, member: ensemble.Member) -> str:
         path = os.path.join(member.directory, 'zoo.cfg.dynamic.100000000')
-        with open(path, 'w') as file:
-            file.write(self.server_lines())
+        Path(path).write_text(self.server_lines())
         text: str = super().config_text(member)
         return text.replace(self.server_lines(),
                             'dynamicConfigFile=%s\n' % path)
@@ -445,8 +442,7 @@ def three(wrote: str, before: Tree, session: Dict[str, Any]) -> None:
         said = corrald('--export', out, member.config_path)
         assert '1 sessions began with Corral' in said, said
         assert sorted(os.listdir(out)) == ['1', '2', '3']
-        with open(os.path.join(out, '2', 'myid')) as file:
-            assert file.read() == '2\n'
+        assert Path(out, '2', 'myid').read_text() == '2\n'
         with Place() as place:
             corrald('--import', os.path.join(out, '3'), place.config, status=1)
             corrald('--import', os.path.join(out, '3'), '--import-log', 'none',
@@ -507,9 +503,7 @@ def damage(wrote: str) -> None:
 
 
 def look(wrote: str, place: Place) -> str:
-    done = subprocess.run([CORRALD, '--import', wrote, '--check',
-                           place.config], capture_output=True, text=True,
-                          timeout=60)
+    done = capture([CORRALD, '--import', wrote, '--check', place.config])
     assert done.returncode in (0, 1), done
     return done.stdout + done.stderr
 
@@ -527,8 +521,7 @@ def newest(directory: str, kind: str, back_by: int = 1) -> str:
 
 
 def records_end(path: str) -> int:
-    with open(path, 'rb') as file:
-        return len(file.read().rstrip(b'\0'))
+    return len(Path(path).read_bytes().rstrip(b'\0'))
 
 
 def cut_log(directory: str) -> Optional[str]:

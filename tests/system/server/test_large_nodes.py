@@ -16,6 +16,7 @@ from harness import named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, Member
+from harness.processes import capture
 from harness.programs import CORRALD
 from harness.zkwire import MARSHALLING_ERROR
 
@@ -109,10 +110,8 @@ def test_an_import_names_what_nobody_could_read() -> None:
             with open(config, 'w') as file:
                 file.write('clientPort=2181\ndataDir=%s/data\n%s' % (
                     place, lines))
-            said = subprocess.run([CORRALD, '--import', out, '--import-log',
-                                   'none', config], capture_output=True,
-                                  text=True, timeout=60)
-            assert said.returncode == status, said
+            said = capture([CORRALD, '--import', out, '--import-log', 'none',
+                            config], status=status)
             assert ('/a has 16777216 bytes' in said.stderr) == bool(status)
 
 

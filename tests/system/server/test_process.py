@@ -6,6 +6,7 @@ import os
 import signal
 import subprocess
 import time
+from pathlib import Path
 from typing import Iterator
 
 from harness import named_tests
@@ -34,8 +35,7 @@ def case_fixture() -> Iterator[None]:
 
 def log_of(name: str = LOG) -> str:
     try:
-        with open(os.path.join(server.directory, name)) as log:
-            return log.read()
+        return Path(server.directory, name).read_text()
     except FileNotFoundError:
         return ''
 
@@ -52,8 +52,7 @@ def test_no_process_is_left_dead() -> None:
     children = '/proc/%d/task/%d/children' % (server.pid, server.pid)
 
     def none_left() -> bool:
-        with open(children) as text:
-            return text.read() == ''
+        return Path(children).read_text() == ''
 
     wait_for(none_left, 'the dead children to go')
 

@@ -4,7 +4,6 @@
 zoo_multi() in Apache's C client ignores the error in the reply's header, and
 aborts the process if the reply has no body."""
 
-import subprocess
 from typing import List
 
 from harness import dropin, libcorral, named_tests, zkwire
@@ -12,6 +11,7 @@ from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 from harness.libcorral import BAD_ARGUMENTS, MARSHALLING_ERROR, OK
+from harness.processes import capture
 from harness.zkwire import NOT_READ_ONLY
 
 SET_DATA = 2
@@ -22,8 +22,7 @@ def check_codes(hosts: str, multis: List[str], codes: List[int]) -> None:
     dropin.need(dropin.APACHE_HEADERS + '/zookeeper/zookeeper.h')
     with dropin.Program(['rejected_multi.c'], dropin.APACHE_HEADERS,
                         flags=['-DTHREADED']) as program:
-        done = subprocess.run([program.path, hosts, *multis], text=True,
-                              capture_output=True, timeout=60)
+        done = capture([program.path, hosts, *multis])
     assert done.returncode == 0, done
     equal(done.stdout.splitlines(), ['%d %d' % (code, code) for code in codes])
 

@@ -11,12 +11,14 @@ import socket
 import subprocess
 import tempfile
 import typing
+from pathlib import Path
 
 from harness import SOURCE, named_tests
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble
 from harness.notify_socket import Manager
+from harness.processes import capture
 from harness.programs import CORRALD
 
 UNIT = os.path.join(SOURCE, 'contrib', 'systemd', 'corral.service.in')
@@ -50,8 +52,7 @@ def test_a_manager_that_was_busy_hears_all() -> None:
         log = os.path.join(manager.place.name, 'log')
 
         def reloaded() -> bool:
-            with open(log) as lines:
-                return 'event=reloaded' in lines.read()
+            return 'event=reloaded' in Path(log).read_text()
 
         fill()
         with CorralServer(env=manager.env, args=['--log-file', log]) as server:
@@ -89,10 +90,8 @@ def test_systemd_takes_the_unit() -> None:
         for command in (['verify', '--man=no'],
                         # Its exposure: at most 2.0 of 10.
                         ['security', '--offline=true', '--threshold=20']):
-            done = subprocess.run(['systemd-analyze', *command, path],
-                                  stdout=subprocess.PIPE, text=True,
-                                  stderr=subprocess.STDOUT, timeout=60)
-            assert done.returncode == 0, done.stdout
+            done = capture(['systemd-analyze', *command, path], status=0,
+                           merge=True)
             assert command[0] != 'verify' or not done.stdout, done.stdout
 
 
@@ -108,8 +107,7 @@ def test_it_leaves_ports_to_zookeeper() -> None:
         os.mkdir(wants)
 
         def starts(lines: str, *more: str) -> typing.Tuple[bool, str]:
-            with open(path, 'w') as out:
-                out.write('dataDir=%s\n%s\n' % (place, lines))
+            Path(path).write_text('dataDir=%s\n%s\n' % (place, lines))
             done = subprocess.run(
                 ['unshare', '--mount', *more, 'sh', '-c',
                  'mount --bind "$0" /etc/systemd/system && exec "$@"', place,
@@ -203,10 +201,9 @@ def test_a_pod_with_a_misspelt_number_begins_nothing() -> None:
                                      ('corral-0', '"3"', 'REPLICAS'),
                                      ('corral-0', '0', 'REPLICAS'),
                                      ('corral-x2x9f', '3', 'StatefulSet')):
-            done = subprocess.run(
-                ['sh', script, 'start'], capture_output=True, text=True,
-                env=dict(os.environ, POD=pod, REPLICAS=replicas, DATA=data,
-                         SERVICE='pods', SUPER_DIGEST='x'), timeout=60)
+            done = capture(['sh', script, 'start'], env=dict(
+                os.environ, POD=pod, REPLICAS=replicas, DATA=data,
+                SERVICE='pods', SUPER_DIGEST='x'))
             assert done.returncode == 2 and named in done.stderr, done
         assert os.listdir(data) == []
 

@@ -6,7 +6,6 @@ import resource
 import signal
 import socket
 import struct
-import subprocess
 import tempfile
 import threading
 
@@ -16,6 +15,7 @@ from harness import named_tests, zkwire
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.kazoo_client import Kazoo
+from harness.processes import capture
 from harness.programs import CORRALD
 
 OPEN_ACL = struct.pack(">ii", 1, 31) + b"\0\0\0\5world\0\0\0\6anyone"
@@ -156,9 +156,7 @@ def test_ends_cleanly_at_any_moment():
 
 
 def run_to_the_end(args):
-    done = subprocess.run([CORRALD] + args, timeout=20,
-                          stdin=subprocess.DEVNULL, capture_output=True,
-                          text=True)
+    done = capture([CORRALD] + args)
     return done.returncode, done.stdout, done.stderr
 
 
