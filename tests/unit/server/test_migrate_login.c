@@ -44,7 +44,7 @@ TestSuite(migrate_login, .init = begin, .fini = end);
 
 static void refused(const char *path, const char *why)
 {
-    struct link link = {.fd = -1, .stop_fd = -1};
+    struct link link = {.stream.fd = -1, .stop_fd = -1};
     char said[sizeof(link.why)];
 
     (void)snprintf(said, sizeof(said), "SASL: migrateFrom.passwordFile: %s",
