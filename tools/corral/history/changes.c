@@ -1,4 +1,5 @@
-/* Prints changes, and the differences that they made. */
+/* Prints history entries and the differences in data and ACLs between two
+ * states of a znode. */
 #include "tools/corral/history/changes.h"
 
 #include <inttypes.h>
@@ -61,8 +62,9 @@ void cli_put_change(const struct cli *cli, const struct corral_entry *entry)
 
 struct patch {
     const struct cli *cli;
-    const char *label; /* before each line */
-    /* The texts differ in their last newline: it is shown as \n. */
+    const char *label; /* Prefix printed before each line. */
+    /* If only one of the two texts ends with a newline, points to the end of
+     * that text, so that its final newline is printed as \n. Otherwise NULL. */
     const uint8_t *shown_end;
 };
 
@@ -143,8 +145,9 @@ static void put_values(const struct cli *cli, const struct corral_entry *from,
     }
 }
 
-/* Writes a line for each entry. The open ACL of a node that comes or goes is
- * not worth one. */
+/* Appends the entry's ACL to text, one line per ACL entry. Omits the open ACL
+ * of a znode that was created or deleted (other is NULL), because it carries no
+ * information. */
 static void write_acl(struct buf *text, const struct corral_entry *entry,
                       const struct corral_entry *other)
 {

@@ -1,4 +1,5 @@
-/* Changes of nodes as text for people: in log, diff, undo and revert. */
+/* Formats znode changes as human-readable text for the log, diff, undo and
+ * revert commands. */
 #ifndef CORRAL_TOOLS_CORRAL_HISTORY_CHANGES_H
 #define CORRAL_TOOLS_CORRAL_HISTORY_CHANGES_H
 
@@ -6,11 +7,13 @@
 
 #include "tools/corral/cli.h"
 
-/* Prints a line: when, the zxid, what, the path, and who if that is known. */
+/* Prints one line with the time, zxid, kind and path of a change, followed by
+ * its author if known. */
 void cli_put_change(const struct cli *cli, const struct corral_entry *entry);
-/* Prints indented lines with - and + for what differs in the data and the ACL.
- * NULL: the node is not there. differs: the bits of enum corral_differs to
- * show. */
+/* Prints the differences in data and ACL between two states of a znode as
+ * indented lines marked with - and +. from or to is NULL if the znode does not
+ * exist in that state. differs is a mask of enum corral_differs that selects
+ * what to print. */
 void cli_put_patch(const struct cli *cli, const struct corral_entry *from,
                    const struct corral_entry *to, int differs);
 

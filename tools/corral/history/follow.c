@@ -1,4 +1,6 @@
-/* corral follow: prints the feed, through new sessions, too. */
+/* Implements "corral follow", which subscribes to the change feed of a subtree
+ * and prints each change. If the session expires, the subscription resumes in a
+ * new session. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -27,11 +29,13 @@ struct following {
     struct cli *cli;
     const char *path;
     struct corral_follower *follower;
-    const char *untried; /* the rest of the hosts */
+    /* Suffix of the host list that has not been tried yet. */
+    const char *untried;
     bool once, was_stale;
-    int64_t left;                 /* changes until it ends */
-    char id[CORRAL_FEED_ID_SIZE]; /* the last one printed; "": none */
-    bool at_id;                   /* nothing was printed after it */
+    int64_t left; /* Number of changes to print before exiting. */
+    /* Resume token of the last printed event that had one, or "". */
+    char id[CORRAL_FEED_ID_SIZE];
+    bool at_id; /* True if no entry was printed after the event in id. */
 };
 
 /* ---- output -------------------------------------------------------------- */
@@ -53,7 +57,8 @@ static void put_entry(const struct cli *cli, const struct corral_entry *entry)
     (void)putchar(' ');
     cli_put_name(cli, entry->path);
     if (removes) {
-        /* Its last value would look like a new one. */
+        /* Omit the last value of a deleted znode, which would look like a new
+         * value. */
     } else if ((entry->flags & CORRAL_ENTRY_FORGOTTEN) != 0) {
         cli_put(cli, CLI_DIM, " (forgotten)");
     } else if ((entry->flags & CORRAL_ENTRY_NOT_RECORDED) != 0) {
@@ -95,9 +100,10 @@ static void put_event(struct following *following,
     }
 }
 
-/* ---- following ----------------------------------------------------------- */
+/* ---- subscription -------------------------------------------------------- */
 
-/* Continues on a new client, which the caller has opened. */
+/* Resumes the subscription on a new client that the caller has opened. Returns
+ * the exit status. */
 static int go_on(struct following *following, struct corral *client)
 {
     struct corral_follower *ended = following->follower;
@@ -111,15 +117,16 @@ static int go_on(struct following *following, struct corral *client)
     return cli_fail(following->cli, code, "follow", following->path);
 }
 
-/* A gap is one server's own, so each server is asked before a place counts as
- * too old. Connects cli->client to the next one. False: none is left. */
+/* Connects cli->client to the next untried server. Returns false if none is
+ * left. Each server has its own history gaps, so a cursor is reported as too
+ * old only after every server has rejected it. */
 static bool try_next_server(struct following *following)
 {
     struct cli *cli = following->cli;
     const char *all = cli->hosts;
     bool connected = false;
 
-    /* The shell's session must stay. */
+    /* Do not switch servers in the shell, whose session must stay open. */
     if (cli->shell || strchr(all, ',') == NULL) {
         return false;
     }
@@ -164,7 +171,9 @@ static int fail(struct following *following,
     return cli_fail_as(following->cli, end->code, text, following->path);
 }
 
-/* Ends only behind a transaction, so that it can go on there. */
+/* Counts the event and returns true if the command should exit. The command
+ * exits only at the end of a transaction, so that a later run can resume from
+ * there. */
 static bool is_done(struct following *following,
                     const struct corral_feed_event *event)
 {

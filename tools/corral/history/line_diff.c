@@ -1,13 +1,14 @@
-/* Finds the longest common subsequence of the lines between the first and the
- * last change. */
+/* Computes a line diff. Skips the common prefix and suffix of the two texts and
+ * finds the longest common subsequence (LCS) of the remaining lines. */
 #include "tools/corral/history/line_diff.h"
 
 #include <string.h>
 
 #include "base/mem.h"
 
-#define AROUND 2 /* unchanged lines that are shown beside changed ones */
-/* Of pairs of lines. Above it, all lines in between count as changed. */
+#define AROUND 2 /* Unchanged context lines shown around each change. */
+/* Maximum number of cells in the LCS table. If more are needed, all lines
+ * between the common prefix and suffix are reported as changed. */
 #define TABLE_MAX ((size_t)4 << 20)
 
 struct text {
@@ -41,8 +42,10 @@ static struct text split(struct slice bytes)
     return text;
 }
 
-/* At i * (columns + 1) + j: how many lines a[i...] and b[j...] have in common,
- * which is at most the root of TABLE_MAX. Gives; NULL: too large. */
+/* Builds the LCS table. The cell at i * (columns + 1) + j holds the LCS length
+ * of a[i...] and b[j...], which is at most the square root of TABLE_MAX.
+ * Returns NULL if the table would be too large. The caller must free the
+ * result. */
 static uint16_t *make_table(const struct slice *a, size_t rows,
                             const struct slice *b, size_t columns)
 {

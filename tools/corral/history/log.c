@@ -1,4 +1,6 @@
-/* log, log --forget, diff: what has changed, and who did it. */
+/* Implements "corral log", which lists changes and their authors, "corral log
+ * --forget", which redacts old values, and "corral diff", which compares two
+ * points in time. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -15,7 +17,7 @@
 #include "tools/corral/text.h"
 
 #define LINES_AT_TERMINAL 50
-#define LOOK_MS 5000 /* for a question that only leads to a warning */
+#define LOOK_MS 5000 /* Timeout of the query in warn_if_unknown(). */
 
 enum {
     OPTION_SINCE = CLI_OPTION_LAST,
@@ -80,7 +82,9 @@ static void put_forgotten(const struct cli *cli, const struct reports *reports)
     }
 }
 
-/* Servers forget any path, so a misspelt one would leave the secret. */
+/* Warns if the path neither exists nor appears in the history. Servers accept a
+ * redaction for any path, so a misspelled path would silently leave the secret
+ * in place. */
 static void warn_if_unknown(struct cli *cli, const char *path, bool recursive)
 {
     struct corral_history_options options = {
@@ -161,7 +165,8 @@ struct listing {
     struct cli_history history;
     struct corral_history_options options;
     struct corral_page *page;
-    int64_t lines_max; /* 0: all */
+    /* Maximum number of changes to print, or 0 for no limit. */
+    int64_t lines_max;
     int64_t lines;
     bool cut, gap, hides_who;
 };
@@ -192,7 +197,7 @@ static int read_log_options(struct cli *cli, const struct cli_args *args,
     options->flags =
         (cli_has(args, 'p') ? CORRAL_HISTORY_VALUES : 0) |
         (cli_has(args, OPTION_DELETED) ? CORRAL_HISTORY_ONLY_DELETED : 0);
-    /* One more shows whether there are more. */
+    /* Request one extra entry to detect whether the output is truncated. */
     options->limit = log->lines_max > 0 && log->lines_max < INT32_MAX
                          ? (int)log->lines_max + 1
                          : 0;
@@ -280,7 +285,9 @@ static void put_entry(struct listing *log, const struct corral_entry *entry)
     corral_page_free(state);
 }
 
-/* Servers write /zookeeper/config without a session. */
+/* Returns true if the server withheld the entry's author from this client.
+ * Changes to /zookeeper/config are excluded because servers write that znode
+ * without a session. */
 static bool hides_who(const struct corral_entry *entry)
 {
     return entry->kind != CORRAL_ENTRY_GAP && entry->session == 0 &&
@@ -288,7 +295,8 @@ static bool hides_who(const struct corral_entry *entry)
            strcmp(entry->path, "/zookeeper/config") != 0;
 }
 
-/* log->page is the first one. */
+/* Prints log->page, which must hold the first page, and then fetches and prints
+ * the remaining pages. Returns the exit status. */
 static int put_pages(struct listing *log)
 {
     struct corral_page page = *log->page;
@@ -396,7 +404,8 @@ struct comparing {
 static struct corral_page compare(struct corral *client, void *arg)
 {
     struct comparing *job = arg;
-    /* Hashes are compared, and not printed. */
+    /* Request exact ACLs so that password hashes are compared. The hashes are
+     * not printed. */
     const struct corral_diff_options options = {.from_moment = job->from.kind,
                                                 .from_at = job->from.at,
                                                 .to_moment = job->to.kind,

@@ -1,4 +1,5 @@
-/* Finds a server whose history has a moment, and reads nodes as they were. */
+/* Finds a server whose history covers a given point in time, and reads znodes
+ * as they were at that time. */
 #include "tools/corral/history/read_at.h"
 
 #include <corral/revert.h>
@@ -13,7 +14,7 @@
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
-/* ---- moments ------------------------------------------------------------- */
+/* ---- points in time ------------------------------------------------------ */
 
 int cli_moment_option(struct cli *cli, const struct cli_args *args, int id,
                       struct moment *moment)
@@ -56,7 +57,9 @@ struct corral_page cli_page_ask(struct corral *client, const char *path,
                                 const struct corral_history_options *options,
                                 struct corral_page **page)
 {
-    struct corral_page *last = *page; /* options may point into it */
+    /* Free the previous page only after the call, because options may point
+     * into it. */
+    struct corral_page *last = *page;
     int code = corral_history_wait(client, path, options, page);
 
     corral_page_free(last);
@@ -70,7 +73,8 @@ static bool others_may_know(int code)
            code == CORRAL_UNIMPLEMENTED;
 }
 
-/* Names the stretches without a gap. */
+/* Appends the zxid ranges that a server's history covers, merging adjacent
+ * chapters (history segments) into one range. */
 static void put_chapters(struct buf *text, const struct corral_page *page)
 {
     const struct corral_chapter *chapters = page->chapters;
@@ -90,7 +94,8 @@ static void put_chapters(struct buf *text, const struct corral_page *page)
     }
 }
 
-/* Adds what a server's history has in place of the answer. */
+/* Appends the address of a server that could not answer the query, followed by
+ * the ranges that its history covers or by its error. */
 static void put_reach(struct buf *text, const struct cli_history *history,
                       const struct corral_page *refusal)
 {
@@ -114,7 +119,8 @@ static void put_reach(struct buf *text, const struct cli_history *history,
     corral_page_free(asked);
 }
 
-/* An error of the sync comes again with the question, if it matters. */
+/* Syncs with the leader and runs the query on the given client. A sync error is
+ * ignored, because the query fails with the same error if it matters. */
 static struct corral_page attempt_at(struct cli_history *history,
                                      struct corral *client)
 {
@@ -123,8 +129,10 @@ static struct corral_page attempt_at(struct cli_history *history,
     return history->attempt(client, history->arg);
 }
 
-/* Returns the first answer that another server would give as well, or else the
- * code that describes all refusals best. Adds those to reach. */
+/* Runs the query on the other servers in turn. Returns the first result that
+ * does not depend on which server was queried. If there is none, returns a page
+ * with the code that best describes all failures. Appends a description of each
+ * failure to reach. */
 static struct corral_page ask_others(struct cli *cli,
                                      struct cli_history *history, int code,
                                      struct buf *reach)
@@ -134,8 +142,9 @@ static struct corral_page ask_others(struct cli *cli,
     char first[300];
 
     corral_server(history->client, first, sizeof(first));
-    (void)cli_servers_ask(cli,
-                          &servers); /* we have connected with its options */
+    /* This cannot fail on invalid options, because the client has already
+     * connected with them. */
+    (void)cli_servers_ask(cli, &servers);
     for (size_t i = 0; i < servers.count - servers.newcomers; i++) {
         const struct server *server = &servers.items[i];
         char *hosts;
@@ -239,7 +248,9 @@ static struct corral_history_options state_of(const struct cli_past *past)
                                            .flags = CORRAL_HISTORY_VALUES};
 }
 
-/* A missing node is an answer, which comes after the notice of the moment. */
+/* Resolves the point in time to a zxid and reads the znode at that zxid. A
+ * missing znode is not an error here, because the caller reports it after
+ * printing the resolved zxid. */
 static struct corral_page read_node(struct corral *client, void *arg)
 {
     struct cli_past *past = arg;

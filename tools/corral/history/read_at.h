@@ -1,5 +1,6 @@
-/* What the commands on the history share: moments, the search for a server that
- * knows them, and nodes as they were for --at. */
+/* Provides the helpers shared by commands that read the history. They parse
+ * points in time, find a server whose history covers the requested time, and
+ * read historical znodes for the --at option. */
 #ifndef CORRAL_TOOLS_CORRAL_HISTORY_READ_AT_H
 #define CORRAL_TOOLS_CORRAL_HISTORY_READ_AT_H
 
@@ -9,56 +10,66 @@
 #include "client-lib/history/moment_text.h"
 #include "tools/corral/cli.h"
 
-/* How to become the superuser, for the end of a message. */
+/* Hint appended to error messages that explains how to authenticate as the
+ * superuser. */
 #define CLI_AS_OPERATOR \
     "on a server's machine, --auth-file DATADIR/operator.auth"
 
-/* Reads an option; the present without it. CLI_USAGE: the error was reported.
- */
+/* Parses the option id as a point in time, which defaults to the present.
+ * Returns CLI_OK, or CLI_USAGE after reporting an error. */
 int cli_moment_option(struct cli *cli, const struct cli_args *args, int id,
                       struct moment *moment);
-/* Says on stderr which zxid a moment meant, unless that is plain. notes: of the
- * answer. */
+/* Prints to stderr the zxid to which a point in time was resolved, unless that
+ * is obvious. notes holds the flags from the server's reply. */
 void cli_moment_notice(const struct cli *cli, const struct moment *moment,
                        int64_t zxid, int notes);
 
-/* A question to the history. The caller fills the first fields. */
+/* A history query that can be retried on other servers. The caller sets what,
+ * path, attempt and arg. */
 struct cli_history {
-    const char *what, *path; /* for errors */
-    /* Asks one server. Of what it returns only code, reason and chapters count;
-     * they must live until the next call. */
+    const char *what, *path; /* Command name and path for error messages. */
+    /* Runs the query on one server. Only the code, reason and chapters of the
+     * returned page are used, and they must remain valid until the next
+     * call. */
     struct corral_page (*attempt)(struct corral *client, void *arg);
     void *arg;
-    struct corral *client;      /* of the server that has answered */
-    struct server_client other; /* if that is not cli->client's */
+    struct corral *client; /* Client connected to the server that replied. */
+    struct server_client other; /* Owns client if it is not cli->client. */
 };
-/* Asks the server of this run and, if its history lacks the answer, the other
- * members. Gives the exit status; an error was reported. */
+/* Runs the query on the current server and, if its history cannot answer it, on
+ * the other servers of the ensemble. Reports any error and returns the exit
+ * status. */
 int cli_history_ask(struct cli *cli, struct cli_history *history);
-/* Reports a later page that has failed. Gives the exit status. */
+/* Reports the error in page, if any, such as a failure to fetch a subsequent
+ * page. Returns the exit status. */
 int cli_history_fail(const struct cli *cli, const struct cli_history *history,
                      const struct corral_page *page);
 void cli_history_finish(struct cli_history *history);
-/* As corral_history_wait(), but *page is freed before, and a refused call gives
- * a result, too. It lives as long as *page. */
+/* Fetches a page with corral_history_wait(), stores it in *page and frees the
+ * previous *page. Returns a shallow copy that is valid as long as *page, or an
+ * empty page with the error code if the call produced none. */
 struct corral_page cli_page_ask(struct corral *client, const char *path,
                                 const struct corral_history_options *options,
                                 struct corral_page **page);
 
-/* A node at the moment of --at. */
+/* A znode as it was at the point in time given by --at. */
 struct cli_past {
     struct cli_history history;
     struct moment moment;
     int64_t zxid;
     int notes;
     struct corral_page *page;
-    const struct corral_entry *node; /* with its data; NULL after an error */
+    /* The znode with its data, or NULL after an error. */
+    const struct corral_entry *node;
 };
-/* Gives the exit status; an error was reported. Finish it in any case. */
+/* Reads the znode at path as of the --at option. Reports any error and returns
+ * the exit status. The caller must call cli_past_finish() even after an
+ * error. */
 int cli_past_open(struct cli *cli, const struct cli_args *args,
                   const char *path, struct cli_past *past);
-/* Visits the node and those down to depth, parents first. flags: of enum
- * corral_history_flag. Gives the exit status. */
+/* Parameters of cli_past_walk(), which visits the historical znode and its
+ * descendants down to depth, parents first, and returns the exit status. flags
+ * is a mask of enum corral_history_flag. */
 struct cli_past_walk {
     int depth, flags;
     void (*visit)(void *arg, const struct corral_entry *node);
@@ -66,11 +77,13 @@ struct cli_past_walk {
 };
 int cli_past_walk(struct cli *cli, const struct cli_past *past,
                   const struct cli_past_walk *walk);
-/* Adds "zxid" and "clock_went_back"; nothing if past is NULL. */
+/* cli_past_json() adds the fields "zxid" and "clock_went_back" to json. It does
+ * nothing if past is NULL. */
 struct json;
 void cli_past_json(const struct cli_past *past, struct json *json);
 void cli_past_finish(struct cli_past *past);
-/* Why the entry has no value, or NULL if it has. Static text. */
+/* Returns a static string that explains why the entry's value is unavailable,
+ * or NULL if the value is available. */
 const char *cli_value_missing(const struct corral_entry *entry);
 
 #endif

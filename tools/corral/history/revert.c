@@ -1,4 +1,5 @@
-/* undo, revert: show a plan, ask, and apply it. */
+/* Implements "corral undo" and "corral revert". Both build a plan of changes
+ * from the history, print it, ask for confirmation and apply it. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -39,7 +40,9 @@ struct planning {
     struct corral_plan *plan;
 };
 
-/* A refused plan is an answer: it is shown before the reason. */
+/* Builds the plan on one server. A rejected plan that has steps is treated as a
+ * success here, so that its steps are printed before the reason for the
+ * rejection. */
 static struct corral_page make_plan(struct corral *client, void *arg)
 {
     struct planning *job = arg;
@@ -127,7 +130,8 @@ static size_t count_staying(const struct corral_plan *plan, enum corral_why why)
     return count;
 }
 
-/* For a plan whose first lines have left the screen. */
+/* Prints how many znodes are left unchanged for each reason. This summary is
+ * for long plans whose first lines have scrolled off the screen. */
 static void put_staying(const struct corral_plan *plan)
 {
     static const enum corral_why whys[] = {
@@ -186,9 +190,10 @@ static void put_plan(const struct planning *job)
     (void)fflush(stdout);
 }
 
-/* ---- other ways ---------------------------------------------------------- */
+/* ---- suggested alternatives ---------------------------------------------- */
 
-/* The deepest path that all old nodes and values are at or below. Gives. */
+/* Returns the deepest common ancestor of the znodes that the plan restores. The
+ * caller must free the result. */
 static char *top_of(const struct corral_plan *plan)
 {
     struct slice top = {0};
@@ -228,7 +233,9 @@ static void suggest_copy(const struct planning *job)
     mem_free(top);
 }
 
-/* The last transaction of a deleteall has only the emptied top. */
+/* Suggests "revert --deleted" if the undone transaction deleted a znode whose
+ * children were deleted earlier. The last transaction of a deleteall contains
+ * only the emptied root of the subtree. */
 static void suggest_deleted(const struct planning *job)
 {
     const struct corral_plan *plan = job->plan;
@@ -253,7 +260,8 @@ static void suggest(const struct planning *job)
     const struct corral_plan *plan = job->plan;
 
     suggest_deleted(job);
-    /* The search for a deletion passes over nodes that are hidden. */
+    /* Warn that the plan may be incomplete, because the search for a deletion
+     * skips znodes that this client cannot read. */
     if ((job->options.kind == CORRAL_PLAN_UNDELETE && plan->cause != NULL &&
          plan->cause->session == 0 &&
          (plan->cause->flags & CORRAL_ENTRY_BY_SERVER) == 0) ||
@@ -270,7 +278,7 @@ static void suggest(const struct planning *job)
     }
 }
 
-/* ---- applying it --------------------------------------------------------- */
+/* ---- applying the plan --------------------------------------------------- */
 
 static int fail_plan(const struct planning *job)
 {
@@ -295,7 +303,8 @@ static int fail_plan(const struct planning *job)
                            plan->steps[i].path);
         }
     }
-    /* The library cannot quote a path for a shell. */
+    /* Print the suggested command here, because the library cannot quote a path
+     * for the shell. */
     if (strstr(plan->reason, "PATH | corral import") != NULL &&
         !job->cli->json) {
         suggest_copy(job);
@@ -337,7 +346,7 @@ static int apply(struct planning *job)
     struct cli *cli = job->cli;
     int code = corral_plan_apply_wait(job->history.client, job->plan);
 
-    if (job->plan->code != code) { /* it was not sent */
+    if (job->plan->code != code) { /* The plan was not sent to the server. */
         return cli_fail(cli, code, job->history.what, job->history.path);
     }
     if (cli->json) {
@@ -362,7 +371,9 @@ static int show_and_apply(struct planning *job)
             cli, &(struct moment){job->options.moment, job->options.at},
             plan->zxid, plan->notes);
     }
-    if (!cli->json || !at_once) { /* JSON has the plan with its outcome */
+    /* With --json and --yes, the plan is printed later, together with its
+     * outcome. */
+    if (!cli->json || !at_once) {
         put_plan(job);
     }
     if (!cli->json) {
