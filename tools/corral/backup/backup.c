@@ -1,5 +1,5 @@
-/* backup: copies the whole tree of a running ensemble into a file; verifies
- * such a file. */
+/* Implements "corral backup", which copies the whole tree of a running ensemble
+ * to a file, and "corral backup verify", which checks such a file. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,14 +15,14 @@
 
 enum {
     OPTION_RATE = CLI_OPTION_LAST,
-    TRIES = 5, /* when a leader changes meanwhile */
+    TRIES = 5, /* Maximum attempts if the leader changes during the backup. */
     MEGABYTE = 1000000,
     RATE_DEFAULT = 20, /* MB/s */
 };
 
 struct backup {
     struct corral *client;
-    int64_t rate; /* bytes a second; 0: any */
+    int64_t rate; /* Rate limit in bytes per second, or 0 for none. */
     FILE *file;
     uint64_t bytes;
 };
@@ -45,7 +45,9 @@ static void slow_down(const struct backup *backup, int64_t began_ms)
     }
 }
 
-/* Frees part. *code: of the client. */
+/* Writes part and all subsequent parts of the backup to the file, and frees
+ * part. Returns the exit status for local errors, and stores the client's
+ * result code in *code. */
 static int copy_parts(struct cli *cli, struct backup *backup,
                       struct corral_result *part, int *code)
 {
@@ -107,13 +109,16 @@ int cli_backup_failed(struct cli *cli, int code, const char *what)
     }
 }
 
-/* again: the file can be written from its start a second time. */
+/* Writes the backup, restarting it after a connection loss or timeout. again is
+ * true if the file can be truncated and rewritten. Otherwise, a restart is
+ * possible only while nothing has been written. */
 static int copy(struct cli *cli, struct backup *backup, bool again)
 {
     for (int tries = 1;; tries++) {
         struct corral_result *part = NULL;
-        /* A backup has all that its client has seen, and so what was
-         * acknowledged to anybody before the command. */
+        /* A backup includes everything that its client has seen. Sync first, so
+         * that it includes every write that was acknowledged to any client
+         * before the command started. */
         int code = corral_sync_wait(backup->client, "/");
         int status = CLI_OK;
 
@@ -151,7 +156,8 @@ int cli_backup(struct cli *cli, const struct cli_args *args)
     struct whole_file file;
     int status;
 
-    /* Its owner's alone: passwords are in it. */
+    /* Make the file accessible only to its owner, because it contains
+     * passwords. */
     status = whole_file_begin(cli, args->words[0], 0600, &file);
     if (status != CLI_OK) {
         return status;

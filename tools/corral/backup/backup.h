@@ -1,4 +1,5 @@
-/* Copies of the whole tree: backup.c and restore.c. */
+/* Declares the commands that back up and restore the whole tree (backup.c and
+ * restore.c), and the log replay for point-in-time recovery (replay.c). */
 #ifndef CORRAL_TOOLS_CORRAL_BACKUP_BACKUP_H
 #define CORRAL_TOOLS_CORRAL_BACKUP_BACKUP_H
 
@@ -10,7 +11,8 @@ extern const struct cli_option cli_restore_options[];
 int cli_backup(struct cli *cli, const struct cli_args *args);
 int cli_backup_verify(struct cli *cli, const struct cli_args *args);
 int cli_restore(struct cli *cli, const struct cli_args *args);
-/* What both say of a code; what: "backup". Gives the exit status. */
+/* Reports a client error code for the command named by what ("backup" or
+ * "restore"). Returns the exit status. */
 int cli_backup_failed(struct cli *cli, int code, const char *what);
 
 /* ---- replay.c */
@@ -18,16 +20,19 @@ int cli_backup_failed(struct cli *cli, int code, const char *what);
 struct backup_file;
 struct tree;
 
-/* Where a restore is to end: with this zxid, or before the first transaction
- * that is later than this time. */
+/* The target of a point-in-time restore. Replay stops after the transaction
+ * with this zxid, or before the first transaction that is later than this
+ * time. */
 struct replay_end {
-    uint64_t zxid;   /* 0: by time */
-    int64_t time_ms; /* since 1970 */
+    uint64_t zxid;   /* Target zxid, or 0 to use time_ms. */
+    int64_t time_ms; /* Target time in milliseconds since the Unix epoch. */
 };
-/* A zxid or a time, as moment_parse() reads them. */
+/* Parses a zxid or a time in the syntax of moment_parse(). Returns false if
+ * text is neither. */
 bool replay_end_parse(const char *text, struct replay_end *end);
-/* The backup's tree with what the archive has behind it, up to the end. Gives.
- * An error was reported: its exit status, and *tree is NULL. */
+/* Loads the backup's tree and replays the archived transactions that follow it,
+ * up to end. The caller must destroy *tree. On failure, reports the error, sets
+ * *tree to NULL and returns the exit status. */
 int replay(struct cli *cli, struct backup_file *file, const char *archive,
            const struct replay_end *end, struct tree **tree);
 

@@ -1,4 +1,4 @@
-/* Reads files of backups. */
+/* Reads and validates backup files and archived log files. */
 #include "tools/corral/backup/backup_file.h"
 
 #include <errno.h>
@@ -9,7 +9,8 @@
 #include "proto/txn.h"
 #include "tools/corral/output.h"
 
-/* A damaged length must not decide how much is allocated. */
+/* Maximum bytes per read. Reading in chunks prevents a corrupt length field
+ * from causing a huge allocation. */
 #define PIECE ((size_t)1 << 20)
 
 int backup_file_damaged(const struct cli *cli, const struct backup_file *file,
@@ -102,7 +103,7 @@ static int count_tree_record(const struct record_entry *entry,
         case 's':
             contents->sessions++;
             return record_get_session(entry, &session);
-        default: /* of a later release */
+        default: /* Ignore record types added by later releases. */
             return 0;
     }
 }
@@ -146,7 +147,9 @@ static int count_records(const struct cli *cli, struct backup_file *file,
     return err == 0 ? CLI_OK : backup_file_damaged(cli, file, "not a record");
 }
 
-/* Of all records. */
+/* Returns true if the records read from a tree backup match the zxid in its
+ * header and the counts in its marker record. Always returns true for a log
+ * file. */
 static bool is_whole(const struct backup_file *file)
 {
     const struct backup_contents *contents = &file->contents;
@@ -198,7 +201,8 @@ int backup_file_next(const struct cli *cli, struct backup_file *file,
 void backup_file_close(struct backup_file *file)
 {
     if (file->file != NULL && file->file != stdin) {
-        (void)fclose(file->file); /* it was only read */
+        /* Errors can be ignored because the file was only read. */
+        (void)fclose(file->file);
     }
     buf_finish(&file->block);
     file->file = NULL;

@@ -1,5 +1,5 @@
-/* Reads files of backups, block by block, checks all that is in them, and says
- * where they are damaged. */
+/* Reads a backup file block by block, validates its checksums and records, and
+ * reports the byte range of any corruption. */
 #ifndef CORRAL_TOOLS_CORRAL_BACKUP_BACKUP_FILE_H
 #define CORRAL_TOOLS_CORRAL_BACKUP_BACKUP_FILE_H
 
@@ -9,34 +9,36 @@
 #include "proto/record.h"
 #include "tools/corral/cli.h"
 
-/* What was read so far. */
+/* Summary of the records that have been read so far. */
 struct backup_contents {
     struct marker_record marker;
-    uint64_t znodes, ephemerals; /* these are among those */
+    uint64_t znodes, ephemerals; /* The znodes count includes ephemerals. */
     uint64_t sessions, transactions;
-    zxid_t last; /* of the transactions */
+    zxid_t last; /* The zxid of the last transaction read. */
 };
 
 struct backup_file {
-    const char *name; /* for errors; borrowed */
+    const char *name; /* File name for error messages; not owned. */
     FILE *file;
     struct backup_head head;
     struct backup_chain chain;
-    uint64_t offset; /* of the next block */
+    uint64_t offset; /* File offset of the data in block. */
     struct buf block;
     struct backup_contents contents;
 };
 
-/* Opens a file ("-": stdin) and reads its head. An error was reported: its exit
- * status. */
+/* Opens a backup file ("-" means stdin) and reads its header. Reports any error
+ * and returns the exit status. */
 int backup_file_open(const struct cli *cli, const char *name,
                      struct backup_file *file);
-/* The next records, until the next call; empty at the end. An error likewise.
- */
+/* Reads the next block and points *records at its records, which remain valid
+ * until the next call. *records is empty at the end of the file. Reports any
+ * error and returns the exit status. */
 int backup_file_next(const struct cli *cli, struct backup_file *file,
                      struct slice *records);
 void backup_file_close(struct backup_file *file);
-/* Reports damage in the last block. */
+/* Reports that the most recently read block is corrupt. Returns the exit
+ * status. */
 int backup_file_damaged(const struct cli *cli, const struct backup_file *file,
                         const char *why);
 

@@ -25,7 +25,8 @@ struct export
     FILE *file;
     bool no_acl;
     uint64_t nodes;
-    char *masked; /* the first node whose ACL is incomplete, or NULL */
+    /* Path of the first znode whose ACL has masked passwords, or NULL. */
+    char *masked;
 };
 
 #define NO_ACL_OPTION \
@@ -83,7 +84,8 @@ static void note_fence(const struct cli *cli, struct slice path)
                (int)min_size(path.len, 512), (const char *)path.ptr);
 }
 
-/* Only the superuser learns of them. */
+/* Warns that the fences (subtree ACLs) that affect path are not exported. Only
+ * the superuser can list fences, so other users get no warning. */
 static void note_fences(struct cli *cli, const char *path)
 {
     struct fence_list list = {0};
@@ -104,7 +106,8 @@ struct past_export {
     const struct cli *cli;
     struct export *export;
     bool without_system;
-    char *left_out; /* the last such node, with all below it; or NULL */
+    /* Root of the last subtree omitted for lack of a value, or NULL. */
+    char *left_out;
     int status;
 };
 
@@ -120,7 +123,8 @@ static void write_past_node(void *arg, const struct corral_entry *node)
     if ((node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
         job->status = cli_fail(job->cli, CORRAL_NO_AUTH, "export", node->path);
     } else if (cli_value_missing(node) != NULL) {
-        /* Nobody can get the value, and the other nodes are still needed. */
+        /* Skip this subtree without failing, because no user can recover the
+         * value and the other znodes are still needed. */
         (void)cli_error(job->cli, CLI_OK,
                         "export: %.512s and all below it are left out: %s",
                         node->path, cli_value_missing(node));
@@ -241,7 +245,7 @@ static void write_record(struct export *export,
     write_line(export, node);
 }
 
-/* Of one block. */
+/* Exports the znodes at or below root from the records of one backup block. */
 static int write_records(const struct cli *cli, struct export *export,
                          const char *root, struct slice records,
                          struct arena *arena)
@@ -276,7 +280,8 @@ static int write_records(const struct cli *cli, struct export *export,
     return err == ERR_NOT_FOUND ? 0 : err;
 }
 
-/* A backup has parents before their children. */
+/* Exports a subtree from a backup. No sorting is needed, because a backup
+ * stores parents before their children. */
 static int export_backup(struct cli *cli, struct backup_file *backup,
                          const struct cli_args *args, FILE *file)
 {
@@ -296,7 +301,7 @@ static int export_backup(struct cli *cli, struct backup_file *backup,
         }
     } while (status == CLI_OK && records.len > 0);
     arena_destroy(arena);
-    mem_free(export.masked); /* a backup hides no password */
+    mem_free(export.masked); /* Passwords in a backup are never masked. */
     if (status == CLI_OK && export.nodes == 0) {
         status =
             cli_error_about(cli, CLI_NO_NODE,

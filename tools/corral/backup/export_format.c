@@ -1,4 +1,4 @@
-/* Lines of an export. Pure. */
+/* Parses the JSON lines of an export file. This module performs no I/O. */
 #include "tools/corral/backup/export_format.h"
 
 #include <string.h>
@@ -55,7 +55,8 @@ static void parse(struct copy_node *node, struct buf *why)
     cJSON *json = node->json;
     const char *reason = NULL;
 
-    if (has(json, "error")) { /* of GET /v1/export */
+    /* GET /v1/export writes such a line when it fails. */
+    if (has(json, "error")) {
         reason = "the export had ended with this error";
     } else if (has(json, EXPORT_MARK)) {
         reason = input_check(json, EXPORT_MARK " root", "", why)

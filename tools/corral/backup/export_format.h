@@ -1,4 +1,6 @@
-/* What export writes and import reads. */
+/* Parses the format that export writes and import reads. An export has one JSON
+ * object per line: a header with the root path, one line per znode, and a
+ * trailer with the number of znodes. */
 #ifndef CORRAL_TOOLS_CORRAL_BACKUP_EXPORT_FORMAT_H
 #define CORRAL_TOOLS_CORRAL_BACKUP_EXPORT_FORMAT_H
 
@@ -7,19 +9,23 @@
 #include "base/buf.h"
 #include "tools/corral/cli.h"
 
-/* A parsed line. Zeroed: empty. */
+/* One parsed line of an export. A zeroed struct is empty. */
 struct copy_node {
-    cJSON *json;      /* the texts point into it */
-    const char *path; /* as in the file; NULL in the first and the last line */
-    const char *root; /* of the first line */
-    int64_t nodes;    /* of the last line; -1 elsewhere */
-    int64_t sequence; /* number of the next sequential child; -1: unknown */
+    cJSON *json; /* Parsed JSON, which owns the strings below. */
+    /* Path as written in the file; NULL in the header and trailer. */
+    const char *path;
+    const char *root; /* Root path of the export; set only in the header. */
+    int64_t nodes;    /* Number of znodes in the trailer; -1 in other lines. */
+    /* Number of the next sequential child, or -1 if unknown. */
+    int64_t sequence;
     bool ephemeral;
     const void *data;
     size_t len;
-    struct corral_acl_list acl; /* count 0: open */
+    /* The znode's ACL; an empty list means the open ACL. */
+    struct corral_acl_list acl;
 };
-/* 0 or ERR_MALFORMED, and why says what is wrong. */
+/* Parses one line into node, which the caller must release with copy_finish().
+ * Returns 0, or ERR_MALFORMED after appending the reason to why. */
 int copy_parse(const char *line, size_t len, struct copy_node *node,
                struct buf *why);
 void copy_finish(struct copy_node *node);

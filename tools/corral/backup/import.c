@@ -1,4 +1,6 @@
-/* import: creates nodes from an export or from handwritten lines. */
+/* Implements "corral import", which creates znodes from an export or from
+ * handwritten JSON lines. A first pass validates the file, and a second pass
+ * creates the znodes. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -65,7 +67,8 @@ static int bad_line(const struct import *import, const char *reason)
                      import->line, reason);
 }
 
-/* The last line has the number of nodes, so an incomplete file is noticed. */
+/* Compares the znode count in the trailer with the number of znodes read, to
+ * detect an incomplete file. */
 static int check_count(struct import *import, int64_t nodes)
 {
     import->ended = true;
@@ -79,7 +82,8 @@ static int check_count(struct import *import, int64_t nodes)
                      import->line, nodes, import->nodes);
 }
 
-/* Checks that apply to every line. *take: a node to create. */
+/* Validates a line against the preceding lines. Sets *take to true if the line
+ * describes a znode. */
 static int check_line(struct import *import, const struct copy_node *line,
                       bool *take)
 {
@@ -100,7 +104,8 @@ static int check_line(struct import *import, const struct copy_node *line,
         return check_count(import, line->nodes);
     }
     if (import->root == NULL) {
-        /* A part of an export, or written by hand. */
+        /* The file has no header, so it is a partial export or was written by
+         * hand. */
         import->headless = true;
         import->root = mem_copy_text(import->to == NULL ? "/" : line->path);
     }
@@ -111,7 +116,8 @@ static int check_line(struct import *import, const struct copy_node *line,
                                       "which --to moves"
                                     : "a path that is not below the root");
     }
-    /* A moved subtree has another parent than in the file. */
+    /* With --to, the root of the subtree gets a different parent, so do not
+     * count it as a child of its original parent. */
     is_top = import->to != NULL && strcmp(line->path, import->root) == 0;
     copy_parents_see(&import->parents, line->path, line->sequence,
                      !line->ephemeral && !is_top);
@@ -162,7 +168,7 @@ static int each_line(struct import *import, FILE *file, line_fn *fn)
         }
         status = check_line(import, &line, &take);
         if (status == CLI_OK && take) {
-            status = fn(import, &line); /* takes it */
+            status = fn(import, &line); /* fn takes ownership of line. */
         } else {
             copy_finish(&line);
         }
@@ -180,7 +186,7 @@ static int each_line(struct import *import, FILE *file, line_fn *fn)
     return status == CLI_OK ? check_end(import) : status;
 }
 
-/* All of the file is checked before anything changes. */
+/* Validates the whole file before anything is changed, and then rewinds it. */
 static int check_file(struct import *import, FILE *file)
 {
     int status = each_line(import, file, only_check);
@@ -239,7 +245,7 @@ static bool is_at_begin(FILE *file)
            ftell(file) == 0;
 }
 
-/* A file without a name, which ends with the process. */
+/* Opens an unlinked temporary file, which disappears when the process exits. */
 static FILE *open_temporary(void)
 {
     const char *place = getenv("TMPDIR");
@@ -258,8 +264,8 @@ static FILE *open_temporary(void)
     return file;
 }
 
-/* The file, or a copy of what comes through a pipe, which can be read only
- * once. NULL: reported. */
+/* Opens the input so that it can be read twice. Input from a pipe is first
+ * copied to a temporary file. Returns NULL after reporting an error. */
 static FILE *open_twice(const struct cli *cli, const char *name)
 {
     FILE *from = cli_open(cli, name), *copy;

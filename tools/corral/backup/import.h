@@ -8,55 +8,66 @@
 #include "tools/corral/backup/parents.h"
 #include "tools/corral/pipeline.h"
 
-/* A node whose requests are under way. Owns its line. */
+/* A znode whose requests are in flight. It owns its parsed line. */
 struct import_node {
     struct import *import;
     struct import_node *next;
     struct copy_node line;
     char *path;
     size_t bytes;
-    int32_t version;                   /* of the node to overwrite; -1: any */
-    const struct corral_acl_list *acl; /* the ACL to create it with */
-    bool acl_last; /* the line's ACL is set after the children exist */
+    int32_t version; /* Expected version when overwriting, or -1 for any. */
+    const struct corral_acl_list *acl; /* ACL to use in the create request. */
+    /* True if the ACL from the file is set only after the children exist. */
+    bool acl_last;
 };
 
 struct import {
     struct cli *cli;
     struct corral *client;
-    const char *to; /* NULL: the path in the file */
+    /* Destination root (--to), or NULL to keep the paths in the file. */
+    const char *to;
     bool skip, overwrite, no_acl;
-    bool renumber, keep_numbers;      /* when counters are too far apart */
-    char *root;                       /* the exported path */
-    bool headless;                    /* the file has no first line */
-    bool ended;                       /* the last line was read */
-    uint64_t line, nodes, ephemerals; /* lines and nodes read */
-    uint64_t created, skipped, overwritten; /* counted on the client's thread */
-    char *made; /* the last path whose parents were created */
+    /* Options for sequence counters that would take too long to advance. */
+    bool renumber, keep_numbers;
+    char *root;    /* Root path of the exported subtree. */
+    bool headless; /* True if the file has no header line. */
+    bool ended;    /* True once the trailer line has been read. */
+    /* Numbers of lines, znodes and ephemeral znodes read so far. */
+    uint64_t line, nodes, ephemerals;
+    /* Result counters, updated on the client's thread. */
+    uint64_t created, skipped, overwritten;
+    char *made; /* Last path whose ancestors were created. */
     struct copy_parents parents;
     bool parents_checked;
     struct import_acls *acls;
-    struct import_node
-        *late; /* created, ACL still to be set; under the pipe's mutex */
+    /* List of created znodes whose ACL must still be set. Protected by the
+     * pipeline's mutex. */
+    struct import_node *late;
     struct cli_pipe pipe;
 };
 
-/* Takes line and requests its node. Any status but CLI_OK ends the reading. The
- * pipe reports a failure that it has seen. */
+/* Sends the request that creates the znode, taking ownership of line. The
+ * caller must stop reading on any status other than CLI_OK. Failed requests are
+ * reported by the pipeline. */
 int import_node_make(struct import *import, struct copy_node *line);
 void import_node_free(struct import_node *node);
-/* The path that a path of the file gets. Gives. */
+/* Maps a path in the file to its destination path, applying --to and
+ * --renumber. The caller must free the result. */
 char *import_path(const struct import *import, const char *path);
 
-/* Checks, before anything is changed, how many creates the parents' counters
- * need. CLI_USAGE: too many. */
+/* Checks, before anything is changed, how many creates are needed to advance
+ * the parents' sequence counters. Returns CLI_USAGE if a parent needs too
+ * many. */
 int import_check_parents(struct import *import);
-/* The ACL to create a node with: its own or, if that would keep us from
- * creating its children, one for us only; then acl_last is set. NULL: reported,
- * see *status. */
+/* Returns the ACL with which to create a znode. If the znode's own ACL would
+ * prevent this client from creating its children, returns a temporary ACL that
+ * allows only this client, and sets node->acl_last. On failure, reports the
+ * error, sets *status and returns NULL. */
 const struct corral_acl_list *import_acl(struct import *import,
                                          struct import_node *node, int *status);
-/* After all nodes exist: brings their counters to the old values and sets the
- * ACLs that had to wait. status: the result so far. */
+/* Advances the parents' sequence counters to their exported values and sets the
+ * deferred ACLs. Call this function after all znodes exist. status is the exit
+ * status so far, and the updated status is returned. */
 int import_finish_parents(struct import *import, int status);
 
 #endif

@@ -1,13 +1,13 @@
-/* Creates the nodes of an import, many requests at once. Servers execute them
- * in order, so parents exist before their children. */
+/* Creates the znodes of an import with pipelined requests. The server executes
+ * them in order, so parents exist before their children. */
 #include <string.h>
 
 #include "base/mem.h"
 #include "tools/corral/backup/import.h"
 #include "tools/corral/text.h"
 
-/* For the file's first node, and others whose parents have no line in the
- * file. */
+/* Creates the missing ancestors of path. This is needed for the first znode in
+ * the file and for other znodes whose parents are not in the file. */
 static int make_parent(struct import *import, const char *path)
 {
     if (import->made != NULL && cli_path_is_below(path, import->made)) {
@@ -43,7 +43,7 @@ static void finish_node(struct import_node *node, int code)
     struct cli_pipe *pipe = &node->import->pipe;
 
     if (code == CORRAL_NO_NODE || code == CORRAL_BAD_ARGUMENTS) {
-        /* Its children would fail as well. */
+        /* Stop the import, because the znode's children would fail as well. */
         (void)pthread_mutex_lock(&pipe->mutex);
         pipe->stop = true;
         (void)pthread_mutex_unlock(&pipe->mutex);
@@ -92,7 +92,8 @@ static void take_data_set(void *arg, const struct corral_result *result)
     take_written(node, code);
 }
 
-/* Handles a refused create, which may be no failure. */
+/* Handles the result of a create. An existing znode is not an error if it is to
+ * be skipped or overwritten. */
 static void take_refusal(struct import_node *node, int code)
 {
     struct import *import = node->import;
@@ -101,7 +102,8 @@ static void take_refusal(struct import_node *node, int code)
     bool write = import->overwrite;
 
     if (is_root && !import->overwrite && !import->skip) {
-        /* This node always exists. It may be written if nobody else has. */
+        /* The root always exists. Write it only if its version shows that it
+         * has never been written. */
         write = node->line.len > 0 || node->line.acl.count > 0;
         node->version = 0;
     }
@@ -119,8 +121,8 @@ static void take_refusal(struct import_node *node, int code)
     finish_node(node, code);
 }
 
-/* Without the create permission the error does not say whether the node exists:
- * look. */
+/* Handles the reply to the exists request that follows a create rejected with
+ * CORRAL_NO_AUTH. That error does not reveal whether the znode exists. */
 static void take_looked(void *arg, const struct corral_result *result)
 {
     struct import_node *node = arg;

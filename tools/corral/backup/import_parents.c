@@ -1,7 +1,6 @@
-/* Completes the parents of an import when their children exist.
- *
- * They get the old counter for sequential children, and an ACL that would have
- * kept us from creating them. */
+/* Completes the parent znodes of an import after their children exist. It
+ * restores each parent's sequence counter, and sets any ACL that was deferred
+ * because it would have prevented the import from creating the children. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,14 +10,18 @@
 #include "tools/corral/backup/import.h"
 #include "tools/corral/text.h"
 
-#define TRIED_NAME "corral-import" /* of temporary nodes */
-#define REQUEST_SIZE 32768         /* any server takes it */
-#define REQUEST_COST (1U << 20)    /* of the pipe's window: a few run at once */
-#define OPS_SIZE 100 /* of a create and a delete, but for their paths */
+#define TRIED_NAME "corral-import" /* Name of temporary znodes. */
+/* Request size in bytes that every server accepts. */
+#define REQUEST_SIZE 32768
+/* Share of the pipeline's window charged per request, so that only a few are in
+ * flight. */
+#define REQUEST_COST (1U << 20)
+/* Bytes in a create plus a delete, excluding their paths. */
+#define OPS_SIZE 100
 
 /* ---- ACLs ---------------------------------------------------------------- */
 
-/* An ACL of the file, and whether it allows us to create children. */
+/* Caches whether an ACL from the file allows this client to create children. */
 struct known_acl {
     struct map_link link;
     bool lets_us;
@@ -26,20 +29,23 @@ struct known_acl {
 };
 
 struct import_acls {
-    struct map known; /* by text */
+    struct map known; /* Maps the text of an ACL to its struct known_acl. */
     struct corral_acl_list ours;
     struct corral_acl item;
-    struct corral_result *whoami; /* that item points into */
+    /* The whoami reply, which owns the strings in item. */
+    struct corral_result *whoami;
 };
 
-/* path with another last part. Gives. */
+/* Returns path with its last component replaced by name, which must start with
+ * a slash. The caller must free the result. */
 static char *beside(const char *path, const char *name)
 {
     return text_printf("%.*s%s", (int)(strrchr(path, '/') - path), path, name);
 }
 
-/* Tries the ACL in a multi that always fails: its last operation expects a
- * version that no new node has. */
+/* Returns true if the ACL allows this client to create, delete and read. Tests
+ * the ACL in a multi that changes nothing: it always fails, because its last
+ * operation expects a version that a new znode cannot have. */
 static bool permits_create(const struct import *import, const char *path,
                            const struct corral_acl_list *acl)
 {
@@ -47,10 +53,11 @@ static bool permits_create(const struct import *import, const char *path,
     char *child = beside(path, "/" TRIED_NAME "/" TRIED_NAME);
     struct corral_result *result = NULL;
     const struct corral_op ops[] = {
+        /* A check operation requires the read permission. */
         {.type = CORRAL_OP_CREATE, .path = node, .create.acl = acl},
         {.type = CORRAL_OP_CREATE, .path = child},
         {.type = CORRAL_OP_DELETE, .path = child, .version = -1},
-        {.type = CORRAL_OP_CHECK, .path = node, .version = -1}, /* reads */
+        {.type = CORRAL_OP_CHECK, .path = node, .version = -1},
         {.type = CORRAL_OP_DELETE, .path = node, .version = 7},
     };
     bool let = true;
@@ -91,8 +98,8 @@ static struct known_acl *know_acl(struct import *import, const char *path,
     return MAP_ENTRY(link, struct known_acl, link);
 }
 
-/* Finds an ACL for us, by our credentials or the address that the server sees.
- * False: there is none. */
+/* Builds an ACL that allows only this client, based on its credentials or on
+ * its address as the server sees it. Returns false if neither is available. */
 static bool find_ours(struct import *import)
 {
     struct import_acls *acls = import->acls;
@@ -128,7 +135,7 @@ const struct corral_acl_list *import_acl(struct import *import,
         return &corral_acl_open;
     }
     if (copy_parents_find(&import->parents, node->line.path) == NULL) {
-        return acl; /* without children */
+        return acl; /* The znode has no children to create. */
     }
     if (import->acls == NULL) {
         import->acls = MEM_NEW(struct import_acls);
@@ -148,8 +155,8 @@ const struct corral_acl_list *import_acl(struct import *import,
     return &import->acls->ours;
 }
 
-/* One after the other, because they are few. They are set even after a
- * failure. */
+/* Sets the deferred ACLs, even if the import has failed. The requests are not
+ * pipelined because there are few of them. */
 static int set_late_acls(struct import *import, int status)
 {
     struct import_node *node;
@@ -194,9 +201,9 @@ static void forget_acls(struct import *import)
     import->acls = NULL;
 }
 
-/* ---- counts -------------------------------------------------------------- */
+/* ---- sequence counters --------------------------------------------------- */
 
-/* A parent whose counter is requested. */
+/* Context of a request that reads a parent's sequence counter. */
 struct look {
     struct cli_pipe *pipe;
     struct copy_parent *parent;
@@ -210,10 +217,11 @@ static void take_stat(void *arg, const struct corral_result *result)
 
     if (code == CORRAL_OK) {
         look->parent->present = next_sequence(result->stat);
-    } else if (code == CORRAL_NO_NODE) { /* not created */
+    } else if (code == CORRAL_NO_NODE) { /* The parent has not been created. */
         look->parent->present = 0;
         code = CORRAL_OK;
-    } else if (code == CORRAL_NO_AUTH) { /* somebody else's node: leave it */
+    } else if (code == CORRAL_NO_AUTH) {
+        /* The znode belongs to another user, so leave its counter unchanged. */
         look->parent->present = INT64_MAX;
         code = CORRAL_OK;
     }
@@ -222,8 +230,8 @@ static void take_stat(void *arg, const struct corral_result *result)
     mem_free(look);
 }
 
-/* Requests the counters of all parents that need more creates than the file's
- * nodes. */
+/* Reads the current sequence counter of each parent whose target value will not
+ * be reached just by creating its children. */
 static int read_parents(struct import *import)
 {
     struct copy_parent *parent = NULL;
@@ -306,8 +314,8 @@ static void take_lifted(void *arg, const struct corral_result *result)
     cli_pipe_answered(lift->pipe, result->code, lift->path, REQUEST_COST);
 }
 
-/* Creates and deletes one node as often as needed, many times in each
- * request. */
+/* Advances a parent's sequence counter to its target value by repeatedly
+ * creating and deleting a temporary child, with many pairs in each multi. */
 static int lift_count(struct import *import, struct copy_parent *parent)
 {
     int64_t missing = copy_parent_goal(parent) - parent->present;

@@ -1,4 +1,5 @@
-/* The parents in an import's file, and their children's numbers. */
+/* Tracks the parent znodes in an import file and the sequence numbers of their
+ * children. */
 #include "tools/corral/backup/parents.h"
 
 #include <inttypes.h>
@@ -9,8 +10,8 @@
 #include "base/mem.h"
 
 #define DIGITS 10
-/* The most children in an export that were created after it had read their
- * parent. */
+/* Maximum number of children in an export that are assumed to have been created
+ * after the export read their parent's counter. */
 #define LATE_CREATES 1000000
 /* The maximum length of a sequence number. No counter grows this large, so
  * longer numbers are timestamps or other IDs. */
@@ -110,7 +111,8 @@ static struct copy_parent *find_or_add(struct copy_parents *parents,
     return parent;
 }
 
-/* "/" of "/a". */
+/* Returns the part of path before slash, or "/" if slash is its first
+ * character. */
 static struct slice parent_of(const char *path, const char *slash)
 {
     return slice_make(path, slash == path ? 1 : (size_t)(slash - path));

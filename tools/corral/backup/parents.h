@@ -1,8 +1,10 @@
-/* The parents in an import's file and the counters of their sequential nodes.
+/* Tracks the parent znodes in an import file and their sequence counters.
  *
- * A server counts the creates below a node and names sequential nodes by that
- * count; no request can set it. So an import brings a new parent's count to the
- * old value by creating nodes, or gives its children lower numbers. Pure. */
+ * A server counts the creates below each znode and uses that counter to name
+ * sequential znodes. No request can set the counter. An import therefore either
+ * advances a new parent's counter to its old value by creating znodes, or gives
+ * the children lower numbers. This module only computes the values and performs
+ * no I/O. */
 #ifndef CORRAL_TOOLS_CORRAL_BACKUP_PARENTS_H
 #define CORRAL_TOOLS_CORRAL_BACKUP_PARENTS_H
 
@@ -10,27 +12,34 @@
 
 #include "base/map.h"
 
-/* The most creates for one parent: they take a minute on Corral, ten on
- * ZooKeeper, and a gigabyte of log. */
+/* Maximum number of creates used to advance one parent's counter. This many
+ * take a minute on Corral or ten on ZooKeeper, and write a gigabyte of log. */
 #define PARENT_CREATES_MAX INT64_C(10000000)
 
 struct copy_parent {
     struct map_link link;
-    int64_t next;         /* next number by the parent's line; -1: unknown */
-    int64_t highest;      /* highest number of a child in the file; -1: none */
-    int64_t highest_seen; /* like highest, but including user-chosen numbers */
-    int64_t children;     /* in the file, without ephemeral nodes */
-    int64_t present;      /* on the server; set by import_parents.c */
-    /* The numbers of all its children, if they may be needed. */
+    /* Next sequence number recorded in the file, or -1 if unknown. */
+    int64_t next;
+    /* Highest generated sequence number of a child in the file, or -1. */
+    int64_t highest;
+    /* Highest number of a child, including user-chosen numbers. */
+    int64_t highest_seen;
+    int64_t children; /* Number of non-ephemeral children in the file. */
+    /* Current counter on the server; set by import_parents.c. */
+    int64_t present;
+    /* Sequence numbers of all children, collected only if they may be
+     * renumbered. */
     int64_t *numbers;
     size_t numbers_count, numbers_capacity;
-    bool renumbered; /* children get their index in numbers as number */
-    char path[];     /* as in the file */
+    /* True if each child's new number is its index in numbers. */
+    bool renumbered;
+    char path[]; /* Path as written in the file. */
 };
 
 struct copy_parents {
-    struct map map;    /* by path */
-    bool keep_numbers; /* for copy_parent_renumber() */
+    struct map map; /* Maps a path to its struct copy_parent. */
+    /* Whether to collect numbers for copy_parent_renumber(). */
+    bool keep_numbers;
 };
 
 /* Returns the number at the end of name if a server could have generated it
@@ -40,8 +49,9 @@ int64_t copy_number_of(const char *name);
 
 void copy_parents_init(struct copy_parents *parents);
 void copy_parents_finish(struct copy_parents *parents);
-/* Adds a line of the file; next as in copy_parent. is_child: the import creates
- * its parent. Seeing a line again changes only the counts of children: see
+/* Records one znode from the file. next is its next sequence number, or -1 if
+ * unknown. is_child is true if the znode counts as a child of its parent in the
+ * file. Recording a znode again changes only the child counts; see
  * copy_parents_again(). */
 void copy_parents_see(struct copy_parents *parents, const char *path,
                       int64_t next, bool is_child);
@@ -51,21 +61,26 @@ void copy_parents_unwrap(struct copy_parents *parents);
 /* Returns true if a child's number is too high for the recorded counter, and it
  * is unknown whether the counter has wrapped or a user chose the number. */
 bool copy_parent_may_have_wrapped(const struct copy_parent *parent);
-/* The file is read a second time. Numbers are not collected again. */
+/* Resets the child counts for the second pass over the file. Sequence numbers
+ * are not collected again. */
 void copy_parents_again(struct copy_parents *parents);
 struct copy_parent *copy_parents_find(const struct copy_parents *parents,
                                       const char *path);
-/* In the order of the file; NULL after the last. */
+/* Returns the parent after the given one in file order, or the first if parent
+ * is NULL. Returns NULL after the last. */
 struct copy_parent *copy_parents_next(const struct copy_parents *parents,
                                       const struct copy_parent *parent);
 
-/* The least value that its count must get; 0: any will do. */
+/* Returns the minimum value that the parent's sequence counter must reach, or 0
+ * if any value is acceptable. */
 int64_t copy_parent_goal(const struct copy_parent *parent);
-/* True: that takes too many creates. */
+/* Returns true if advancing the parent's counter to its target would take more
+ * than PARENT_CREATES_MAX creates. */
 bool copy_parent_is_far(const struct copy_parent *parent);
-/* Numbers its children from 0, in their order. */
+/* Renumbers the parent's sequential children from 0, preserving their order. */
 void copy_parent_renumber(struct copy_parent *parent);
-/* path with the new numbers of its nodes. Gives. */
+/* Returns a copy of path in which renumbered znodes have their new numbers. The
+ * caller must free the result. */
 char *copy_parents_rename(const struct copy_parents *parents, const char *path);
 
 #endif

@@ -1,5 +1,5 @@
-/* restore --at: builds the tree of a backup, and does again what the archive
- * has behind it. */
+/* Implements point-in-time recovery for "corral restore --at". Loads the tree
+ * from a backup and replays the later transactions from the log archive. */
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -18,7 +18,7 @@
 #include "tools/corral/output.h"
 #include "znode/tree.h"
 
-/* A file of the archive: log.FIRST-LAST. */
+/* The zxid range of an archive file, which is named log.FIRST-LAST. */
 struct piece {
     zxid_t first, last;
 };
@@ -30,9 +30,12 @@ struct replay {
     const struct replay_end *end;
     struct tree *tree;
     struct arena *arena;
-    zxid_t zxid;     /* of the tree */
-    int64_t time_ms; /* of its last transaction; 0: the backup's */
-    char *foreign;   /* the first file of another ensemble since the last own */
+    zxid_t zxid; /* Last zxid applied to the tree. */
+    /* Time of the last replayed transaction, or 0 if there is none. */
+    int64_t time_ms;
+    /* Name of the first file from another ensemble since the last file from the
+     * backup's ensemble, or NULL. */
+    char *foreign;
     bool reached;
 };
 
@@ -75,7 +78,8 @@ static int load(struct replay *replay, struct backup_file *file)
     return CLI_OK;
 }
 
-/* The longest one of those that begin at the same place comes first. */
+/* Orders archive files by their first zxid. Among files with the same first
+ * zxid, the longest comes first. */
 static int by_first(const void *a, const void *b)
 {
     const struct piece *left = a;
@@ -151,8 +155,9 @@ static int take_records(struct replay *replay, const struct backup_file *file,
                : backup_file_damaged(replay->cli, file, "not a record");
 }
 
-/* After corrald --new-ensemble an archive has files of two ensembles for the
- * same zxids. Takes the name. */
+/* Notes that a file from another ensemble was skipped, taking ownership of
+ * name. After corrald --new-ensemble, an archive can contain files from two
+ * ensembles for the same zxids. */
 static void pass_over(struct replay *replay, char *name)
 {
     if (replay->foreign == NULL) {

@@ -1,5 +1,6 @@
-/* restore: puts the tree of a backup in the place of the ensemble's. The leader
- * takes all of it first, and then replaces the old tree in one step. */
+/* Implements "corral restore", which replaces the ensemble's tree with the tree
+ * in a backup. The leader first receives the entire new tree and then replaces
+ * the old tree atomically. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -23,25 +24,32 @@
 #define CONFIG_PATH "/zookeeper/config"
 
 enum {
-    PIECE = 128 * 1024,  /* of records, in one request */
-    LOOK_EVERY_MS = 200, /* for the ensemble with its new tree */
+    PIECE = 128 * 1024,  /* Maximum bytes of records in one request. */
+    LOOK_EVERY_MS = 200, /* Polling interval while waiting for the new tree. */
     BACK_WITHIN_MS = 600000,
     MEGABYTE = 1000000,
 };
 
 struct restore {
-    const char *hosts;     /* as they were given */
-    struct corral *client; /* of the leader */
-    bool leads;            /* it does, by its last answer */
-    bool again;            /* looks for the leader after the end: silently */
-    int64_t zxid;          /* of the new tree; 0: not known */
-    int64_t before;        /* the same of the old one */
-    char *given;           /* servers; cli->hosts is one of them */
-    struct buf members;    /* likewise */
+    const char *hosts;     /* Host list as the user specified it. */
+    struct corral *client; /* Client connected to the leader. */
+    /* True if the server's last reply said that it is the leader. */
+    bool leads;
+    /* True while searching for the leader again after the final request. Errors
+     * are then not reported. */
+    bool again;
+    /* The czxid of the new tree's config znode, or 0 if unknown. */
+    int64_t zxid;
+    int64_t before; /* The czxid of the old tree's config znode. */
+    char *given;    /* Copy of hosts, into which cli->hosts may point. */
+    /* Hosts from /zookeeper/config, into which cli->hosts may point. */
+    struct buf members;
     struct buf piece;
     uint64_t bytes;
-    uint64_t znodes, ephemerals; /* these are among those, and are left out */
-    struct fence_list fences;    /* of the old tree */
+    /* Numbers of znodes read, and of the ephemerals among them, which are not
+     * restored. */
+    uint64_t znodes, ephemerals;
+    struct fence_list fences; /* Fences (subtree ACLs) of the old tree. */
     bool brings_fences;
     struct cli_progress progress;
 };
@@ -80,7 +88,8 @@ static int put_last_zxid(struct cli *cli, const struct cli_args *args,
     return CLI_OK;
 }
 
-/* Without --at the tree stays NULL: the file's records will do. */
+/* Builds the tree as of --at from the backup and the archive. Without --at,
+ * leaves *tree NULL, because the file's records can be sent directly. */
 static int replay_to(struct cli *cli, const struct cli_args *args,
                      struct backup_file *file, struct tree **tree)
 {
@@ -104,7 +113,9 @@ static int replay_to(struct cli *cli, const struct cli_args *args,
     return replay(cli, file, archive, &end, tree);
 }
 
-/* Gives the code. With fences only the superuser restores, and sees them. */
+/* Reads all fences (subtree ACLs) and returns the client's result code. If any
+ * fence exists, only the superuser can restore, and the superuser can list them
+ * all. */
 static int read_fences(struct cli *cli, struct fence_list *fences)
 {
     int status;
@@ -174,9 +185,8 @@ static int ask(struct cli *cli, struct restore *restore,
                                    "restore: the leader has changed, nothing "
                                    "was replaced: begin anew");
         case CORRAL_CONNECTION_LOSS:
-            return step == ZK_RESTORE_END /* it may be done: see_result() */
-                       ? CLI_OK
-                       : leader_is_gone(cli);
+            /* The restore may have succeeded; see_result() finds out. */
+            return step == ZK_RESTORE_END ? CLI_OK : leader_is_gone(cli);
         case CORRAL_QUOTA_EXCEEDED:
             return cli_error(cli, CLI_FAILED,
                              "restore: the leader's disk, or most of the "
@@ -191,8 +201,8 @@ static int ask(struct cli *cli, struct restore *restore,
     }
 }
 
-/* Asks each server alone to begin. cli->hosts points into hosts from here on.
- */
+/* Connects to each of the hosts in turn and asks it to begin the restore, until
+ * one replies as the leader. cli->hosts points into hosts afterward. */
 static int try_hosts(struct cli *cli, struct restore *restore, char *hosts,
                      bool *found)
 {
@@ -211,7 +221,8 @@ static int try_hosts(struct cli *cli, struct restore *restore, char *hosts,
         if (restore->client == NULL && cli->signal != 0) {
             return status;
         }
-        if (restore->client != NULL) { /* else another one may do */
+        /* Skip an unreachable server, since another one may be the leader. */
+        if (restore->client != NULL) {
             status = ask(cli, restore, ZK_RESTORE_BEGIN, (struct slice){0});
             if (status != CLI_OK) {
                 return status;
@@ -222,7 +233,8 @@ static int try_hosts(struct cli *cli, struct restore *restore, char *hosts,
     return CLI_OK;
 }
 
-/* Among the servers given, else among those that /zookeeper/config names. */
+/* Finds the leader and begins the restore on it. Tries the servers that the
+ * user specified first, and then those listed in /zookeeper/config. */
 static int find_leader(struct cli *cli, struct restore *restore)
 {
     const char *given = restore->hosts;
@@ -262,7 +274,8 @@ static int find_leader(struct cli *cli, struct restore *restore)
     return status;
 }
 
-/* Sessions end, and their ephemerals with them. */
+/* Appends the znode records of one block to the send buffer. Omits sessions and
+ * ephemeral znodes, because a restore closes all sessions. */
 static int take(struct restore *restore, struct slice records,
                 struct arena *arena)
 {
@@ -399,7 +412,8 @@ static bool is_dropped(struct cli *cli, struct restore *restore)
     return find_leader(cli, restore) == CLI_OK;
 }
 
-/* The numbers are those of 'backup verify'. */
+/* Prints the result of the restore. The znode counts match those of "corral
+ * backup verify". */
 static void print_restored(const struct cli *cli, const struct restore *restore,
                            int64_t zxid)
 {
@@ -414,7 +428,8 @@ static void print_restored(const struct cli *cli, const struct restore *restore,
                restore->znodes, without, (uint64_t)zxid);
 }
 
-/* The fences are the backup's now. */
+/* Warns about each enforced fence (subtree ACL) that the restore removed
+ * because the backup does not contain it. */
 static void warn_of_fences(struct cli *cli, const struct restore *restore)
 {
     const struct fence_list *before = &restore->fences;
@@ -438,16 +453,18 @@ static void warn_of_fences(struct cli *cli, const struct restore *restore)
     fence_list_finish(&now);
 }
 
-/* /zookeeper/config is made with each tree that is restored. If another server
- * leads by now, it may have kept the old one. */
+/* Waits for the ensemble and reports whether the tree was replaced. Every
+ * restore recreates /zookeeper/config, so its czxid identifies the tree. If the
+ * leader has changed, the new leader may have kept the old tree. */
 static int see_result(struct cli *cli, struct restore *restore)
 {
     int64_t end_ms = clock_monotonic_ms() + BACK_WITHIN_MS;
 
     for (;;) {
         int status;
-        /* The last request may still be on its way, when its answer was lost:
-         * a leader that begins a restore for us has dropped it. */
+        /* If the reply to the final request was lost, the request may still be
+         * in flight. A leader that lets this client begin a new restore has
+         * discarded that request. */
         bool sure = restore->zxid != 0 || is_dropped(cli, restore);
         struct corral *client = cli_root_client(cli, &status);
         int code = CORRAL_CONNECTION_LOSS;
@@ -501,7 +518,8 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
         status = find_leader(cli, &restore);
     }
     if (status == CLI_OK) {
-        (void)read_fences(cli, &restore.fences); /* for a warning only */
+        /* The fences are needed only for a warning, so ignore errors. */
+        (void)read_fences(cli, &restore.fences);
         cli_progress_begin(cli, &restore.progress);
         status = tree == NULL ? send_all(cli, &restore, &file)
                               : send_tree(cli, &restore, tree);
@@ -514,7 +532,8 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
                      ? ask(cli, &restore, ZK_RESTORE_END, (struct slice){0})
                      : leader_is_gone(cli);
     }
-    cli_client_end(cli); /* its session ends with the old tree */
+    /* The client's session does not survive the restore. */
+    cli_client_end(cli);
     cli->hosts = restore.hosts;
     if (status == CLI_OK) {
         status = see_result(cli, &restore);
