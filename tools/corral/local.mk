@@ -84,3 +84,8 @@ bashcompletiondir = $(datadir)/bash-completion/completions
 dist_bashcompletion_DATA = tools/corral/completion/corral
 EXTRA_DIST += tools/corral/README tools/corral/migrate/README \
 	tools/corral/recipes/README
+EXTRA_DIST += \
+	tools/corral/backup/README \
+	tools/corral/ensemble/README \
+	tools/corral/history/README \
+	tools/corral/nodes/README

@@ -1,4 +1,5 @@
-/* find and du: which nodes there are, and what takes the room. */
+/* Implements "corral find", which searches for znodes, and "corral du", which
+ * reports the space usage of subtrees. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,9 +15,9 @@
 #include "tools/corral/text.h"
 
 enum {
-    SHOWN = 20, /* of du, without -n */
+    SHOWN = 20, /* Default number of rows that du prints. */
     OPTION_NODES = CLI_OPTION_LAST,
-    OPTION_CONDITION /* plus an enum find_condition_id */
+    OPTION_CONDITION /* Base id to which an enum find_condition_id is added. */
 };
 
 #define CONDITION(id, name, value, type, text)          \
@@ -157,7 +158,7 @@ static int run_find(struct cli *cli, const struct cli_args *args)
 
 /* ---- du ------------------------------------------------------------------ */
 
-/* A subtree, or with --nodes a node. */
+/* The space usage of a subtree, or of a single znode with --nodes. */
 struct sum {
     struct map_link link;
     struct found_sums size;
@@ -167,10 +168,10 @@ struct sum {
 
 struct du {
     struct map by_path;
-    struct sum **items; /* in the end sorted */
+    struct sum **items; /* All rows; sorted by size before printing. */
     size_t count, capacity;
     int64_t depth;
-    int64_t shown; /* 0: all */
+    int64_t shown; /* Number of rows to print, or 0 for all. */
 };
 
 static int64_t memory_of(const struct sum *sum)
@@ -200,7 +201,8 @@ static struct sum *add_sum(struct du *du, struct slice path)
     return sum;
 }
 
-/* Adds what was found to its subtree and to those above, down to the depth. */
+/* Adds the size of a search result to each subtree that contains it, down to
+ * the requested depth. */
 static void take_sums(struct cli_search *search, const struct cli_found *found)
 {
     struct du *du = search->arg;
@@ -225,8 +227,9 @@ static void take_sums(struct cli_search *search, const struct cli_found *found)
     }
 }
 
-/* Keeps the largest nodes: when there are twice as many as wanted, half of them
- * go, and the server is asked for larger ones only. */
+/* Keeps the largest znodes. When twice the requested number has accumulated,
+ * discards the smaller half and asks the server only for znodes at least as
+ * large as those kept. */
 static void take_largest(struct cli_search *search,
                          const struct cli_found *found)
 {
@@ -296,7 +299,7 @@ static void put_sums(const struct cli *cli, const struct cli_search *search,
         cli_notice(cli, "du: %zu smaller ones are not shown (-n 0: all)",
                    du->count - count);
     }
-    /* The first one is path itself. */
+    /* Skip the first row, which is the searched path itself. */
     if (du->count > 1 && du->items[1]->size.nodes > 1) {
         cli_word_quote(&word, du->items[1]->path);
         cli_notice(cli, "du: to look into the largest: %sdu %s",
@@ -325,7 +328,8 @@ static int run_du(struct cli *cli, const struct cli_args *args)
     search.request.kinds |= nodes ? 0 : ZK_FIND_NAME_BYTES;
     map_init(&du.by_path, 0);
     status = cli_search_run(&search);
-    /* Without NO_AUTH these are not the sums of everything. */
+    /* Print the totals even if some znodes were unreadable, but not after any
+     * other error, which leaves them incomplete. */
     if (du.count > 0 && (status == CLI_OK || status == CLI_NO_AUTH)) {
         qsort(du.items, du.count, sizeof(struct sum *), compare_sums);
         put_sums(cli, &search, nodes);

@@ -1,4 +1,5 @@
-/* multi: operations from a file, one a line, all or nothing. */
+/* Implements "corral multi", which reads one operation per line from a file and
+ * executes all of them atomically. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,7 +10,7 @@
 #include "tools/corral/nodes/multi.h"
 #include "tools/corral/output.h"
 
-/* ---- reading ------------------------------------------------------------- */
+/* ---- parsing ------------------------------------------------------------- */
 
 static const struct cli_option create_options[] = {
     CLI_CREATE_OPTIONS, CLI_DATA_OPTIONS, {0}};
@@ -89,7 +90,7 @@ static int read_line(struct cli *cli, const char *text, struct multi *multi)
         mem_free(line);
         return cli_error(cli, CLI_USAGE, "%s", reason);
     }
-    if (line->words.count == 0) { /* an empty line or a comment */
+    if (line->words.count == 0) { /* Skip empty lines and comments. */
         cli_words_finish(&line->words);
         mem_free(line);
         return CLI_OK;
@@ -154,7 +155,7 @@ int multi_read(struct cli *cli, char *text, struct multi *multi)
     return CLI_OK;
 }
 
-/* ---- doing --------------------------------------------------------------- */
+/* ---- execution ----------------------------------------------------------- */
 
 static void put_part(struct cli *cli, const struct corral_op *op,
                      const struct corral_result *part)

@@ -1,11 +1,11 @@
-/* The operations of a multi, read from text. */
+/* Parses the operations of a multi request from text. */
 #ifndef CORRAL_TOOLS_CORRAL_NODES_MULTI_H
 #define CORRAL_TOOLS_CORRAL_NODES_MULTI_H
 
 #include "tools/corral/cli.h"
 #include "tools/corral/text.h"
 
-/* The memory that the ops point into. */
+/* Owns the memory that the operation parsed from one line points into. */
 struct multi_line {
     struct multi_line *next;
     struct cli_words words;
@@ -16,11 +16,12 @@ struct multi_line {
 struct multi {
     struct corral_op *ops;
     size_t count, capacity;
-    bool reads; /* all operations read; else none does */
+    bool reads; /* True if all operations are reads, false if all are writes. */
     struct multi_line *lines;
 };
 
-/* Changes text. CLI_USAGE: the error was reported, and multi is empty. */
+/* Parses text, which is modified in place, into multi. On failure, reports the
+ * error, leaves multi empty and returns CLI_USAGE. */
 int multi_read(struct cli *cli, char *text, struct multi *multi);
 void multi_finish(struct multi *multi);
 

@@ -1,4 +1,5 @@
-/* Commands on one node: create, get, set, delete, exists, stat and ACLs. */
+/* Implements the commands that operate on a single znode: create, get, set,
+ * delete, exists, stat, getacl and setacl. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -54,7 +55,8 @@ int cli_make_parents(struct cli *cli, struct corral *client, const char *path,
     return status;
 }
 
-/* Prints {"path":..., "stat":...}; as text the stat, if requested. */
+/* Prints the path and stat as a JSON object. In text mode, prints only the
+ * stat, and only if wanted is true. */
 static void put_stat_result(const struct cli *cli, const char *path,
                             const struct corral_stat *stat, bool wanted)
 {
@@ -103,7 +105,8 @@ static int create_node(struct cli *cli, const struct cli_args *args,
 
 static int run_create(struct cli *cli, const struct cli_args *args)
 {
-    /* With --file the word after the path is the ACL. */
+    /* With --file there is no data argument, so the ACL directly follows the
+     * path. */
     bool from_file = cli_has(args, 'f');
     const char *word = !from_file && args->count > 1 ? args->words[1] : NULL;
     const char *acl_text = args->count > (from_file ? 1 : 2)
@@ -138,8 +141,8 @@ static const struct cli_option get_options[] = {
     {CLI_OPTION_HEX, "hex", .help = ""},
     {CLI_OPTION_BASE64, "base64", .help = "prints the data so"},
     CLI_AT_OPTION,
-    {.id = 'x'}, /* zkCli's --hex */
-    {.id = 'b'}, /* zkCli's --base64 */
+    {.id = 'x'}, /* zkCli's spelling of --hex. */
+    {.id = 'b'}, /* zkCli's spelling of --base64. */
     {0}};
 
 static void put_data_as(const struct cli *cli, const struct cli_args *args,
@@ -164,7 +167,8 @@ static void put_data_as(const struct cli *cli, const struct cli_args *args,
     buf_finish(&out);
 }
 
-/* past: NULL for the present. */
+/* Prints the result of the get command. past is NULL unless the znode was read
+ * from the history. */
 static void put_got(const struct cli *cli, const struct cli_args *args,
                     struct slice data, const struct corral_stat *stat,
                     const struct cli_past *past)
@@ -224,7 +228,7 @@ static int run_get(struct cli *cli, const struct cli_args *args)
 static const struct cli_option set_options[] = {
     CLI_VERSION_OPTION("node"),
     CLI_STAT_OPTION,
-    {.id = 'b'}, /* zkCli's --base64 */
+    {.id = 'b'}, /* zkCli's spelling of --base64. */
     CLI_DATA_OPTIONS,
     {0}};
 static const struct cli_option version_options[] = {CLI_VERSION_OPTION("node"),

@@ -1,4 +1,5 @@
-/* Searches a subtree. */
+/* Searches a subtree on the server, or by walking it if the server does not
+ * support searches. */
 #include "tools/corral/nodes/search.h"
 
 #include <inttypes.h>
@@ -20,7 +21,8 @@ static void take(struct cli_search *search, const struct cli_found *found)
     }
 }
 
-/* Takes a node of a server that does not search. */
+/* Tests a visited znode against the search conditions. Used when the server
+ * cannot search. */
 static void take_walked(void *arg, const struct walk_node *node)
 {
     struct cli_search *search = arg;
@@ -106,7 +108,8 @@ int cli_search_run(struct cli_search *search)
              search->request.walk != 0 && !is_full(search));
     cli_progress_end(&progress);
     if (code == CORRAL_UNIMPLEMENTED) {
-        /* Apache's server also ends the connection. */
+        /* Apache ZooKeeper also closes the connection after an unknown request,
+         * so wait until the client has reconnected. */
         for (int tries = 0; tries < 3; tries++) {
             if (corral_exists_wait(cli->client, search->path, NULL, NULL) !=
                 CORRAL_CONNECTION_LOSS) {

@@ -1,15 +1,17 @@
-/* A search in a subtree, for find, du and usage. Corral's servers search
- * themselves, a page for each request; others are walked over. */
+/* Searches a subtree for the find, du and usage commands. A Corral server runs
+ * the search itself and returns one page of results per request. With other
+ * servers, the client walks the subtree. */
 #ifndef CORRAL_TOOLS_CORRAL_NODES_SEARCH_H
 #define CORRAL_TOOLS_CORRAL_NODES_SEARCH_H
 
 #include "client-lib/admin/found.h"
 #include "tools/corral/cli.h"
 
-/* A node that was found, or a subtree's sums. */
+/* One search result: a matching znode, or the totals of a subtree. */
 struct cli_found {
     const char *path;
-    int32_t kind; /* 0: not readable, and stat is NULL */
+    /* Kind of znode; 0 if it is unreadable, in which case stat is NULL. */
+    int32_t kind;
     const struct corral_stat *stat;
     struct found_sums size;
 };
@@ -19,14 +21,14 @@ struct cli_search {
     const char *what, *path;
     struct zk_find_request request;
     void (*take)(struct cli_search *search, const struct cli_found *found);
-    void *arg;     /* of take */
-    int64_t limit; /* -1: none */
-    int64_t taken; /* nodes, or subtrees */
+    void *arg;     /* Context for the take callback. */
+    int64_t limit; /* Maximum number of results, or -1 for no limit. */
+    int64_t taken; /* Number of results delivered so far. */
     int64_t visited, unreadable;
 };
 
-/* Calls take for all that is found. cli->client must be connected. Gives the
- * exit status. */
+/* Runs the search and calls search->take for each result. cli->client must be
+ * connected. Returns the exit status. */
 int cli_search_run(struct cli_search *search);
 /* Prints a notice if some nodes were not readable. */
 void cli_search_note_unreadable(const struct cli_search *search);

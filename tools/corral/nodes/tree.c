@@ -1,4 +1,5 @@
-/* Commands on many nodes: ls, tree, deleteall, count, ephemerals, sync. */
+/* Implements the commands that operate on subtrees: ls, tree, deleteall, count,
+ * ephemerals and sync. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,7 +37,8 @@ static int compare_paths(const void *a, const void *b)
     return path_text_compare(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Prints the names of a result in their order, or adds them to json. */
+/* Prints the names in a result in sorted order, or adds them to json as an
+ * array. */
 static void put_names(const struct cli *cli, const struct corral_result *result,
                       struct json *json, const char *key)
 {
@@ -50,7 +52,8 @@ static void put_names(const struct cli *cli, const struct corral_result *result,
     mem_free(names);
 }
 
-/* Prints json, or as text the stat if it is wanted. Frees json. */
+/* Completes a listing. Prints json in JSON mode, or else the stat if with_stat
+ * is true. Frees json in both cases. */
 static void end_names(const struct cli *cli, struct json *json,
                       const struct corral_stat *stat, bool with_stat)
 {
@@ -69,7 +72,7 @@ static void end_names(const struct cli *cli, struct json *json,
 
 struct past_paths {
     struct cli_paths *paths;
-    const char *unreadable; /* the first one */
+    const char *unreadable; /* Path of the first unreadable znode, or NULL. */
 };
 
 static void add_past_path(void *arg, const struct corral_entry *node)
@@ -83,8 +86,8 @@ static void add_past_path(void *arg, const struct corral_entry *node)
     }
 }
 
-/* Collects path and all below it, now or --at, in their order. Gives the exit
- * status: there may be paths after an error. */
+/* Collects the sorted paths of a subtree, either now or as of --at. Returns the
+ * exit status. paths may hold partial results after an error. */
 static int sorted_paths(struct cli *cli, const struct cli_args *args,
                         const char *path, struct cli_paths *paths)
 {
@@ -128,8 +131,8 @@ static int list_all(struct cli *cli, const struct cli_args *args,
     return status;
 }
 
-/* Prints a list that is too long for one reply, page by page. Pages are in
- * order. */
+/* Lists children that do not fit in one reply by requesting them page by page.
+ * The server returns the pages in sorted order. */
 static int list_pages(struct cli *cli, struct corral *client, const char *path,
                       bool with_stat)
 {
@@ -157,7 +160,8 @@ static int list_pages(struct cli *cli, struct corral *client, const char *path,
     mem_free(after);
     if (code != CORRAL_OK) {
         cli_json_drop(&json);
-        /* The server has no pages: report its error about the whole list. */
+        /* If the server does not support paging, report the original error that
+         * the list is too long. */
         return cli_fail(
             cli, code == CORRAL_UNIMPLEMENTED ? CORRAL_MARSHALLING_ERROR : code,
             "ls", path);
@@ -183,7 +187,8 @@ static int list_past(struct cli *cli, const struct cli_args *args,
         struct json json = cli_json_begin("path", path);
 
         json_open(&json, "children", '[');
-        for (size_t i = 1; i < paths.count; i++) { /* the first is path */
+        /* Skip the first entry, which is the parent itself. */
+        for (size_t i = 1; i < paths.count; i++) {
             put_name(cli, &json, strrchr(paths.items[i], '/') + 1);
         }
         json_close(&json, ']');
@@ -233,8 +238,8 @@ static size_t depth_of(const char *path)
     return depth;
 }
 
-/* Prints the tree with its lines. Walking the sorted paths from their end shows
- * whether a node has a later sibling. */
+/* Draws the tree with box-drawing characters. A backward pass over the sorted
+ * paths determines which znodes are the last among their siblings. */
 static void put_tree(const struct cli *cli, const struct cli_paths *paths)
 {
     size_t base = depth_of(paths->items[0]);
@@ -274,7 +279,7 @@ static void put_tree(const struct cli *cli, const struct cli_paths *paths)
     mem_free(last);
 }
 
-/* Prints nested {"name":..., "children":[...]}; paths are sorted. */
+/* Prints the sorted paths as nested {"name":..., "children":[...]} objects. */
 static void put_tree_json(const struct cli_paths *paths)
 {
     size_t base = depth_of(paths->items[0]), open = 0;
@@ -306,7 +311,8 @@ static int run_tree(struct cli *cli, const struct cli_args *args)
     struct cli_paths paths = {0};
     int status = sorted_paths(cli, args, path, &paths);
 
-    /* Unreadable nodes were reported; all others have their parents. */
+    /* Print the tree even after an error. Unreadable znodes have been reported,
+     * and the parent of every collected path is also in the list. */
     if (paths.count > 0 && cli->json) {
         put_tree_json(&paths);
     } else if (paths.count > 0) {
@@ -318,7 +324,7 @@ static int run_tree(struct cli *cli, const struct cli_args *args)
 
 /* ---- deleteall ----------------------------------------------------------- */
 
-/* -b is zkCli's batch size, which has no effect. */
+/* The -b option (zkCli's batch size) is accepted but ignored. */
 static const struct cli_option deleteall_options[] = {{'b', .value = "SIZE"},
                                                       {0}};
 

@@ -8,7 +8,7 @@
 struct walker {
     const struct cli_walk *request;
     struct walk walk;
-    struct cli_pipe pipe; /* counts the whole traversal as one request */
+    struct cli_pipe pipe; /* Tracks the whole traversal as one request. */
 };
 
 static void record(struct walker *walker, int code, const char *path)
@@ -65,7 +65,7 @@ int cli_walk(struct cli *cli, struct corral *client,
     return cli_pipe_finish(&walker.pipe);
 }
 
-/* ---- all paths ----------------------------------------------------------- */
+/* ---- collecting paths ---------------------------------------------------- */
 
 void cli_paths_add(struct cli_paths *paths, struct slice text)
 {

@@ -1,4 +1,5 @@
-/* Prints events of watches, one line each. */
+/* Implements "corral watch", and prints watch events, session state changes and
+ * group membership changes, one per line. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,7 +15,7 @@ static const struct cli_option watch_options[] = {
     {'R', "recursive", .help = "also of all nodes below"},
     {'n', "count", "EVENTS", CLI_INT, .min = 1,
      .help = "ends after as many changes"},
-    {'m', .value = "MODE"}, /* zkCli's watch mode */
+    {'m', .value = "MODE"}, /* zkCli's option for the watch mode. */
     {0}};
 
 /* ---- events: on the client's thread */
@@ -25,7 +26,8 @@ static void post_event(void *arg, const struct corral_event *event)
     struct mail mail = {
         .type = MAIL_EVENT, .code = (int)event->type, .number = event->zxid};
 
-    /* The caller that removed a watch knows about it. */
+    /* Skip watch removal events, because the caller that removed the watch
+     * already knows. */
     if (event->path != NULL && event->type < CORRAL_EVENT_DATA_WATCH_REMOVED) {
         mail.text = mem_copy_text(event->path);
         mail_send(&cli->mailbox, &mail);
@@ -161,7 +163,8 @@ static int follow(struct cli *cli, int64_t events, const char *group)
     cli_signals_take(cli);
     while (go_on && !cli_interrupted(cli)) {
         while (go_on && (mail = mail_take(&cli->mailbox)) != NULL) {
-            /* Everybody expects "connected": only a prompt prints it. */
+            /* The initial "connected" state is not queued unless the shell is
+             * interactive, so it is not printed here. */
             cli_put_mail(cli, mail);
             if (mail->type == MAIL_EVENT && events > 0) {
                 events--;
