@@ -1,4 +1,5 @@
-/* The fence commands: set, try, list and remove. */
+/* Implements "corral fence set", "try", "list" and "remove". A fence is an ACL
+ * that applies to a whole subtree, and a trial is a fence in dry-run mode. */
 #include "tools/corral/ensemble/fence.h"
 
 #include <inttypes.h>
@@ -18,7 +19,8 @@ enum { OPTION_TRIAL = CLI_OPTION_LAST };
 static const struct cli_option remove_options[] = {
     {OPTION_TRIAL, "trial", .help = "only the trial"}, {0}};
 
-/* The path as the servers know it. Gives. */
+/* Returns path prefixed with the client's chroot. The caller must free the
+ * result. */
 static char *with_chroot(const struct cli *cli, const char *path)
 {
     const char *chroot = cli_chroot(cli);
@@ -73,7 +75,8 @@ static int fail(const struct cli *cli, const struct cli_args *args, int code,
 
 /* ---- set, try, remove ---------------------------------------------------- */
 
-/* Each word behind the path has one entry or more. CLI_USAGE: reported. */
+/* Parses the arguments after the path into one ACL. Each argument holds one or
+ * more entries. Returns CLI_USAGE after reporting an error. */
 static int read_acl(const struct cli *cli, const struct cli_args *args,
                     struct cli_acl *acl)
 {
@@ -82,7 +85,8 @@ static int read_acl(const struct cli *cli, const struct cli_args *args,
 
     *acl = (struct cli_acl){0};
     for (int i = 1; i < args->count && status == CLI_OK; i++) {
-        /* Alone first: a wrong word would become a part of the next one. */
+        /* Validate each argument separately first. After joining, an invalid
+         * argument could be parsed as part of the next entry. */
         status = cli_read_fence_acl(cli, args->words[i], acl);
         for (size_t k = 0; k < acl->list.count; k++) {
             const struct corral_acl *entry = &acl->list.items[k];
@@ -138,7 +142,8 @@ static void put_change(struct cli *cli, struct corral *client, const char *path,
         return;
     }
     cli_notice(cli, "%.512s: %s", path, describe(change));
-    /* A misspelt path would leave the right one open. */
+    /* Warn if the znode does not exist, because a misspelled path would leave
+     * the intended subtree unprotected. */
     if ((change->acl.count > 0 || change->action == FENCE_ENFORCE) &&
         corral_exists_wait(client, change->path, NULL, NULL) ==
             CORRAL_NO_NODE) {
@@ -218,7 +223,7 @@ static void put_refused(const struct cli *cli, const struct listed_fence *fence)
     }
 }
 
-/* The ACL is printed as the words of 'corral fence set'. */
+/* Prints a fence with its ACL in the argument syntax of "corral fence set". */
 static void put_fence(const struct cli *cli, const char *path,
                       const struct listed_fence *fence)
 {

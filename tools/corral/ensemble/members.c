@@ -1,7 +1,9 @@
-/* Changes the members of an ensemble, one step after the other: a new server
- * takes its copy as an observer, and gets its vote when it is up to date. Each
- * command may be given again after it was ended: it goes on where things
- * stand. */
+/* Implements the commands that change an ensemble's membership, transfer
+ * leadership and finish an upgrade.
+ *
+ * Changes are made in steps: a new server first synchronizes as an observer and
+ * becomes a voter once it has caught up. An interrupted command can be run
+ * again and continues from the current state. */
 #include "tools/corral/ensemble/members.h"
 
 #include <inttypes.h>
@@ -25,17 +27,21 @@
 
 struct change {
     struct cli *cli;
-    const char *what; /* the command, for messages */
+    const char *what; /* Command name for messages. */
     struct arena *arena;
-    struct member_list list; /* as /zookeeper/config has it */
-    bool records;            /* the members have changed, or may */
-    bool absent;             /* the server to remove is no member */
-    bool again;              /* an earlier try may have done it */
-    int64_t until_ms;        /* of --wait */
-    int64_t note_ms;         /* the next notice */
+    /* Current servers according to /zookeeper/config. */
+    struct member_list list;
+    /* True if dynamic membership changes are enabled or have been made. */
+    bool records;
+    bool absent; /* True if the server to be removed is not in the ensemble. */
+    /* True if a request was retried, so an earlier attempt may have
+     * succeeded. */
+    bool again;
+    int64_t until_ms; /* Deadline from --wait. */
+    int64_t note_ms;  /* Time of the next progress notice. */
 };
 
-/* ---- what is there ---- */
+/* ---- current membership ---- */
 
 static void begin(struct cli *cli, const struct cli_args *args,
                   struct change *change)
@@ -69,7 +75,8 @@ static int read_members(struct change *change)
     if (client == NULL) {
         return status;
     }
-    /* This server may be behind: a read-only one shows only what it has. */
+    /* Sync first, because this server may lag. Ignore errors, since a read-only
+     * server cannot sync and can only return its local state. */
     (void)corral_sync_wait(client, "/");
     status = cli_fail(
         cli, corral_get_wait(client, CONFIG_PATH, NULL, cli_answer(cli)),
@@ -78,8 +85,8 @@ static int read_members(struct change *change)
         return status;
     }
     answer = cli->answer;
-    /* ZooKeeper and Corral set -1 when members are changed while servers run.
-     */
+    /* ZooKeeper and Corral set the version to -1 once the membership is
+     * dynamic. */
     change->records = answer->stat != NULL && answer->stat->version == -1;
     wrong = members_text_read(slice_make(answer->data, answer->data_len),
                               change->arena, &change->list);
@@ -88,9 +95,10 @@ static int read_members(struct change *change)
                                      change->what, CONFIG_PATH, wrong);
 }
 
-/* ---- why a reconfig was refused ---- */
+/* ---- explaining a rejected reconfig ---- */
 
-/* Takes what stands before the next comma or line's end. */
+/* Returns the trimmed text before the next comma or newline, and advances *rest
+ * past it. */
 static struct slice take_part(const char **rest)
 {
     size_t len = strcspn(*rest, ",\n");
@@ -111,7 +119,8 @@ static void put_wrong(struct slice part, const char *wrong, struct buf *why)
     buf_printf(why, "%.*s: %s", (int)part.len, (const char *)part.ptr, wrong);
 }
 
-/* The first server that does not parse. joins: it must have a client port. */
+/* Appends to why the error for the first server in the list that cannot be
+ * parsed. If joins is true, each server must also have a client port. */
 static void explain_servers(const char *servers, bool joins,
                             struct arena *arena, struct buf *why)
 {
@@ -151,8 +160,9 @@ static void explain_list(const char *members, struct arena *arena,
     }
 }
 
-/* The servers would take the last one of a number: of a line that was copied,
- * and whose number stayed, one is lost. */
+/* Servers use only the last entry for each server number. Without this check,
+ * copying a line and forgetting to change its number would silently drop a
+ * server. */
 bool cli_reconfig_doubled(const char *joining)
 {
     bool seen[SERVER_NUMBER_MAX + 1] = {false};
@@ -170,7 +180,7 @@ bool cli_reconfig_doubled(const char *joining)
         id = strtoul((const char *)number.ptr, &end, 10);
         if (equals == NULL || end == (const char *)number.ptr ||
             id > SERVER_NUMBER_MAX) {
-            continue; /* the servers refuse it */
+            continue; /* The servers will reject this entry themselves. */
         }
         if (seen[id]) {
             return true;
@@ -213,7 +223,7 @@ void cli_reconfig_explain(const struct corral_reconfig *change, int code,
     arena_destroy(arena);
 }
 
-/* ---- one step ---- */
+/* ---- membership requests ---- */
 
 static int explain(const struct change *change,
                    enum corral_members_action action, int code)
@@ -249,7 +259,8 @@ static int explain(const struct change *change,
     }
 }
 
-/* CLI_OK: try again. */
+/* Waits before a retry and periodically prints why. Returns CLI_OK if the
+ * caller should retry, or the exit status after a timeout or signal. */
 static int pause_for(struct change *change, uint64_t number, const char *why)
 {
     int64_t now_ms = clock_monotonic_ms();
@@ -269,15 +280,17 @@ static int pause_for(struct change *change, uint64_t number, const char *why)
     return CLI_OK;
 }
 
-/* Another leader, another change: what can be asked again. */
+/* Returns true if the error is transient, for example because of a leader
+ * change or a concurrent reconfiguration. */
 static bool passes(int code)
 {
     return code == CORRAL_CONNECTION_LOSS || code == CORRAL_OPERATION_TIMEOUT ||
            code == CORRAL_RECONFIG_IN_PROGRESS || code == CORRAL_SESSION_MOVED;
 }
 
-/* Asks until the servers have an answer that lasts. done: what the code of a
- * step that is done already means (a removed server: NO_NODE). */
+/* Sends a membership change and retries it until the result is final. Removing
+ * a server that is not in the ensemble succeeds and sets change->absent.
+ * Returns the exit status. */
 static int ask(struct change *change, enum corral_members_action action,
                const char *servers, uint64_t number)
 {
@@ -330,7 +343,8 @@ static int parse_number(const struct cli *cli, const char *text, uint64_t *id)
     return CLI_OK;
 }
 
-/* Gives "server.N=..." with this role. */
+/* Formats the server's "server.N=..." line with the given role. The caller must
+ * free the result. */
 static char *line_of(const struct change *change, struct member member,
                      bool observer)
 {
@@ -369,7 +383,9 @@ static void print_done(const struct change *change, uint64_t id,
     }
 }
 
-/* fresh: its machine has no copy yet, whatever stood there before. */
+/* Adds a server as an observer and then promotes it if it is to be a voter. If
+ * fresh is true, the machine has no data yet, even if a server with this number
+ * is already configured. */
 static int add_member(struct change *change, const struct member *member,
                       bool fresh)
 {
@@ -394,7 +410,8 @@ static int add_member(struct change *change, const struct member *member,
     return status;
 }
 
-/* A server that runs alone gets its own address first. */
+/* Adds all given servers as observers in one request. This is needed for a
+ * standalone server, which must learn its own address first. */
 static int add_own(struct change *change, const struct member *members,
                    size_t count)
 {
@@ -448,15 +465,19 @@ static int run_add(struct cli *cli, const struct cli_args *args)
     return end(&change, status);
 }
 
-/* First in one change: several may be dead, and none of them may be needed for
- * it. That does nothing if one is gone already; the others are left to do. */
+/* Implements "member remove". It first tries to remove all servers in one
+ * change, because several may be down and the change must not depend on them.
+ * That request has no effect if one of them was already removed, in which case
+ * the servers are removed one by one. */
 static int run_remove(struct cli *cli, const struct cli_args *args)
 {
     struct change change;
     struct buf all = {0};
     uint64_t *ids;
     int status = CLI_OK;
-    bool done; /* all of them; we may be connected to one */
+    /* True if the first request removed all servers, possibly including the one
+     * that this client is connected to. */
+    bool done;
 
     begin(cli, args, &change);
     ids = ARENA_NEW(change.arena, uint64_t, (size_t)args->count);
@@ -475,18 +496,19 @@ static int run_remove(struct cli *cli, const struct cli_args *args)
                          server_number(ids[i]));
         }
         if (status == CLI_OK) {
+            /* The reply to an earlier attempt may be lost. */
             print_done(&change, ids[i],
                        done || !change.absent ? "is removed: switch it off"
-                       : change.again /* the answer to that may be lost */
-                           ? "is no member any more: switch it off"
-                           : "is no member");
+                       : change.again ? "is no member any more: switch it off"
+                                      : "is no member");
         }
     }
     buf_finish(&all);
     return end(&change, status);
 }
 
-/* Finds the server with this number among the members. */
+/* Reads the membership and finds the server whose number is given in word.
+ * Reports any error and returns the exit status. */
 static int find(struct change *change, const char *word,
                 const struct member **member)
 {
@@ -506,7 +528,7 @@ static int find(struct change *change, const char *word,
     return status;
 }
 
-/* "member promote" or "member demote". */
+/* Implements "member promote" and "member demote". */
 static int run_role(struct cli *cli, const struct cli_args *args)
 {
     bool observer = strcmp(args->name, "member demote") == 0;
@@ -525,8 +547,9 @@ static int run_role(struct cli *cli, const struct cli_args *args)
     return end(&change, status);
 }
 
-/* Its vote goes over with its weight and group, once it has its copy. It may
- * not know the leader: so the others get its address first. */
+/* Replaces a voter with a new machine, which takes over its vote, weight and
+ * group after synchronizing. A changed address is announced to the other
+ * servers first, because the new machine may not know the leader. */
 static int replace_voter(struct change *change, const struct member *member)
 {
     const struct member *before = members_find(&change->list, member->id);
@@ -547,7 +570,8 @@ static int replace_voter(struct change *change, const struct member *member)
     return status;
 }
 
-/* N, or N=... with another address. */
+/* Implements "member replace". The argument is N, or N=... to change the
+ * address as well. */
 static int run_replace(struct cli *cli, const struct cli_args *args)
 {
     struct change change;
@@ -576,7 +600,7 @@ static int run_replace(struct cli *cli, const struct cli_args *args)
     return end(&change, status);
 }
 
-/* ---- lists ---- */
+/* ---- listing ---- */
 
 static void put_member(const struct cli *cli, const struct member *member)
 {
@@ -614,7 +638,7 @@ int cli_members_list(struct cli *cli, const struct cli_args *args)
     return end(&change, status);
 }
 
-/* ---- leadership, releases ---- */
+/* ---- leadership and upgrades ---- */
 
 static int run_lead(struct cli *cli, const struct cli_args *args)
 {

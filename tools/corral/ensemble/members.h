@@ -1,17 +1,20 @@
-/* Commands for the members of an ensemble. */
+/* Declares the ensemble membership functions that commands in other files
+ * use. */
 #ifndef CORRAL_TOOLS_CORRAL_ENSEMBLE_MEMBERS_H
 #define CORRAL_TOOLS_CORRAL_ENSEMBLE_MEMBERS_H
 
 #include "base/buf.h"
 #include "tools/corral/cli.h"
 
-/* "member list" without a path. */
+/* Lists the servers of the ensemble. Implements "member list" without a
+ * path. */
 int cli_members_list(struct cli *cli, const struct cli_args *args);
-/* Do two servers of a list to add have one number? */
+/* Returns true if two servers in the joining list have the same number. */
 bool cli_reconfig_doubled(const char *joining);
-/* What the servers refuse in a reconfig that they answered with this code:
- * their answer has no text, but they read it by the same functions. Appends
- * nothing where it is not the reason. */
+/* Appends to why the reason that the servers rejected a reconfig with this
+ * code. The reply contains no explanation, so the request is validated with the
+ * same parser that the servers use. Appends nothing if the code does not
+ * indicate an invalid request. */
 void cli_reconfig_explain(const struct corral_reconfig *change, int code,
                           struct buf *why);
 

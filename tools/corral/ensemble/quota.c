@@ -1,4 +1,5 @@
-/* The quota commands: set, list and delete. */
+/* Implements "corral quota set", "list" and "delete", which edit the znodes
+ * below /zookeeper/quota. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -29,8 +30,9 @@ const struct cli_option cli_quota_delete_options[] = {
     {'B', "hard-bytes", .help = "only these limits; without any, all"},
     {0}};
 
-/* The node with path's quota, including the chroot. Gives; NULL: the error was
- * reported. */
+/* Returns the path of the znode that holds the quota for path, including the
+ * chroot. The caller must free the result. Returns NULL after reporting an
+ * error. */
 static char *quota_node(struct cli *cli, const char *path)
 {
     char *node;
@@ -54,7 +56,8 @@ static bool is_limits(const char *path)
     return slice_ends_with(slice_from_text(path), SLICE_LITERAL(QUOTA_LIMITS));
 }
 
-/* Reads the limits of node, or what is used: the child says which. */
+/* Reads a quota's limits or its current usage, depending on whether child is
+ * QUOTA_LIMITS or QUOTA_STATS. */
 static int read_quota(struct cli *cli, struct corral *client, const char *node,
                       const char *child, struct quota *quota)
 {
@@ -88,7 +91,8 @@ static int fail_change(const struct cli *cli, const struct cli_args *args,
 /* ---- set ----------------------------------------------------------------- */
 
 struct limits_below {
-    const char *own; /* the node's own limits are fine */
+    /* Path of the quota's own limits znode, which is not a conflict. */
+    const char *own;
     char *found;
 };
 
@@ -110,8 +114,9 @@ static bool has_fences(struct cli *cli, struct corral *client)
     return code == CORRAL_OK || code == CORRAL_NO_AUTH;
 }
 
-/* Servers without fences check only the nearest node with a quota. There,
- * quotas above or below one another would not both hold. */
+/* Rejects a quota that is nested above or below another one if the servers do
+ * not support fences (subtree ACLs). Such servers check only the nearest quota,
+ * so they would not enforce both. */
 static int check_line(struct cli *cli, struct corral *client, const char *node)
 {
     char *own = text_printf("%s" QUOTA_LIMITS, node);
@@ -158,8 +163,8 @@ static bool names_limit(const struct cli_args *args)
            cli_has(args, 'B');
 }
 
-/* Creates the limits and the usage node in one multi: servers count as soon as
- * the limits exist. */
+/* Creates the limits znode and the usage znode in one multi, because servers
+ * start counting as soon as the limits exist. */
 static int create_limits(struct corral *client, const char *node,
                          struct slice limits)
 {
@@ -293,7 +298,8 @@ static int put_quota(struct cli *cli, struct corral *client, const char *node)
     return CLI_OK;
 }
 
-/* A write may be refused by any of them. */
+/* Prints a notice for each quota on an ancestor, because any of them can cause
+ * a write to be rejected. */
 static void name_those_above(struct cli *cli, struct corral *client, char *node)
 {
     size_t top = strlen(QUOTA_ROOT) + strlen(cli_chroot(cli));
@@ -312,7 +318,8 @@ static void name_those_above(struct cli *cli, struct corral *client, char *node)
     }
 }
 
-/* Those behind fences that do not let us pass are reported and left out. */
+/* Prints all quotas. Quotas that a fence (subtree ACL) hides from this client
+ * are reported as errors and skipped. */
 static int put_all(struct cli *cli, struct corral *client)
 {
     char *top = text_printf(QUOTA_ROOT "%s", cli_chroot(cli));
@@ -359,7 +366,7 @@ int cli_quota_list(struct cli *cli, const struct cli_args *args)
 
 /* ---- delete -------------------------------------------------------------- */
 
-/* Removes some of the limits. */
+/* Removes only the limits named on the command line, by setting them to -1. */
 static int delete_some(struct cli *cli, const struct cli_args *args)
 {
     struct cli_args set = *args;
@@ -395,7 +402,8 @@ static int delete_all(struct cli *cli, const struct cli_args *args)
                                         : fail_change(cli, args, code);
         mem_free(limits);
         mem_free(stats);
-        /* Deletes empty parents, too, up to the first one in use. */
+        /* Delete the quota's znode and its ancestors, up to the first that is
+         * not empty. */
         while (code == CORRAL_OK && strcmp(node, QUOTA_ROOT) != 0) {
             code = corral_delete_wait(client, node, -1);
             *strrchr(node, '/') = '\0';

@@ -1,4 +1,5 @@
-/* The quota commands. */
+/* Declares the options and handlers of the quota commands for the command table
+ * in service.c. */
 #ifndef CORRAL_TOOLS_CORRAL_ENSEMBLE_QUOTA_H
 #define CORRAL_TOOLS_CORRAL_ENSEMBLE_QUOTA_H
 

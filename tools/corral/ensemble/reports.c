@@ -1,11 +1,13 @@
-/* Reports of all servers. */
+/* Queries all servers of the ensemble with the options and credentials from the
+ * command line. */
 #include "tools/corral/ensemble/reports.h"
 
 #include "base/err.h"
 #include "base/mem.h"
 #include "tools/corral/output.h"
 
-#define ANSWER_MS_MAX 3000 /* a server that needs longer is not well */
+/* A server that takes longer to reply is considered unhealthy. */
+#define ANSWER_MS_MAX 3000
 
 static struct server_login *make_logins(const struct cli *cli)
 {
@@ -35,7 +37,8 @@ static struct server_access make_access(struct cli *cli,
     return access;
 }
 
-/* err and why: of servers_ask(). */
+/* Reports the error that servers_ask() or a similar function returned in err
+ * and why, if any. Returns the exit status. */
 static int fail_to_ask(const struct cli *cli, int err, const char *why)
 {
     return err == 0        ? CLI_OK

@@ -1,5 +1,5 @@
-/* Asks all servers of the ensemble how they are, or for a report, for commands
- * that show what each server alone knows. */
+/* Requests the state or a report from every server of the ensemble. Commands
+ * use this module for information that each server keeps only locally. */
 #ifndef CORRAL_TOOLS_CORRAL_ENSEMBLE_REPORTS_H
 #define CORRAL_TOOLS_CORRAL_ENSEMBLE_REPORTS_H
 
@@ -8,18 +8,21 @@
 #include "client-lib/admin/servers.h"
 #include "tools/corral/cli.h"
 
-/* These ask with the options and credentials of this run. query may be NULL.
- * CLI_USAGE: reported, and there is nothing to finish. */
+/* The next three functions contact every server, using the options and
+ * credentials from the command line. query may be NULL. If they return
+ * CLI_USAGE, the error has been reported and the result needs no cleanup. */
 int cli_servers_ask(struct cli *cli, struct servers *servers);
 int cli_reports_ask(struct cli *cli, enum zk_op op, const char *query,
                     struct reports *reports);
 int cli_forget_everywhere(struct cli *cli, const struct forget_request *request,
                           struct reports *reports);
-/* Connects to other hosts than those of this run. Close it in any case. */
+/* Connects to the given hosts instead of those from the command line. Returns
+ * true on success. The caller must close opened even after a failure. */
 bool cli_server_open(struct cli *cli, const char *hosts,
                      struct server_client *opened);
-/* Names the servers without an answer on stderr. Gives the exit status: CLI_OK
- * if all have answered, CLI_FAILED if some have. what: the command. */
+/* Prints an error for each server that did not return a report. what is the
+ * command name. Returns CLI_OK if all servers replied, CLI_FAILED if only some
+ * did, and another error status if none did. */
 int cli_reports_status(const struct cli *cli, const char *what,
                        const struct reports *reports);
 

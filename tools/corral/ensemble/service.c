@@ -1,4 +1,5 @@
-/* Commands about the service: whoami, config, reconfig, four-letter words. */
+/* Implements whoami, version, config, reconfig and the four-letter commands,
+ * and holds the table of administrative commands. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -185,7 +186,8 @@ static int reconfigure(struct cli *cli, const struct corral_reconfig *change)
     return status;
 }
 
-/* "$NEW" of a script may be empty. */
+/* Returns true if the server list is NULL or has only separators, as happens
+ * when a script passes an empty variable. */
 static bool names_nobody(const char *servers)
 {
     return servers == NULL || servers[strspn(servers, ", \t\r\n")] == '\0';
@@ -238,7 +240,7 @@ static int run_reconfig(struct cli *cli, const struct cli_args *args)
     return status;
 }
 
-/* ---- four-letter words --------------------------------------------------- */
+/* ---- four-letter commands ------------------------------------------------ */
 
 static void put_answer(const struct cli *cli, const char *server,
                        const char *word, struct slice answer)
@@ -255,7 +257,8 @@ static void put_answer(const struct cli *cli, const char *server,
     cli_end_data();
 }
 
-/* NULL, or why the answer is a refusal, recognised by ZooKeeper's texts. */
+/* Returns the reason if the reply is one of ZooKeeper's rejection messages, or
+ * NULL otherwise. */
 static const char *find_refusal(struct slice answer)
 {
     static const struct {
@@ -267,7 +270,8 @@ static const char *find_refusal(struct slice answer)
          "the server does not serve (has it a quorum?)"},
     };
 
-    if (slice_equal_text(answer, "null")) { /* the answer to isro */
+    /* A server that is not serving replies "null" to isro. */
+    if (slice_equal_text(answer, "null")) {
         return refusals[1].reason;
     }
     for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
@@ -303,7 +307,8 @@ static int ask_all(struct cli *cli, const struct hosts *hosts,
             status = cli_error(cli, CLI_UNREACHABLE, "%s: %s: %s", word, server,
                                failure);
         } else if (answer.len == 0) {
-            /* Servers close the connection on an unknown word. */
+            /* Servers close the connection without a reply if the command is
+             * unknown. */
             status =
                 cli_error(cli, CLI_FAILED, "%s: %s: no answer", word, server);
         } else {

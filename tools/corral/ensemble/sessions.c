@@ -1,4 +1,5 @@
-/* sessions, session end: the clients of the whole ensemble. */
+/* Implements "corral sessions", which lists the sessions on all servers, and
+ * "corral session end", which closes sessions. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +12,7 @@
 #include "tools/corral/text.h"
 
 enum {
-    SHOWN = 20, /* without -n */
+    SHOWN = 20, /* Default number of rows to print. */
     OPTION_ADDRESS = CLI_OPTION_LAST,
     OPTION_WHO,
     OPTION_EPHEMERALS,
@@ -19,20 +20,21 @@ enum {
     OPTION_BY
 };
 
-/* What --sort and --by accept. */
+/* The values that --sort and --by accept. */
 enum column { EPHEMERALS, WATCHES, AGE, IDLE };
 static const char *const columns[] = {"ephemerals", "watches", "age", "idle",
                                       NULL};
 enum group_by { BY_ADDRESS, BY_SERVER, BY_WHO };
 static const char *const groups_by[] = {"address", "server", "who", NULL};
 
-/* ---- which, and in what order -------------------------------------------- */
+/* ---- filtering and sorting ----------------------------------------------- */
 
 struct choice {
-    const char *address, *who; /* parts of them; NULL: any */
-    int64_t ephemerals;        /* at least */
+    /* Address prefix and principal substring to match; NULL matches any. */
+    const char *address, *who;
+    int64_t ephemerals; /* Minimum number of ephemeral znodes. */
     int64_t *ids;
-    int ids_count; /* 0: any */
+    int ids_count; /* Number of entries in ids; 0 matches any session. */
 };
 
 static bool is_chosen(const struct choice *choice,
@@ -67,7 +69,7 @@ static int64_t value_of(const struct listed_session *session,
     return 0;
 }
 
-/* The largest value first. arg: an enum column. */
+/* Orders sessions by descending value of the enum column that arg points to. */
 static int compare(const void *a, const void *b, void *arg)
 {
     enum column column = *(const enum column *)arg;
@@ -86,7 +88,8 @@ static void number_text(int64_t value, char text[24])
     }
 }
 
-/* "10.0.0.7:40312", "[2001:db8::7]:40312", "-" */
+/* Formats the client address as "10.0.0.7:40312" or "[2001:db8::7]:40312", or
+ * as "-" if it is unknown. */
 static void address_text(const struct listed_session *session, char text[80])
 {
     const char *address = session->address;
@@ -101,7 +104,8 @@ static void address_text(const struct listed_session *session, char text[80])
     }
 }
 
-/* Where it is: the server, or why there is none. */
+/* Formats the server that the session is connected to, or the reason why none
+ * is known. */
 static void place_text(const struct listed_session *session, char text[320])
 {
     char left[24];
@@ -195,7 +199,9 @@ static int compare_sizes(const void *a, const void *b)
                                        : strcmp(x->name, y->name);
 }
 
-/* Gives the number of groups; items has one for each session at first. */
+/* Merges the items that have the same name and sorts the result by descending
+ * session count. items initially has one entry per session. Returns the number
+ * of groups. */
 static size_t join_groups(struct group *items, size_t count)
 {
     size_t kept = 0;
@@ -234,7 +240,8 @@ static void put_group(const struct cli *cli, const struct group *group,
     cli_line(cli, CLI_PLAIN, line);
 }
 
-/* Gives the number of groups. */
+/* Prints the sessions grouped by address, server or principal. Returns the
+ * total number of groups. */
 static size_t put_groups(const struct cli *cli,
                          const struct listed_session *sessions, size_t count,
                          size_t shown, enum group_by by)
@@ -301,8 +308,8 @@ static void put_end(const struct cli *cli, const struct session_list *list,
                             : "");
 }
 
-/* Gives them in *ids, which the caller frees. CLI_USAGE: one of them is none.
- */
+/* Parses the arguments as session IDs into *ids, which the caller must free on
+ * success. Returns CLI_USAGE after reporting an invalid ID. */
 static int read_ids(struct cli *cli, const struct cli_args *args, int64_t **ids)
 {
     *ids = MEM_ARRAY(int64_t, (size_t)args->count + 1);
@@ -318,7 +325,7 @@ static int read_ids(struct cli *cli, const struct cli_args *args, int64_t **ids)
 
 static int run_sessions(struct cli *cli, const struct cli_args *args)
 {
-    int64_t by = cli_number(args, OPTION_BY, -1); /* -1 lists each session */
+    int64_t by = cli_number(args, OPTION_BY, -1); /* -1 means no grouping. */
     struct choice choice = {.address = cli_value(args, OPTION_ADDRESS),
                             .who = cli_value(args, OPTION_WHO),
                             .ephemerals =
@@ -360,7 +367,8 @@ static int run_sessions(struct cli *cli, const struct cli_args *args)
     return status;
 }
 
-/* The server that alone knows the session; NULL: there is none. Gives. */
+/* Returns the address of the server that owns the local session id, or NULL if
+ * there is no such local session. The caller must free the result. */
 static char *find_local(struct cli *cli, int64_t id)
 {
     struct session_list list;

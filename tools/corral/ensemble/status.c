@@ -1,4 +1,5 @@
-/* status: the whole ensemble in one table. */
+/* Implements "corral status", which prints the role and health of every server
+ * in one table. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,7 +11,7 @@
 #include "tools/corral/output.h"
 #include "tools/corral/text.h"
 
-#define COLUMNS 120 /* of a wide terminal */
+#define COLUMNS 120 /* Output width at which text is wrapped. */
 #define ROW_FORMAT "%-*s  %-10s %-11s %6s %7s %8s  %-7s "
 
 static void number_text(int64_t value, char text[32])
@@ -36,7 +37,8 @@ static void disk_text(const struct server_state *state, char text[32])
     }
 }
 
-/* "3.10.0-corral-0.2.0": people know ours by its own number. */
+/* Returns the version to display. For a string such as "3.10.0-corral-0.2.0",
+ * this is only the Corral version. */
 static const char *version_text(const struct server_state *state)
 {
     const char *own = strstr(state->version, "corral-");
@@ -46,7 +48,8 @@ static const char *version_text(const struct server_state *state)
                                        : "-";
 }
 
-/* "2 zk2.example:2181" */
+/* Formats the server's number and address, as in "2 zk2.example:2181". Returns
+ * the length. */
 static int name_text(const struct server *server, char *text, size_t size)
 {
     if (server->state.number == 0) {
@@ -56,8 +59,8 @@ static int name_text(const struct server *server, char *text, size_t size)
                     server->address);
 }
 
-/* Ends a line that has this number of columns already. What does not fit stands
- * below. */
+/* Prints text and a newline, starting at the given column of the current line.
+ * Text that does not fit wraps onto indented lines. */
 static void put_text(const struct cli *cli, enum cli_color color,
                      const char *text, size_t column)
 {
@@ -69,7 +72,7 @@ static void put_text(const struct cli *cli, enum cli_color color,
         char *part;
 
         if (blank == NULL && column == indent) {
-            break; /* a word that is too long */
+            break; /* The next word is too long to wrap. */
         }
         part =
             text_printf("%.*s", blank == NULL ? 0 : (int)(blank - text), text);
@@ -96,7 +99,7 @@ static void put_health(const struct cli *cli, const struct server_state *state,
 
 static void put_table(const struct cli *cli, const struct servers *servers)
 {
-    int width = 6; /* of "SERVER" */
+    int width = 6; /* At least the length of the heading "SERVER". */
     char line[1024], name[400];
 
     for (size_t i = 0; i < servers->count; i++) {
@@ -137,7 +140,8 @@ static size_t count_answers(const struct servers *servers)
     return count;
 }
 
-/* What the loss of one more voter would mean. */
+/* Prints whether the ensemble is available and how many more voter failures it
+ * can tolerate. */
 static void put_quorum(const struct cli *cli, const struct servers *servers)
 {
     size_t quorum = servers->voters / 2 + 1, up = servers->voters_up;
@@ -191,7 +195,8 @@ static void put_quorum(const struct cli *cli, const struct servers *servers)
              line);
 }
 
-/* Once for all servers that need the same. */
+/* Prints each distinct piece of advice once, with the servers to which it
+ * applies. */
 static void put_advice(const struct cli *cli, const struct servers *servers)
 {
     for (size_t i = 0; i < servers->count; i++) {
@@ -246,7 +251,8 @@ static void describe_history(const struct server_history *history,
     }
 }
 
-/* A history that is paused or has gaps is no problem of the server's. */
+/* Prints the state of each server's history. It is shown separately because a
+ * paused history or a gap does not make a server unhealthy. */
 static void put_histories(const struct cli *cli, const struct servers *servers)
 {
     for (size_t i = 0; i < servers->count; i++) {

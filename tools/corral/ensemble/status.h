@@ -1,11 +1,12 @@
-/* What "corral status" asks the servers of an ensemble and shows. */
+/* Declares the implementation of "corral status". */
 #ifndef CORRAL_TOOLS_CORRAL_ENSEMBLE_STATUS_H
 #define CORRAL_TOOLS_CORRAL_ENSEMBLE_STATUS_H
 
 #include "tools/corral/cli.h"
 
-/* Exit status: CLI_OK when all servers are well, CLI_FAILED when some are not,
- * CLI_UNREACHABLE when the ensemble does not serve. */
+/* Queries all servers and prints their status. Returns CLI_OK if all are
+ * healthy, CLI_FAILED if some are not, and CLI_UNREACHABLE if the ensemble is
+ * unavailable. */
 int status_show(struct cli *cli);
 
 #endif

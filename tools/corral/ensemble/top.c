@@ -1,4 +1,5 @@
-/* top: asks all servers again and again. */
+/* Implements "corral top", which periodically polls all servers for their
+ * load. */
 #include "tools/corral/ensemble/top.h"
 
 #include <stdio.h>
@@ -11,7 +12,8 @@
 #include "tools/corral/ensemble/reports.h"
 #include "tools/corral/output.h"
 
-/* Each round opens a session at every server. */
+/* Refresh interval. It is long because each refresh opens a session on every
+ * server. */
 #define EVERY_MS 5000
 enum { OPTION_ONCE = CLI_OPTION_LAST };
 
@@ -20,13 +22,15 @@ static const struct cli_option top_options[] = {
      .help = "prints it once: a terminal shows it until Ctrl-C"},
     {0}};
 
-/* Replaces the page on the terminal. Its size may have changed. */
+/* Redraws the screen. The terminal size is read each time because it may have
+ * changed. */
 static void draw(const struct cli *cli, const struct buf *load)
 {
     struct winsize window = {0};
 
     (void)ioctl(STDOUT_FILENO, TIOCGWINSZ, &window);
-    /* Long lines are cut, and nothing of the last page stays. */
+    /* Clear the screen and disable line wrapping, so that long lines are
+     * truncated. */
     (void)fputs("\033[H\033[2J\033[?7l", stdout);
     top_print(cli, buf_bytes(load),
               window.ws_row > 1 ? (size_t)window.ws_row - 1 : 0, window.ws_col);
@@ -34,7 +38,8 @@ static void draw(const struct cli *cli, const struct buf *load)
     (void)fflush(stdout);
 }
 
-/* Until the next round is due. */
+/* Draws the screen and waits until the next refresh is due, redrawing if the
+ * terminal is resized. */
 static void wait_and_draw(struct cli *cli, const struct buf *load)
 {
     int64_t until_ms = clock_monotonic_ms() + EVERY_MS;

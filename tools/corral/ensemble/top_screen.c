@@ -1,5 +1,5 @@
-/* Prints the load of an ensemble as tables. Names stand last in their lines,
- * because a narrow terminal cuts these. */
+/* Prints the load of an ensemble as tables. Names are in the last column,
+ * because a narrow terminal truncates the ends of lines. */
 #include "tools/corral/ensemble/top.h"
 
 #include <cJSON.h>
@@ -13,9 +13,9 @@
 
 #define WIDTH 80
 
-/* How much is shown. */
+/* The maximum number of rows in each table. */
 struct room {
-    int loudest; /* of each kind */
+    int loudest; /* Rows for each of top addresses, identities and subtrees. */
     int slowest;
 };
 
@@ -33,7 +33,7 @@ static void put_line(const struct cli *cli, enum cli_color color,
     buf_clear(line);
 }
 
-/* Under a millisecond, servers do not measure. */
+/* Appends a latency. Servers do not resolve times below one millisecond. */
 static void put_ms(struct buf *line, int width, double ms)
 {
     if (ms < 0) {
@@ -50,7 +50,8 @@ static void put_rate(struct buf *line, int width, double rate)
     buf_printf(line, "%*.*f", width, rate > 0 && rate < 9.95 ? 1 : 0, rate);
 }
 
-/* "getData 812, setData 30.1": those that have room. */
+/* Prints the total request rate, followed by as many per-operation rates as fit
+ * on the line, as in "getData 812, setData 30.1". */
 static void put_operations(const struct cli *cli, const cJSON *load,
                            struct buf *line)
 {
@@ -163,7 +164,8 @@ static void put_age(struct buf *line, double ms)
     }
 }
 
-/* The step that took longest: "disk 130". */
+/* Appends the name and duration of the request's slowest stage, as in "disk
+ * 130". */
 static void put_step(struct buf *line, const cJSON *request)
 {
     static const char *const keys[] = {"queue_ms", "disk_ms", "quorum_ms",
@@ -185,7 +187,8 @@ static void put_step(struct buf *line, const cJSON *request)
     buf_printf(line, " %-12s", step);
 }
 
-/* When the server with this name has answered, by its own clock. */
+/* Returns the time at which the named server produced its report, by that
+ * server's clock. */
 static double time_of(const cJSON *load, const char *name)
 {
     const cJSON *server;
@@ -228,8 +231,8 @@ static void put_slowest(const struct cli *cli, const cJSON *load, int most,
     }
 }
 
-/* In lines that end between words. Gives their number; does not print them
- * without a cli. */
+/* Prints the summary wrapped at word boundaries and returns the number of
+ * lines. If cli is NULL, only counts the lines. */
 static size_t put_summary(const struct cli *cli, const char *summary,
                           size_t width)
 {
@@ -242,7 +245,8 @@ static size_t put_summary(const struct cli *cli, const char *summary,
         if (width > 0 && len > width) {
             for (len = width; len > 0 && summary[len] != ' '; len--) {
             }
-            len = len == 0 ? width : len; /* a long name */
+            /* Split a word that is longer than a line. */
+            len = len == 0 ? width : len;
         }
         buf_append(&line, slice_make(summary, len));
         if (cli != NULL) {

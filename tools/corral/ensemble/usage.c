@@ -1,6 +1,7 @@
-/* usage: what each subtree and each identity uses and does. The nodes come from
- * a search, the identities from the servers' lists of sessions, and requests,
- * watches and fences from each server's report. */
+/* Implements "corral usage", which shows resource usage and request rates per
+ * subtree and per identity. Znode counts come from a search, identities from
+ * the servers' session lists, and requests, watches and fences (subtree ACLs)
+ * from each server's report. */
 #include <stdio.h>
 #include <string.h>
 
@@ -12,7 +13,7 @@
 #include "tools/corral/text.h"
 
 enum {
-    SHOWN = 20, /* without -n */
+    SHOWN = 20, /* Default number of rows to print. */
     OPTION_SORT = CLI_OPTION_LAST
 };
 
@@ -26,21 +27,22 @@ static const char *const json_keys[USAGE_COLUMNS] = {
 struct usage {
     struct cli *cli;
     const char *path;
-    char *full_path; /* with the chroot */
+    char *full_path; /* The path including the chroot. */
     enum usage_column sort;
-    size_t shown; /* rows of each table */
+    size_t shown; /* Maximum number of rows in each table. */
     struct usage_sums sums;
 };
 
-/* A subtree's limits, and what counts for them. */
+/* A subtree's quota limits and the usage that counts against them. */
 struct limits {
     bool exist;
     struct quota limit, used;
 };
 
-/* ---- asking -------------------------------------------------------------- */
+/* ---- collecting data ----------------------------------------------------- */
 
-/* The child of root that path is in; "" for root itself. */
+/* Returns the name of the child of root that contains path, or "" if path is
+ * root. */
 static struct slice child_name(const char *root, const char *path)
 {
     path += strcmp(root, "/") == 0 ? 0 : strlen(root);
@@ -67,7 +69,9 @@ static void take_ephemeral(struct cli_search *search,
     }
 }
 
-/* *subtrees: the search for the sums, for its notice. */
+/* Adds the subtree sizes and the ephemeral znodes to the totals. Stores the
+ * subtree search in *subtrees, so that the caller can report unreadable
+ * znodes. */
 static int add_nodes(struct usage *usage, struct cli_search *subtrees)
 {
     struct cli_search ephemerals = {.cli = usage->cli,
@@ -120,7 +124,8 @@ static int add_reports(struct usage *usage, struct reports *reports)
     return status;
 }
 
-/* Gives path with name below it; path itself for "". */
+/* Returns the path of the child name of path, or a copy of path if name is "".
+ * The caller must free the result. */
 static char *path_below(const char *path, const char *name)
 {
     bool slash = name[0] != '\0' && strcmp(path, "/") != 0;
@@ -146,7 +151,8 @@ static int get_quota(struct cli *cli, const char *path, const char *node,
     return code;
 }
 
-/* Limits that the caller may not read count as none. */
+/* Reads the quota of a row's subtree. A quota that this client cannot read is
+ * treated as absent. */
 static int read_limits(const struct usage *usage, const struct usage_row *row,
                        struct limits *limits)
 {
@@ -210,7 +216,8 @@ static void put_values(const struct usage_row *row)
     }
 }
 
-/* How much of the limit is used, in percent; -1: there is no limit. */
+/* Returns the percentage of the limit that is used, or -1 if there is no
+ * limit. */
 static double percent_of(int64_t used, int64_t limit)
 {
     if (limit <= 0) {
@@ -227,7 +234,9 @@ static double fullest(const struct quota *used, int64_t count, int64_t bytes)
     return of_count > of_bytes ? of_count : of_bytes;
 }
 
-/* "93%" of the nearest hard limit; without one "93% soft", or "-". */
+/* Formats the usage of the hard limit that is closest to being reached, as in
+ * "93%". Without a hard limit, the result is "93% soft" for a soft limit or "-"
+ * for none. */
 static void limits_text(const struct limits *limits, char text[32])
 {
     const struct quota *limit = &limits->limit;
@@ -371,7 +380,9 @@ static int ask_and_put(struct usage *usage)
     if (status == CLI_OK) {
         status = cli_reports_status(usage->cli, "usage", &reports);
     }
-    if (status == CLI_OK) { /* a server may have come back meanwhile */
+    /* Check the session reports too, because a server may have missed only that
+     * earlier query. */
+    if (status == CLI_OK) {
         status = cli_reports_status(usage->cli, "usage",
                                     &usage->sums.sessions->reports);
     }

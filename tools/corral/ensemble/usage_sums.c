@@ -1,4 +1,4 @@
-/* Adds up the figures of corral usage. */
+/* Aggregates the figures that "corral usage" prints. */
 #include "tools/corral/ensemble/usage_sums.h"
 
 #include <stdio.h>
@@ -11,7 +11,8 @@
 #include "base/mem.h"
 #include "client-lib/admin/json.h"
 
-/* Servers cut the identities of samples to this length. */
+/* Buffer size for an identity. Servers truncate the identities in their samples
+ * to fit it. */
 #define IDENTITY_SIZE (HEAVY_HITTER_KEY_MAX + 1)
 
 struct usage_visit {
@@ -19,11 +20,12 @@ struct usage_visit {
     const struct listed_session *session;
 };
 
-/* What a session does at a child. */
+/* The usage that one session contributes to one child subtree. */
 struct use {
     struct slice name;
     int64_t session_id;
-    const char *identity; /* NULL: as in the list of sessions */
+    /* Identity from a sample; NULL to rely on the session list. */
+    const char *identity;
     double values[USAGE_COLUMNS];
 };
 
@@ -75,7 +77,8 @@ static int compare_id(const void *key, const void *item)
     return x < y ? -1 : x > y;
 }
 
-/* NULL: the session has no connection. */
+/* Returns the session with this ID, or NULL if it is unknown or not
+ * connected. */
 static const struct listed_session *
 find_connected(const struct session_list *list, int64_t id)
 {
@@ -93,7 +96,8 @@ static void join(char identity[IDENTITY_SIZE], const char *scheme,
                    scheme == NULL ? "" : scheme, id[0] == '\0' ? "" : ":", id);
 }
 
-/* Its first id, or else its address. */
+/* Formats the session's first authenticated ID, or its IP address if it has
+ * none. */
 static void identity_of(const struct listed_session *session,
                         char identity[IDENTITY_SIZE])
 {
@@ -139,7 +143,8 @@ static void add_use(struct usage_sums *sums, struct use use)
     user = row_get(&sums->identities, slice_from_text(use.identity));
     add_values(user, &use);
     add_visit(sums, user, session);
-    /* The subtrees have all of their nodes already. */
+    /* Clear the znode and data counts, because the subtree totals already
+     * include them. */
     use.values[USAGE_NODES] = use.values[USAGE_DATA] = 0;
     add_values(sums->whole, &use);
     add_visit(sums, sums->whole, session);
@@ -162,7 +167,8 @@ static void add_fence(struct usage_sums *sums, struct slice name,
     }
 }
 
-/* seconds: the time that the server's samples are of. */
+/* Adds one line of a server's report. seconds is the length of the server's
+ * sampling period. */
 static void add_line(struct usage_sums *sums, const cJSON *line, double seconds)
 {
     const char *name = json_get_text(line, "name");
@@ -192,7 +198,8 @@ static int compare_visits(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct usage_visit));
 }
 
-/* By the column that arg points to, then by all in their order. */
+/* Orders rows by descending value of the column that arg points to. Ties are
+ * broken by each column in turn, and then by name. */
 static int compare_rows(const void *a, const void *b, void *arg)
 {
     const struct usage_row *x = *(const struct usage_row *const *)a;
@@ -263,7 +270,8 @@ void usage_add_ephemeral(struct usage_sums *sums, struct slice name,
 void usage_add_report(struct usage_sums *sums, struct report *report)
 {
     char *rest = buf_text(&report->lines), *text;
-    double seconds = 1; /* at least, for a server that has just started */
+    /* Use at least one second, in case the server has just started. */
+    double seconds = 1;
 
     while ((text = strsep(&rest, "\n")) != NULL) {
         cJSON *line = cJSON_Parse(text);

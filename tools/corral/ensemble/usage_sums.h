@@ -1,5 +1,6 @@
-/* The sums of corral usage: one row for a path, one for each of its children,
- * and one for each identity. No I/O. */
+/* Aggregates the figures for "corral usage" into one row for a path, one row
+ * for each of its children, and one row for each identity. This module performs
+ * no I/O. */
 #ifndef CORRAL_TOOLS_CORRAL_ENSEMBLE_USAGE_SUMS_H
 #define CORRAL_TOOLS_CORRAL_ENSEMBLE_USAGE_SUMS_H
 
@@ -7,9 +8,9 @@
 #include "client-lib/admin/session_list.h"
 
 enum usage_column {
-    USAGE_NODES, /* of an identity: its ephemeral ones */
+    USAGE_NODES, /* Number of znodes; for an identity, its ephemeral znodes. */
     USAGE_DATA,
-    USAGE_READS, /* a second, estimated; the same for writes */
+    USAGE_READS, /* Estimated reads per second. Writes use the same unit. */
     USAGE_WRITES,
     USAGE_CONNECTIONS,
     USAGE_WATCHES,
@@ -19,11 +20,14 @@ enum usage_column {
 struct usage_row {
     struct map_link link;
     double values[USAGE_COLUMNS];
-    bool fenced, trial; /* at the subtree or above it */
-    bool closed;        /* the caller does not pass its fence */
-    bool unreadable;    /* the caller may not read its top node */
-    /* A child's name, or an identity. "": the path itself; the owners of
-     * ephemeral nodes that are not connected. */
+    /* Whether an enforced or dry-run fence (subtree ACL) is at or above the
+     * subtree. */
+    bool fenced, trial;
+    bool closed; /* True if a fence denies this client access to the subtree. */
+    bool unreadable; /* True if this client cannot read the subtree's root. */
+    /* The name of a child or an identity. An empty name stands for the path
+     * itself or, among identities, for disconnected owners of ephemeral
+     * znodes. */
     char name[];
 };
 
@@ -37,27 +41,31 @@ struct usage_sums {
     const struct session_list *sessions;
     struct usage_row *whole;
     struct usage_rows children, identities;
-    struct usage_visit *visits; /* connections and the rows that they use */
+    struct usage_visit *visits; /* Pairs of a row and a session that uses it. */
     size_t visits_count, visits_capacity;
 };
 
-/* sessions must outlive sums. */
+/* Initializes sums. sessions must outlive sums. */
 void usage_sums_init(struct usage_sums *sums,
                      const struct session_list *sessions);
 void usage_sums_finish(struct usage_sums *sums);
 
-/* Call these in this order. name: of a child, or "" for the path itself. Only
- * usage_add_nodes() makes a row for a child: what clients do at other names
- * counts for the path alone. */
+/* The following functions must be called in the order in which they are
+ * declared. name is the name of a child, or "" for the path itself. Only
+ * usage_add_nodes() creates rows for children, so activity under any other name
+ * counts only toward the path's own row. */
 struct usage_row *usage_add_nodes(struct usage_sums *sums, struct slice name,
                                   int64_t nodes, int64_t bytes);
 void usage_add_ephemeral(struct usage_sums *sums, struct slice name,
                          const struct corral_stat *stat);
-/* Adds a server's answer to "usage PATH", and changes its text. */
+/* Adds a server's reply to the "usage PATH" query. The report's text is
+ * modified in place. */
 void usage_add_report(struct usage_sums *sums, struct report *report);
-/* Counts also the connections that use nothing: for the root. */
+/* Counts every connection, including idle ones. Used when the path is the
+ * root. */
 void usage_add_all_connections(struct usage_sums *sums);
-/* Counts the connections, and sorts the rows by falling values. */
+/* Counts the distinct connections of each row, and sorts the rows by column in
+ * descending order. */
 void usage_sums_end(struct usage_sums *sums, enum usage_column column);
 
 #endif

@@ -1,4 +1,5 @@
-/* web: the console and the HTTP API for any ensemble. */
+/* Implements "corral web", which serves the web console and the HTTP API for
+ * any ensemble. */
 #include <stdio.h>
 #include <string.h>
 
@@ -12,11 +13,13 @@
 
 #define DEFAULT_LISTEN "127.0.0.1:8080"
 #define SESSIONS_MAX 2000
-/* Servers may take longer writes than the usual 1 MB. */
+/* Maximum request body size. Servers can be configured to accept writes larger
+ * than the default 1 MB. */
 #define BODY_MAX ((size_t)32 * 1024 * 1024)
 
-/* "127.0.0.1:8080", "[::1]:8080", ":8080" (all addresses) or "8080". The
- * address is put into text. */
+/* Parses a listen address such as "127.0.0.1:8080", "[::1]:8080", ":8080" (all
+ * addresses) or "8080" into settings. text provides the storage for the
+ * address. */
 static bool parse_listen(const char *listen, char text[64],
                          struct http_settings *settings)
 {
@@ -39,11 +42,11 @@ static bool parse_listen(const char *listen, char text[64],
     return true;
 }
 
-/* What the command line names: "HOSTS", or "NAME=HOSTS" for each ensemble. */
+/* The ensembles given on the command line, each as "HOSTS" or "NAME=HOSTS". */
 struct ensembles {
     struct gateway_ensemble *items;
     struct corral_options *options;
-    char **names; /* copies, cut at "=" */
+    char **names; /* Owned copies of the arguments, truncated at "=". */
     size_t count;
 };
 
@@ -52,10 +55,11 @@ static void log_nothing(void *arg, enum corral_log_level level,
 {
     (void)arg;
     (void)level;
-    (void)line; /* each answer says what is wrong with the servers */
+    (void)line; /* Each HTTP response already describes any server problem. */
 }
 
-/* CLI_USAGE: reported. */
+/* Parses one "HOSTS" or "NAME=HOSTS" argument. Returns CLI_USAGE after
+ * reporting an error. */
 static int add_ensemble(struct cli *cli, struct ensembles *ensembles,
                         const char *word)
 {

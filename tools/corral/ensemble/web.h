@@ -1,13 +1,14 @@
-/* The console and the HTTP API for any ensemble. */
+/* Runs the web console and the HTTP API as a standalone gateway to any
+ * ensemble. */
 #ifndef CORRAL_TOOLS_CORRAL_ENSEMBLE_WEB_H
 #define CORRAL_TOOLS_CORRAL_ENSEMBLE_WEB_H
 
 #include "tools/corral/cli.h"
 
-/* Serves them until a signal asks to end. listen: "ADDRESS:PORT", or NULL.
- * names: as http_settings has them.
- * words: "NAME=HOSTS" for each ensemble; none: cli->hosts. Gives the exit
- * status. */
+/* Serves HTTP until a termination signal arrives, and returns the exit status.
+ * listen is "ADDRESS:PORT", or NULL for the default. names is passed on to
+ * http_settings. words holds "NAME=HOSTS" for each ensemble; if there are none,
+ * cli->hosts is used. */
 int cli_web(struct cli *cli, const char *listen, const char *names,
             char *const *words, int given);
 
