@@ -12,7 +12,8 @@
 
 struct parser {
     struct cli *cli;
-    const struct cli_command *command; /* NULL: the global options */
+    /* NULL while parsing the global options. */
+    const struct cli_command *command;
     struct cli_args *args;
     char **words;
     int count, at;
@@ -173,7 +174,7 @@ static int take(struct parser *parser, const struct cli_option *option,
     if (option->id >= CLI_OPTION_GLOBAL) {
         return cli_global_option(parser->cli, option->id, value);
     }
-    CHECK(parser->command != NULL); /* only a command has others */
+    CHECK(parser->command != NULL); /* Only commands have non-global options. */
     index = (size_t)(option - parser->command->options);
     CHECK(index < CLI_OPTIONS_MAX);
     given = &parser->args->values[index];
@@ -207,7 +208,8 @@ static const struct cli_option *find_name(const struct cli_option *options,
     return NULL;
 }
 
-/* --name, --name=value or --name value; the command's own come first. */
+/* Parses a long option: --name, --name=value or --name value. The command's
+ * options take precedence over global options. */
 static int take_long(struct parser *parser, const char *word, char *name)
 {
     size_t len = strcspn(name, "=");
@@ -246,7 +248,8 @@ static const struct cli_option *find_letter(const struct cli_option *options,
     return NULL;
 }
 
-/* -a, -ab, -n5 or -n 5; the command's own come first. */
+/* Parses short options: -a, -ab, -n5 or -n 5. The command's options take
+ * precedence over global options. */
 static int take_letters(struct parser *parser, char *word)
 {
     for (char *letter = word; *letter != '\0'; letter++) {
@@ -314,7 +317,8 @@ int cli_globals_parse(struct cli *cli, char **words, int count, int *used)
     return CLI_OK;
 }
 
-/* Whether -s was given, and did not stand for --servers, as in "ls -s". */
+/* Returns true if -s was given as an option of the command, as in "ls -s", and
+ * not as the short form of --servers. */
 static bool has_own_s(const struct parser *parser)
 {
     const struct cli_option *options = parser->command->options;
@@ -356,7 +360,9 @@ static int check_counts(struct parser *parser)
     return CLI_OK;
 }
 
-/* -5 is a number, unless the command has such an option; - means stdin. */
+/* Returns true if word is an option. A negative number such as -5 is an
+ * argument unless the command has such an option, and "-" is an argument that
+ * means stdin. */
 static bool is_option(const struct cli_command *command, const char *word)
 {
     const struct cli_option *option = command->options;

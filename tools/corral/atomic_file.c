@@ -13,7 +13,7 @@
 #include "base/mem.h"
 #include "tools/corral/output.h"
 
-#define LINKS_MAX 40 /* as in the kernel */
+#define LINKS_MAX 40 /* The kernel's limit on symbolic link chains. */
 
 static int refuse(const struct cli *cli, const char *name, const char *why)
 {

@@ -14,9 +14,10 @@
 
 struct whole_file {
     FILE *file;
-    const char *name; /* borrowed; "-" means stdout */
-    char *target;     /* the name with symbolic links resolved */
-    char *part;       /* the temporary file; NULL when writing to a stream */
+    /* Name given by the user, or "-" for stdout; not owned. */
+    const char *name;
+    char *target; /* the name with symbolic links resolved */
+    char *part;   /* the temporary file; NULL when writing to a stream */
 };
 
 /* Opens the output. Returns the exit status. After an error, which has been

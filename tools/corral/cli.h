@@ -1,9 +1,10 @@
-/* What all commands share: the state of one run, its options and connection;
- * the table of commands; how a command reads its arguments and reports its
- * result.
+/* Declares what all commands share: the state of one invocation with its
+ * options and connection, the command tables, and the helpers that read
+ * arguments and wait for events.
  *
- * The main thread, except callbacks of the client, which hand their results
- * over through a mailbox (mail.h) or a pipe (pipe.h). */
+ * Everything runs on the main thread except the client's callbacks, which pass
+ * their results to it through a mailbox (events.h) or a pipeline
+ * (pipeline.h). */
 #ifndef CORRAL_TOOLS_CORRAL_CLI_H
 #define CORRAL_TOOLS_CORRAL_CLI_H
 
@@ -19,8 +20,9 @@
 #include "tools/corral/events.h"
 #include "tools/security_options.h"
 
-/* Exit statuses and their meaning. Those from 120 on are for commands that run
- * others, so that they do not collide with the others' own. */
+/* Exit statuses and their descriptions. Commands that run another program use
+ * statuses of 120 and above, to avoid colliding with that program's
+ * statuses. */
 #define CLI_EXIT_MAP(X)                                                   \
     X(CLI_OK, 0, "done")                                                  \
     X(CLI_FAILED, 1, "failed for another reason than those below")        \
@@ -45,84 +47,97 @@ enum cli_exit {
 #undef X
 };
 
-/* Instead of a status: the option needs no command, and is done. */
+/* Returned instead of an exit status when an option such as --help has been
+ * handled and no command needs to run. */
 enum { CLI_ANSWERED = -1 };
 
-/* ---- one run ------------------------------------------------------------- */
+/* ---- invocation state ---------------------------------------------------- */
 
-/* Large enough that the server refuses, because its message has the limit. */
+/* The client's request size limit. It is set high so that oversized requests
+ * are rejected by the server, whose error states the actual limit. */
 #define CLI_REQUEST_SIZE_MAX ((uint32_t)64 << 20)
 
 struct cli_auth {
     char *scheme, *cert;
 };
 
-struct cli_barrier; /* entered in the shell, not yet left */
+struct cli_barrier; /* A barrier that the shell has entered but not yet left. */
 
 struct cli {
-    const struct cli_command *const *tables; /* of commands; NULL at the end */
+    /* NULL-terminated list of command tables. */
+    const struct cli_command *const *tables;
     const char *hosts;
-    char *hosts_variable; /* what the environment says; owned */
+    char *hosts_variable; /* Owned copy of CORRAL_SERVERS. */
     int timeout_ms;
     bool timeout_given;
     bool read_only, json, quiet;
     /* --json is on the command line but may not have been parsed yet. */
     bool json_ahead;
-    bool color;           /* of stdout */
-    bool terminal;        /* stdout is one: data are escaped */
-    bool shell;           /* runs commands one after the other */
-    bool prompt;          /* and somebody types them at a terminal */
-    bool leaving;         /* the shell ends */
-    uint64_t line;        /* of standard input, for errors; 0: none */
-    struct access access; /* TLS and SASL */
+    bool color;    /* True if stdout is colored. */
+    bool terminal; /* True if stdout is a terminal, so data must be escaped. */
+    bool shell;    /* True if commands are run by the shell. */
+    bool prompt;   /* True if the shell is interactive. */
+    bool leaving;  /* True once the shell has been told to exit. */
+    uint64_t line; /* Current line of stdin for error messages, or 0. */
+    struct access access; /* TLS and SASL settings. */
     struct cli_auth *auths;
     size_t auths_count, auths_capacity;
-    struct corral *client; /* cli_client() */
+    struct corral *client; /* Main client; see cli_client(). */
     struct corral
-        *root_client; /* the same without the chroot: cli_root_client() */
-    /* Of the command that runs: the client needs a helper if it has a COMMAND.
-     */
+        *root_client; /* Client without the chroot; see cli_root_client(). */
+    /* True if the current command runs another program, so the client needs a
+     * helper process that closes the session if corral is killed. */
     bool wants_helper;
     int release_delay_ms;
-    int helper_fd; /* its socket then, for keepers; -1: it did not start */
-    bool alone;    /* we have no children but keepers and the helper */
-    struct corral_result *answer; /* cli_answer() */
+    /* Helper's socket, for reaper processes; -1 if it failed to start. */
+    int helper_fd;
+    /* True if the only child processes are reapers and the helper. */
+    bool alone;
+    /* Result of the last blocking call; see cli_answer(). */
+    struct corral_result *answer;
     struct cli_barrier *barriers;
-    _Atomic bool connected; /* has the last client ever been? */
+    _Atomic bool connected; /* True if the newest client has ever connected. */
     struct mailbox mailbox;
-    int signal_fd; /* -1: signals have their usual effect */
+    /* The signalfd, or -1 if signals are not being intercepted. */
+    int signal_fd;
     sigset_t signals_before;
-    int signal;        /* the signal that asks us to end, or 0 */
-    bool ctrl_c;       /* INT came since this was cleared */
-    bool interrupted;  /* the last command ended by INT */
-    int fatal_signal;  /* the signal that has ended a command, or 0 */
-    bool had_terminal; /* that command got the INT, and we did not */
+    int signal;       /* Termination signal that was received, or 0. */
+    bool ctrl_c;      /* Set when SIGINT arrives; cleared by the reader. */
+    bool interrupted; /* True if SIGINT terminated the last command. */
+    int fatal_signal; /* Signal that terminated a command, or 0. */
+    /* True if the child had the terminal, so only it received the SIGINT. */
+    bool had_terminal;
     pthread_mutex_t log_mutex;
-    char log_line[256]; /* the client's last warning */
-    /* Attempts of the last client to connect; those that failed because of
-     * certificates and the like, and because nobody listened. */
+    char log_line[256]; /* The client's most recent warning. */
+    /* Numbers of failed connection attempts by the newest client: all of them,
+     * those with a permanent error such as a bad certificate, and those refused
+     * because nothing was listening. */
     unsigned attempts, hopeless, unheard;
 };
 
-/* Gives a connected client that has sent its credentials; a new one after the
- * end of a session. NULL: reported, *status is the exit status. */
+/* Returns a connected client that has sent its credentials, opening a new
+ * session if the previous one has ended. On failure, reports the error, stores
+ * the exit status in *status and returns NULL. */
 struct corral *cli_client(struct cli *cli, int *status);
-/* The same without a chroot, for /zookeeper/... */
+/* Returns a client like cli_client(), but without the chroot, for access to
+ * /zookeeper. */
 struct corral *cli_root_client(struct cli *cli, int *status);
-/* The same without waiting for the connection. */
+/* Returns a client like cli_client(), but does not wait for it to connect. */
 struct corral *cli_client_opened(struct cli *cli);
 /* Replaces a client whose session has expired while a command runs, without
  * waiting for the connection. Returns NULL after reporting an error. */
 struct corral *cli_client_renew(struct cli *cli);
-/* Where a blocking call puts its answer, cli->answer: until the next one, or
+/* Frees the previous result and returns &cli->answer, for use as the output
+ * argument of a blocking call. The new result is valid until the next call or
  * the end of the command. */
 struct corral_result **cli_answer(struct cli *cli);
-/* The chroot in the list of hosts, such as "/app", or "". */
+/* Returns the chroot suffix of the host list, such as "/app", or "" if there is
+ * none. */
 const char *cli_chroot(const struct cli *cli);
 void cli_add_auth(struct cli *cli, const char *scheme, const char *cert);
-/* Ends the session. cli_client() begins another one. */
+/* Closes the session. The next call to cli_client() opens a new one. */
 void cli_client_end(struct cli *cli);
-/* The same, and forgets the credentials. */
+/* Closes the session and erases the stored credentials. */
 void cli_client_close(struct cli *cli);
 
 /* ---- commands ------------------------------------------------------------ */
@@ -158,7 +173,7 @@ struct cli_option {
 };
 
 enum {
-    CLI_OPTIONS_MAX = 16, /* of one command */
+    CLI_OPTIONS_MAX = 16, /* Maximum number of options of one command. */
     CLI_OPTION_WAIT = 256,
     CLI_OPTION_HEX,
     CLI_OPTION_BASE64,
@@ -181,28 +196,31 @@ enum {
     CLI_OPTION_DELAY,
     CLI_OPTION_USERS,
     CLI_OPTION_AT,
-    CLI_OPTION_LAST,         /* from here on: those of one file alone */
-    CLI_OPTION_GLOBAL = 512, /* from here on: options before the command */
-    CLI_OPTION_ACCESS = 2048 /* and enum access_option */
+    CLI_OPTION_LAST, /* First id for options that are private to one file. */
+    CLI_OPTION_GLOBAL = 512, /* First id for global options. */
+    /* Base id to which an enum access_option is added. */
+    CLI_OPTION_ACCESS = 2048
 };
 
 struct cli_args {
     const struct cli_option *options;
-    const char *values[CLI_OPTIONS_MAX]; /* "" for a flag; NULL: not given */
-    int64_t numbers[CLI_OPTIONS_MAX];    /* parsed values; see cli_number() */
-    const char *name;                    /* of the command */
+    /* Option values; "" for a flag, NULL if not given. */
+    const char *values[CLI_OPTIONS_MAX];
+    int64_t numbers[CLI_OPTIONS_MAX]; /* parsed values; see cli_number() */
+    const char *name;                 /* Name of the command. */
     char **words;
     int count;
-    char **command; /* after "--", or NULL */
-    int wait_ms;    /* --wait; -1: without it */
-    int delay_ms;   /* --release-delay */
+    char **command; /* Program and arguments after "--", or NULL. */
+    int wait_ms;    /* Value of --wait, or -1 if not given. */
+    int delay_ms;   /* Value of --release-delay. */
     /* The second argument, if it directly follows a command-specific -s
      * option. */
     const char *after_s;
-    bool dash_is_stdin; /* "-" as data is stdin: not in the shell */
+    /* True if "-" as data means stdin; false in the shell. */
+    bool dash_is_stdin;
 };
 
-/* Rows and text that the commands of several files share. */
+/* Option definitions and help text shared by commands in several files. */
 #define CLI_ROW(...) \
     {                \
         __VA_ARGS__  \
@@ -242,20 +260,21 @@ struct cli_args {
 #define CLI_OPERATOR_AUTH "--auth-file /var/lib/corral/operator.auth "
 
 enum cli_flags {
-    CLI_RUNS = 1,       /* may end in "-- COMMAND..." */
-    CLI_MUST_RUN = 2,   /* must end in it */
-    CLI_SHELL = 4,      /* in the shell only */
+    CLI_RUNS = 1,       /* Accepts a trailing "-- COMMAND...". */
+    CLI_MUST_RUN = 2,   /* Requires a trailing "-- COMMAND...". */
+    CLI_SHELL = 4,      /* Available only in the shell. */
     CLI_HIDDEN = 8,     /* not shown in help */
     CLI_OWN_WORDS = 16, /* parses its arguments itself */
-    CLI_CLIENT = 32     /* runs when cli->client is connected */
+    CLI_CLIENT = 32     /* cli->client is connected before the command runs. */
 };
 
 struct cli_command {
-    const char *name;  /* one or two words */
-    const char *usage; /* of its arguments */
-    const char *help;  /* one line */
+    const char *name;  /* Command name of one or two words. */
+    const char *usage; /* Synopsis of the arguments. */
+    const char *help;  /* One-line description. */
     const struct cli_option *options;
-    int words_min, words_max; /* -1: any number */
+    /* Allowed number of arguments; a maximum of -1 means no limit. */
+    int words_min, words_max;
     int (*run)(struct cli *cli, const struct cli_args *args);
     int flags;
     const char *example; /* follows "corral " in help; may be NULL */
@@ -263,7 +282,7 @@ struct cli_command {
     int help_column;   /* where option descriptions begin; 0 for the default */
 };
 
-/* The tables, each ended by a command without a name. */
+/* The command tables. Each ends with an entry whose name is NULL. */
 extern const struct cli_command cli_node_commands[];
 extern const struct cli_command cli_tree_commands[];
 extern const struct cli_command cli_find_commands[];
@@ -286,23 +305,28 @@ extern const struct cli_command cli_migrate_commands[];
 extern const struct cli_command cli_shell_commands[];
 extern const struct cli_option cli_global_options[];
 
-/* Whether help and completion show it. */
+/* Returns true if the command appears in help and completion. */
 bool cli_command_is_shown(const struct cli *cli,
                           const struct cli_command *command);
-/* The command with this index, NULL after the last. */
+/* Returns the command at this index across all tables, or NULL if the index is
+ * past the end. */
 const struct cli_command *cli_command_at(const struct cli *cli, size_t index);
-/* Finds a command by the first one or two words; *used: how many are its name.
- * NULL: unknown. */
+/* Finds the command named by the first one or two words, and stores the number
+ * of words in its name in *used. Returns NULL if there is no such command. */
 const struct cli_command *cli_command_find(const struct cli *cli,
                                            char *const *words, int count,
                                            int *used);
-/* Runs the command that words begin with. Gives the exit status. */
+/* Runs the command line in words, which starts with the command's name. Returns
+ * the exit status. */
 int cli_run_words(struct cli *cli, char **words, int count);
-/* Prints help on all commands that begin with word. False: there is none. */
+/* Prints help for all two-word commands whose first word is word. Returns false
+ * if there are none. */
 bool cli_help_group(const struct cli *cli, const char *word);
-/* Overwrites a credential in value, because ps shows arguments. */
+/* Applies a global option. If value is a credential, it is overwritten
+ * afterward so that ps does not show it. */
 int cli_global_option(struct cli *cli, int id, char *value);
-/* Takes the credentials in an environment variable. */
+/* Adds the credentials in text, which has one SCHEME:CRED per line and comes
+ * from an environment variable or a file. */
 int cli_take_auths(struct cli *cli, const char *text);
 void cli_help(const struct cli *cli, const struct cli_command *command);
 void cli_put_version(const struct cli *cli);
@@ -313,17 +337,20 @@ int cli_shell(struct cli *cli);
  * CLI_USAGE after reporting an error. */
 int cli_args_parse(struct cli *cli, const struct cli_command *command,
                    char **words, int count, struct cli_args *args);
-/* Takes the global options before the command; *used: their number of words. */
+/* Parses the global options that precede the command, and stores the number of
+ * words consumed in *used. */
 int cli_globals_parse(struct cli *cli, char **words, int count, int *used);
 bool cli_has(const struct cli_args *args, int id);
-const char *cli_value(const struct cli_args *args, int id); /* NULL: none */
+/* Returns the option's value, or NULL if it was not given. */
+const char *cli_value(const struct cli_args *args, int id);
 /* Returns the parsed value of a numeric option or the index of a choice, or
  * fallback if the option was not given. */
 int64_t cli_number(const struct cli_args *args, int id, int64_t fallback);
 
-/* Reads a command's data: word itself, stdin for "-", decoded with --hex and
- * --base64, or --file's content. NULL and no file: absent data. The caller
- * frees memory. */
+/* The data argument of a command. cli_read_data() reads it from word, from
+ * stdin if word is "-", or from --file, and decodes it if --hex or --base64 is
+ * given. If word is NULL and there is no file, data is NULL. The caller must
+ * free the memory field. */
 struct cli_data {
     const void *data;
     size_t len;
@@ -331,7 +358,8 @@ struct cli_data {
 };
 int cli_read_data(struct cli *cli, const struct cli_args *args,
                   const char *word, struct cli_data *data);
-/* CLI_USAGE: the error was reported, and there is nothing to finish. */
+/* cli_read_acl() parses an ACL and hashes its passwords. If it returns
+ * CLI_USAGE, the error has been reported and acl needs no cleanup. */
 struct cli_acl;
 int cli_read_acl(const struct cli *cli, const char *text, struct cli_acl *acl);
 /* Parses a subtree ACL. Only Corral has subtree ACLs, and Corral supports only
@@ -341,31 +369,36 @@ int cli_read_fence_acl(const struct cli *cli, const char *text,
                        struct cli_acl *acl);
 /* Returns the kind of znode that CLI_CREATE_OPTIONS select. */
 struct corral_create_options cli_create_kind(const struct cli_args *args);
-/* Creates the parents of path. Gives the exit status. */
+/* Creates the missing ancestors of path. Returns the exit status. */
 int cli_make_parents(struct cli *cli, struct corral *client, const char *path,
                      const char *what);
-/* Opens a file to read it; "-": stdin. NULL: reported, CLI_USAGE. */
+/* Opens a file for reading, or returns stdin for "-". Returns NULL after
+ * reporting a usage error. */
 FILE *cli_open(const struct cli *cli, const char *name);
-void cli_close(FILE *file); /* but stdin; NULL is fine */
-/* Reads a file, "-" for stdin. Gives its bytes and a NUL. */
+void cli_close(FILE *file); /* Closes file unless it is stdin or NULL. */
+/* Reads a whole file ("-" means stdin) into *text and appends a NUL. The caller
+ * must free *text. Returns the exit status. */
 int cli_read_file(struct cli *cli, const char *name, char **text, size_t *len);
-/* Reads a text file as lines.h does. Gives. */
+/* Reads a whole text file into *text, converting its encoding and line endings
+ * as described in text_file.h. The caller must free *text. Returns the exit
+ * status. */
 int cli_read_text(struct cli *cli, const char *name, char **text);
 struct cli_lines;
-/* Ends the reading of a text file and reports an error. CLI_USAGE, or CLI_OK if
- * all was read. */
+/* Releases a line reader and reports any read error. Returns CLI_USAGE after an
+ * error, and CLI_OK otherwise. */
 int cli_lines_end(struct cli *cli, const char *name, struct cli_lines *lines);
 
-/* A watch whose events become MAIL_EVENT. */
+/* Returns a watch that posts its events to the mailbox as MAIL_EVENT. */
 struct corral_watch cli_watch(struct cli *cli);
-/* Prints events of watches, states of the session and changes of a group.
- * Ignores other mail. */
+/* Prints a watch event, a session state change or a group membership change.
+ * Ignores other event types. */
 void cli_put_mail(struct cli *cli, const struct mail *mail);
-/* After setting a watch: waits for its event and prints it, except at a prompt,
- * where it is printed when it comes. */
+/* Waits for the watch that was just set to fire, and prints the event. In an
+ * interactive shell it returns immediately, and the shell prints the event when
+ * it arrives. */
 int cli_watch_wait(struct cli *cli);
-/* Prints mail until this number of events of watches has come (0: no limit), a
- * signal asks us to end, or the session ends. */
+/* Prints events until the given number of watch events has arrived (0 means no
+ * limit), a termination signal is received, or the session ends. */
 int cli_follow(struct cli *cli, int64_t events);
 /* Like cli_follow(), but prints changes to the members of a group. Also returns
  * if watching the group fails. */
@@ -378,8 +411,10 @@ void cli_forget_mail(struct cli *cli);
  * except for signals that are ignored. If any of these signals other than
  * SIGWINCH remains unread for three seconds, the process is terminated. */
 void cli_signals_take(struct cli *cli);
-void cli_signals_give(struct cli *cli); /* signals as before */
-/* At the end of a command that took them: the shell keeps them. */
+/* Restores the signal handling that cli_signals_take() replaced. */
+void cli_signals_give(struct cli *cli);
+/* Clears the received signal at the end of a command, and restores normal
+ * signal handling unless the shell is running. */
 void cli_signals_end(struct cli *cli);
 /* Removes from set the signals that this process ignores, such as SIGHUP under
  * nohup(1). This is necessary because a blocked signal is queued even if it is
@@ -389,16 +424,18 @@ void cli_signals_omit_ignored(sigset_t *set);
 enum cli_wake {
     CLI_WAKE_MAIL = 1,
     CLI_WAKE_FD = 2,
-    CLI_WAKE_SIGNAL = 4, /* cli->signal says which */
+    CLI_WAKE_SIGNAL = 4, /* The signal's number is in cli->signal. */
     CLI_WAKE_WINDOW = 8
 };
-/* Waits for events; fd and timeout_ms may be -1. 0: the time is over. */
+/* Waits for a mailbox event, a signal or input on fd. fd and timeout_ms may be
+ * -1. Returns a mask of enum cli_wake, or 0 on timeout. */
 int cli_wait(struct cli *cli, int fd, int timeout_ms);
-/* The exit status for a signal that ended us or our command: 128 and its
- * number. A shell ends its loop on Ctrl-C only if the program died of INT:
- * corral does so after it has cleaned up. */
+/* Records that a signal terminated the command and returns the exit status, 128
+ * plus the signal number. For SIGINT, corral re-raises the signal after
+ * cleanup, because a shell aborts a loop on Ctrl-C only if the program died
+ * from that signal. */
 int cli_signalled(struct cli *cli, int number);
-/* True: a signal asks us to end. Does not wait. */
+/* Returns true if a termination signal has been received. Does not block. */
 bool cli_interrupted(struct cli *cli);
 
 #endif

@@ -19,7 +19,8 @@
 
 enum { WHY_SIZE = 256 + 4, LOOK_EVERY_MS = 100, NOTICE_AFTER_MS = 600 };
 
-/* Not about certificates, versions or ciphers, which stay as they are. */
+/* Returns true if a connection failure may be temporary. TLS failures caused by
+ * certificates, protocol versions or ciphers are permanent. */
 static bool may_pass(const char *reason)
 {
     return strncmp(reason, "TLS: ", 5) != 0 ||
@@ -27,8 +28,10 @@ static bool may_pass(const char *reason)
            strstr(reason, "the other end closed") != NULL;
 }
 
-/* Each attempt to connect has a line of CORRAL_LOG_INFO, and the first round
- * that reached nobody a warning with its last reason. */
+/* Handles a log line from the client. Counts failed connection attempts, each
+ * of which is logged at CORRAL_LOG_INFO, and saves the latest warning. The
+ * client logs a warning with the last error after its first round in which no
+ * server was reachable. */
 static void keep_log_line(void *arg, enum corral_log_level level,
                           const char *line)
 {
@@ -48,7 +51,8 @@ static void keep_log_line(void *arg, enum corral_log_level level,
     (void)pthread_mutex_unlock(&cli->log_mutex);
 }
 
-/* Reports the session's states; a new session only at a prompt. */
+/* Posts session state changes to the mailbox. The initial connection is posted
+ * only in an interactive shell. */
 static void report_state(void *arg, const struct corral_event *event)
 {
     struct cli *cli = arg;
@@ -73,7 +77,8 @@ static bool is_of_access(const char *reason)
            strncmp(reason, "SASL: ", 6) == 0;
 }
 
-/* NULL: the reason was reported. Only the main thread gets signals. */
+/* Opens a client with all signals blocked, so that only the main thread
+ * receives them. Returns NULL after reporting an error. */
 static struct corral *open_client(struct cli *cli, const char *hosts)
 {
     struct corral_options options;
@@ -92,7 +97,8 @@ static struct corral *open_client(struct cli *cli, const char *hosts)
     options.log = keep_log_line;
     options.log_arg = cli;
     options.log_level = CORRAL_LOG_INFO;
-    cli->log_line[0] = '\0'; /* no client logs now */
+    /* No lock is needed because no client is logging now. */
+    cli->log_line[0] = '\0';
     cli->attempts = cli->hopeless = cli->unheard = 0;
     atomic_store(&cli->connected, false);
     (void)sigfillset(&all);
@@ -118,7 +124,8 @@ static struct corral *open_client(struct cli *cli, const char *hosts)
     for (size_t i = 0; i < cli->auths_count; i++) {
         const struct cli_auth *auth = &cli->auths[i];
 
-        /* A failure shows in the client's state. */
+        /* An authentication failure is detected later through the client's
+         * state. */
         (void)corral_add_auth(client, auth->scheme, auth->cert,
                               strlen(auth->cert), NULL, NULL);
     }
@@ -139,7 +146,8 @@ static void open_again(struct cli *cli, struct corral **client)
     }
 }
 
-/* " (why)" with the client's last warning, or "". */
+/* Formats the client's last warning as " (warning)", or as "" if there is
+ * none. */
 static void copy_why(struct cli *cli, char why[WHY_SIZE])
 {
     (void)pthread_mutex_lock(&cli->log_mutex);
@@ -151,7 +159,8 @@ static void copy_why(struct cli *cli, char why[WHY_SIZE])
     (void)pthread_mutex_unlock(&cli->log_mutex);
 }
 
-/* What all attempts have in common, when each server was tried once. */
+/* Classifies the failed connection attempts after each server has been tried
+ * once. */
 enum outlook { MAY_COME, NOBODY_LISTENS, REFUSED_FOR_GOOD };
 
 static enum outlook look_out(struct cli *cli)
@@ -168,7 +177,9 @@ static enum outlook look_out(struct cli *cli)
     return outlook;
 }
 
-/* Programs wait for a server that is just being started. */
+/* Returns true if waiting for a connection is pointless. A refused connection
+ * counts only at a terminal without --timeout, because scripts may be waiting
+ * for a server that is still starting. */
 static bool gives_up(const struct cli *cli, enum outlook outlook)
 {
     return outlook == REFUSED_FOR_GOOD ||
@@ -192,8 +203,9 @@ static void say_who_is_missing(struct cli *cli, enum outlook outlook)
     }
 }
 
-/* INT_MIN: a signal asks us to end. Signals that cli_wait() reads interrupt no
- * call, so this checks for them. */
+/* Waits for the client to connect. Returns the client's result code, or INT_MIN
+ * if a termination signal arrived. It polls for signals because those read by
+ * cli_wait() do not interrupt blocking calls. */
 static int wait_connected(struct cli *cli, struct corral *client)
 {
     int64_t now = clock_monotonic_ms();
@@ -279,8 +291,9 @@ static void tell_helper(void *client)
     handshake_tell_helper(client);
 }
 
-/* Not by an option, as the shell's client is open before it is known to need
- * one. */
+/* Starts the helper process, which closes the session if corral is killed. The
+ * client option for this cannot be used, because the shell opens its client
+ * before it knows that a helper is needed. */
 static void add_helper(struct cli *cli)
 {
     struct guarded *guarded = &cli->client->guarded;

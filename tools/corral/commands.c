@@ -1,4 +1,4 @@
-/* Which command is meant, and how it is run. */
+/* Looks up commands by name and runs them. */
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
@@ -29,7 +29,8 @@ const struct cli_command *cli_command_at(const struct cli *cli, size_t index)
     return NULL;
 }
 
-/* True: words begin with name, which has *used words. */
+/* Returns true if words starts with the command name, and stores the number of
+ * words in that name in *used. */
 static bool has_name(const char *name, char *const *words, int count, int *used)
 {
     size_t first = strcspn(name, " ");
@@ -74,7 +75,8 @@ const struct cli_command *cli_command_find(const struct cli *cli,
     return find_by_alias(cli, words[0], used);
 }
 
-/* True: the command belongs to a group, as "queue put" to "queue". */
+/* Returns true if word is the first word of a two-word command, as "queue" is
+ * for "queue put". */
 static bool is_of_group(const struct cli_command *command, const char *word)
 {
     size_t len = strlen(word);
@@ -96,7 +98,8 @@ bool cli_help_group(const struct cli *cli, const char *word)
     return found;
 }
 
-/* "do you mean NAME? " where one is near enough. */
+/* Formats "do you mean NAME? " with the command name closest to typed, or an
+ * empty string if none is close enough. */
 static void suggest(const struct cli *cli, const char *typed, char text[64])
 {
     const struct cli_command *command;
@@ -105,7 +108,7 @@ static void suggest(const struct cli *cli, const char *typed, char text[64])
 
     text[0] = '\0';
     for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
-        char first[32]; /* of "queue put" */
+        char first[32]; /* First word of the command's name. */
 
         (void)snprintf(first, sizeof(first), "%.*s",
                        (int)strcspn(command->name, " "), command->name);
@@ -124,8 +127,8 @@ static void suggest(const struct cli *cli, const char *typed, char text[64])
     }
 }
 
-/* Reports an unknown command. For "queue" alone, or with an unknown second
- * word, lists the group; else suggests a similar name. */
+/* Reports an unknown command. If the first word names a group such as "queue",
+ * lists the group's commands. Otherwise suggests a similar name. */
 static int unknown_command(struct cli *cli, char *const *words, int count)
 {
     const struct cli_alias *alias = cli_alias_find(words[0]);
@@ -158,8 +161,9 @@ static int unknown_command(struct cli *cli, char *const *words, int count)
     return cli_error_about(cli, CLI_USAGE, names, words[0]);
 }
 
-/* Completion leaves "ls /a/", which means /a. Except for create, where the name
- * may be empty with -s. */
+/* Removes the trailing slash that completion leaves on a path, as in "ls /a/".
+ * The create command is exempt, because a sequential znode's name prefix may be
+ * empty. */
 static void drop_slash(const struct cli_command *command, struct cli_args *args)
 {
     char *path = args->count > 0 ? args->words[0] : NULL;
@@ -204,7 +208,7 @@ static int run_words(struct cli *cli, char **words, int count)
     cli->json_ahead = false;
     cli->color = cli->color && !cli->json;
     args.dash_is_stdin = !cli->shell;
-    reason_set(""); /* from an earlier command */
+    reason_set(""); /* Clear the error reason of an earlier command. */
     drop_slash(command, &args);
     cli->wants_helper = args.command != NULL;
     cli->release_delay_ms = args.delay_ms;
@@ -214,7 +218,7 @@ static int run_words(struct cli *cli, char **words, int count)
     }
     status = command->run(cli, &args);
     cli->wants_helper = false;
-    (void)cli_answer(cli); /* frees the last one */
+    (void)cli_answer(cli); /* Free the command's last result. */
     return status;
 }
 

@@ -1,4 +1,4 @@
-/* Finds what may complete a line. */
+/* Finds the completion candidates for a partially typed command line. */
 #include "tools/corral/complete.h"
 
 #include <stdio.h>
@@ -13,7 +13,8 @@ static bool begins(const char *text, const char *partial)
     return strncmp(text, partial, strlen(partial)) == 0;
 }
 
-/* Adds the first words of names, or the second words after first. */
+/* Adds the command names that start with partial. If first is not NULL, adds
+ * the second words of the commands whose first word is first. */
 static void add_commands(const struct cli *cli, const char *first,
                          const char *partial, struct cli_paths *to)
 {
@@ -58,7 +59,8 @@ static void add_options(const struct cli_option *options, const char *partial,
     }
 }
 
-/* The shell uses only an open connection, because a Tab must not block. */
+/* Returns the client to use for path completion, or NULL. The shell uses only
+ * an established connection, because pressing Tab must not block. */
 static struct corral *client_for(struct cli *cli)
 {
     enum corral_state state;
@@ -123,7 +125,8 @@ static int compare_texts(const void *a, const void *b)
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* Several commands begin with the same word, such as "queue". */
+/* Sorts the list and removes duplicates, which arise because several commands
+ * share a first word such as "queue". */
 static void sort_once(struct cli_paths *list)
 {
     size_t kept = 0;
@@ -150,7 +153,7 @@ void cli_complete(struct cli *cli, char *const *words, int count,
 
     for (int i = 0; i < count; i++) {
         if (strcmp(words[i], "--") == 0) {
-            return; /* another program's command follows */
+            return; /* The rest of the line is another program's command. */
         }
     }
     if (count > 0 && strcmp(words[0], "help") == 0) {

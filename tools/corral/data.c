@@ -1,4 +1,4 @@
-/* Reads data and texts from arguments and files. */
+/* Reads znode data and text from command-line arguments and files. */
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -14,7 +14,7 @@
 #include "tools/corral/text.h"
 #include "tools/corral/text_file.h"
 
-#define FILE_SIZE_MAX (64U << 20) /* no server takes as much in one frame */
+#define FILE_SIZE_MAX (64U << 20) /* No server accepts a frame this large. */
 #define STDIN_WAIT_MS 2000        /* how long to wait for data from a pipe */
 
 FILE *cli_open(const struct cli *cli, const char *name)
@@ -30,11 +30,13 @@ FILE *cli_open(const struct cli *cli, const char *name)
 void cli_close(FILE *file)
 {
     if (file != NULL && file != stdin) {
-        (void)fclose(file); /* it was only read */
+        /* Errors can be ignored because the file was only read. */
+        (void)fclose(file);
     }
 }
 
-/* Gives what was read, unless it is too long or status says that it failed. */
+/* Transfers the buffer's contents to *text. Frees the buffer instead if status
+ * is an error or the input is too long. Returns the exit status. */
 static int give_text(struct cli *cli, const char *name, int status,
                      struct buf *bytes, char **text)
 {
@@ -43,7 +45,8 @@ static int give_text(struct cli *cli, const char *name, int status,
                            FILE_SIZE_MAX);
     }
     if (status == CLI_OK) {
-        *text = buf_text(bytes); /* the buffer's memory is mem.h's */
+        /* The caller can release this with mem_free(). */
+        *text = buf_text(bytes);
     } else {
         buf_finish(bytes);
     }
@@ -210,7 +213,8 @@ int cli_read_data(struct cli *cli, const struct cli_args *args,
         return CLI_OK;
     }
     buf_init(&out);
-    *buf_extend(&out, 1) = '\0'; /* so that empty data are there */
+    /* Allocate one byte, so that empty data is distinct from NULL data. */
+    *buf_extend(&out, 1) = '\0';
     sound = hex ? cli_hex_decode(&out, bytes) : base64_decode(&out, bytes);
     mem_free(text);
     if (!sound) {

@@ -1,4 +1,4 @@
-/* Copies messages of callbacks into the mailbox of the main thread. */
+/* Copies events from client callbacks into the main thread's mailbox. */
 #include "tools/corral/events.h"
 
 #include <corral/corral.h>

@@ -1,4 +1,5 @@
-/* Messages from callbacks on the client's thread to the main thread. */
+/* Passes events from callbacks on the client's thread to the main thread. Each
+ * event is copied into a mailbox, which wakes up cli_wait(). */
 #ifndef CORRAL_TOOLS_CORRAL_EVENTS_H
 #define CORRAL_TOOLS_CORRAL_EVENTS_H
 
@@ -8,16 +9,21 @@
 #include "io/mailbox.h"
 
 enum mail_type {
-    MAIL_DONE,    /* a call ended with code */
-    MAIL_CHANGED, /* the state of what is held changed to code */
-    MAIL_EVENT,   /* event of a watch: number is its type, text its path */
-    MAIL_STATE,   /* the session's state changed to code */
-    MAIL_MEMBER,  /* change of a group: code, text its name, data; a negative
-                     code is the error that ended the watch */
-    MAIL_SHARE,   /* change of a share of a partition: code, number */
-    MAIL_ITEM,    /* item of a queue: code, pointer */
-    MAIL_HOLDER   /* text: who holds a lock, data: the path of its node; NULL:
-                     that has changed */
+    MAIL_DONE, /* An asynchronous call completed; code is its result. */
+    /* A held recipe, such as a lock, changed state; code is the new state. */
+    MAIL_CHANGED,
+    /* A watch fired; code is the event type, number the zxid and text the
+     * path. */
+    MAIL_EVENT,
+    MAIL_STATE, /* The session changed state; code is the new state. */
+    /* A group changed; code is the kind of change, and text and data describe
+     * the member. A negative code is the error that ended the watch. */
+    MAIL_MEMBER,
+    MAIL_SHARE, /* A partition assignment changed; see code and number. */
+    MAIL_ITEM,  /* A queue item arrived; see code and pointer. */
+    /* Reports a lock's holder in text and the path of its znode in data. NULL
+     * means that the holder has changed. */
+    MAIL_HOLDER
 };
 
 struct mail {
@@ -29,14 +35,16 @@ struct mail {
     char *text; /* owned; may be NULL */
     void *data; /* owned; may be NULL */
     size_t data_len;
-    char reason[REASON_SIZE]; /* reason of an error; mail_send() sets it */
+    /* Error description, set by mail_send() if code is negative. */
+    char reason[REASON_SIZE];
 };
 
-/* Copies *mail, with its text and data; corral_reason() of an error goes with
- * it. Any thread. */
+/* Posts a copy of the event, including its text and data. For an error, also
+ * records corral_reason(). May be called from any thread. */
 void mail_send(struct mailbox *box, const struct mail *mail);
-/* Gives the oldest mail; NULL: there is none. */
+/* Removes and returns the oldest event, or NULL if there is none. The caller
+ * must free it with mail_free(). */
 struct mail *mail_take(struct mailbox *box);
-void mail_free(struct mail *mail); /* NULL is fine */
+void mail_free(struct mail *mail); /* Frees an event. Accepts NULL. */
 
 #endif

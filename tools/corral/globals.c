@@ -30,7 +30,7 @@ enum {
 const struct cli_option cli_global_options[] = {
     {GLOBAL_SERVER, "server", .value = "HOSTS"},
     {GLOBAL_SERVER, "servers",
-     .value = "HOSTS"}, /* like the variable CORRAL_SERVERS */
+     .value = "HOSTS"}, /* Alias that matches the name of CORRAL_SERVERS. */
     {GLOBAL_TIMEOUT, "timeout", .value = "TIME"},
     {GLOBAL_READ_ONLY, "read-only", .value = NULL},
     {GLOBAL_AUTH, "auth", .value = "SCHEME:CRED"},
@@ -52,7 +52,7 @@ static int take_auth(struct cli *cli, const char *text)
     char *scheme;
 
     if (colon == NULL || colon == text) {
-        /* Does not print the value, which may be a secret. */
+        /* Do not print the value, which may be a secret. */
         return cli_error(cli, CLI_USAGE, "credentials are SCHEME:CRED");
     }
     scheme = mem_copy_text(text);
@@ -62,7 +62,7 @@ static int take_auth(struct cli *cli, const char *text)
     return CLI_OK;
 }
 
-/* Takes a line of credentials; skips empty lines and comments. */
+/* Adds the credential on one line. Skips empty lines and comments. */
 static int take_auth_line(struct cli *cli, const char *line)
 {
     line += strspn(line, " \t");
@@ -85,7 +85,8 @@ int cli_take_auths(struct cli *cli, const char *text)
     return status;
 }
 
-/* A blank at the end of a line may belong to the password, or not. */
+/* Warns about trailing whitespace, which becomes part of the password but may
+ * be unintended. */
 static void warn_of_blanks(struct cli *cli, const char *path, struct slice text)
 {
     struct slice line;

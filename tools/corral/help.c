@@ -107,7 +107,8 @@ void cli_help(const struct cli *cli, const struct cli_command *command)
     cli_end_data();
     if (command != NULL) {
         explain(cli, command);
-        (void)cli_help_group(cli, command->name); /* "backup verify" */
+        /* Also show subcommands, such as "backup verify". */
+        (void)cli_help_group(cli, command->name);
         return;
     }
     if (cli_wants_json(cli)) {

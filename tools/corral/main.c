@@ -1,5 +1,5 @@
-/* corral: the command line for nodes and recipes. Runs one command or a
- * shell. Only this file knows all commands. */
+/* The entry point of corral, the command-line client. It runs a single command
+ * or a shell. This is the only file that lists all command tables. */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -56,7 +56,8 @@ static int init(struct cli *cli)
     return status;
 }
 
-/* With CORRAL_SERVER=... the commands would go to another ensemble, the one of
+/* Rejects a misspelling of CORRAL_SERVERS in the environment, such as
+ * CORRAL_SERVER. Otherwise, commands would silently go to the default server on
  * this machine. */
 static int check_hosts(const struct cli *cli)
 {
@@ -96,8 +97,9 @@ static int finish(struct cli *cli, int status)
     return status;
 }
 
-/* A socket must not take the number of a closed stdin, stdout or stderr. They
- * still fail when they are used, and commands find them closed. */
+/* Opens /dev/null on any closed standard descriptor, so that a socket cannot
+ * take its number. The descriptor is opened in the wrong direction and with
+ * O_CLOEXEC, so using it still fails and child programs see it as closed. */
 static void reserve_standard_fds(void)
 {
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
@@ -169,8 +171,8 @@ static int run(int argc, char **argv)
     return status;
 }
 
-/* Keepers and helpers have the environment of others, which says nothing to
- * them. */
+/* Dispatches to the reaper and helper processes before reading any settings,
+ * because they inherit an environment that is not meant for them. */
 int main(int argc, char **argv)
 {
     if (argc > 1 && strcmp(argv[1], KEEPER_WORD) == 0) {

@@ -1,4 +1,4 @@
-/* Finds the command that a wrong or zkCli's name means. */
+/* Maps zkCli command names and misspelled names to corral commands. */
 #include "tools/corral/names.h"
 
 #include <stdint.h>
@@ -27,7 +27,7 @@ static const struct cli_alias aliases[] = {
     {"printwatches", NULL, "events are always printed"},
     {"redo", NULL, "the arrow keys and Ctrl-R find earlier lines"},
     {"removewatches", NULL, "a watch ends with the command that set it"},
-    /* Not in zkCli, but people try them. */
+    /* These names are not in zkCli, but users often try them. */
     {"cat", NULL, "get prints a node's data"},
     {"list", NULL, "ls lists children"},
     {"mkdir", NULL, "create makes a node, with -p its parents, too"},
@@ -78,7 +78,7 @@ size_t cli_likeness(const char *typed, const char *name)
     size_t distance = cli_typing_distance(typed, name);
 
     if (typed_len >= 2 && strncasecmp(typed, name, typed_len) == 0) {
-        return 1; /* typed is the beginning of name */
+        return 1; /* The typed text is a prefix of name. */
     }
     return distance <= 1 + typed_len / 4 && distance < typed_len ? distance
                                                                  : SIZE_MAX;

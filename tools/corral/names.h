@@ -1,4 +1,5 @@
-/* Command names of ZooKeeper's zkCli.sh, and misspelled names. Pure. */
+/* Recognizes the command names of ZooKeeper's zkCli.sh and misspelled command
+ * names. This module performs no I/O. */
 #ifndef CORRAL_TOOLS_CORRAL_NAMES_H
 #define CORRAL_TOOLS_CORRAL_NAMES_H
 
@@ -6,23 +7,27 @@
 #include <stddef.h>
 
 struct cli_alias {
-    const char *name; /* zkCli's name; case does not matter */
-    const char
-        *words; /* our command with the same arguments; NULL: there is none */
-    const char *hint; /* what to do instead */
+    const char *name; /* Name in zkCli, matched case-insensitively. */
+    /* Equivalent corral command with the same arguments, or NULL. */
+    const char *words;
+    const char *hint; /* Advice to print if there is no equivalent. */
 };
-/* NULL: zkCli does not have it, or has it under the same name. */
+/* Returns the alias with this name. Returns NULL if the name is unknown, or is
+ * the same in zkCli and corral. */
 const struct cli_alias *cli_alias_find(const char *name);
-/* The index-th of all, NULL behind the last. */
+/* Returns the alias at index, or NULL if index is past the end. */
 const struct cli_alias *cli_alias_at(size_t index);
 
-/* True: a long option as zkCli writes them: -server, -add, -remove, ... */
+/* Returns true if word is one of zkCli's single-dash long options, such as
+ * -server or -add. */
 bool cli_is_java_option(const char *word);
 
-/* The number of typing mistakes between a and b: letters added, missing, wrong
- * or exchanged with their neighbour. Case does not matter. */
+/* Returns the case-insensitive edit distance between a and b, counting
+ * insertions, deletions, substitutions and transpositions of adjacent
+ * characters. */
 size_t cli_typing_distance(const char *a, const char *b);
-/* How far typed is from name: smaller is nearer; SIZE_MAX: too far. */
+/* Rates name as a suggestion for typed. A smaller result is a closer match, and
+ * SIZE_MAX means that name should not be suggested. */
 size_t cli_likeness(const char *typed, const char *name);
 
 #endif

@@ -63,7 +63,8 @@ int cli_exit_status(int code)
     }
 }
 
-/* What the code's own text leaves open. */
+/* Returns details that supplement the standard message for an error code, or
+ * "". */
 static const char *more_about(int code)
 {
     switch (code) {
@@ -86,8 +87,9 @@ static const char *more_about(int code)
     }
 }
 
-/* Servers refuse writes in the same way over a quota and when a disk is full:
- * ask which it is. */
+/* Appends the cause of a CORRAL_QUOTA_EXCEEDED error. Servers return that code
+ * for both an exceeded quota and a full disk, so this function queries them to
+ * find out which applies. */
 static void put_what_is_full(const struct cli *cli, struct buf *text)
 {
     struct server_access access = {.client = access_options(&cli->access),
@@ -119,7 +121,8 @@ static void put_what_is_full(const struct cli *cli, struct buf *text)
     servers_finish(&servers);
 }
 
-/* The password of a digest is checked by nobody but an ACL that names the same
+/* Appends a hint for an authorization error. The hint mentions the password
+ * because a digest password is verified only against an ACL that names the same
  * user. */
 static void put_who_we_are(const struct cli *cli, struct buf *text)
 {
@@ -138,14 +141,15 @@ static void put_who_we_are(const struct cli *cli, struct buf *text)
                           "corral whoami)");
 }
 
-/* The text may be megabytes long: keeps its beginning. Gives. */
+/* Returns a copy of about truncated to ABOUT_MAX bytes, since the text may be
+ * megabytes long. The caller must free the buffer. */
 static struct buf shorten(struct slice about)
 {
     struct buf out;
     size_t len = min_size(about.len, ABOUT_MAX);
 
     while (len < about.len && (about.ptr[len] & 0xc0) == 0x80) {
-        len--; /* whole characters */
+        len--; /* Do not split a UTF-8 character. */
     }
     buf_init(&out);
     buf_append(&out, slice_make(about.ptr, len));
@@ -274,7 +278,9 @@ static bool is_superuser(const struct cli_auth *auth)
            strncmp(auth->cert, "super:", strlen("super:")) == 0;
 }
 
-/* others: who may do it beside the operator. */
+/* Reports that an operation requires privileges. whom names the required role,
+ * and others describes who has it besides the holder of the operator
+ * credentials. */
 static int fail_privileged(const struct cli *cli, const char *what,
                            const char *whom, const char *others)
 {
@@ -361,7 +367,7 @@ void cli_notice(const struct cli *cli, const char *format, ...)
 
 /* ---- results ------------------------------------------------------------- */
 
-/* stdout ends with data that did not end their line. */
+/* True if the last output was znode data without a final newline. */
 static bool data_unended;
 
 void cli_end_data(void)
@@ -381,7 +387,9 @@ static void write_escaped(struct slice text, enum cli_escape how)
     buf_finish(&out);
 }
 
-/* Programs read the names as they are, unless these act on terminals. */
+/* Prints escaped text in the given color. If stdout is not a terminal, less is
+ * escaped, so that programs receive names unchanged unless they contain control
+ * characters. */
 static void put(const struct cli *cli, enum cli_color color, struct slice text)
 {
     static const char *const codes[] = {"", "2", "32", "31", "33", "34"};
@@ -401,7 +409,8 @@ void cli_put(const struct cli *cli, enum cli_color color, const char *text)
 {
     size_t len = strlen(text);
 
-    while (len > 0 && text[len - 1] == ' ') { /* of a column */
+    /* Trailing spaces are column padding, so do not escape them. */
+    while (len > 0 && text[len - 1] == ' ') {
         len--;
     }
     put(cli, color, slice_make(text, len));
@@ -551,7 +560,7 @@ static void write_object(FILE *file, struct slice object)
     }
     cli_escape_json(&out, object);
     buf_append_text(&out, "\n");
-    (void)fwrite(out.data, 1, out.len, file); /* the caller checks ferror() */
+    (void)fwrite(out.data, 1, out.len, file); /* The caller checks ferror(). */
     buf_finish(&out);
 }
 

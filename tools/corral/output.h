@@ -1,6 +1,6 @@
-/* Output for people and programs: results on stdout, as text or as one line of
- * JSON each; errors, notices and progress on stderr. Everything that comes from
- * servers is escaped. */
+/* Formats all output. Results go to stdout, as text or as one line of JSON
+ * each. Errors, notices and progress go to stderr. Text that comes from servers
+ * is escaped. */
 #ifndef CORRAL_TOOLS_CORRAL_OUTPUT_H
 #define CORRAL_TOOLS_CORRAL_OUTPUT_H
 
@@ -10,92 +10,101 @@
 #include "client-lib/admin/json.h"
 #include "tools/corral/cli.h"
 
-/* Prints "corral: what: text of the code", or corral_reason() if there is one;
- * nothing for CORRAL_OK. Gives the exit status. path may be NULL; it is
- * escaped. */
+/* Reports a client error as "corral: what: message: path", including
+ * corral_reason() where it applies, and returns the exit status. Prints nothing
+ * for CORRAL_OK. path is escaped and may be NULL. */
 int cli_fail(const struct cli *cli, int code, const char *what,
              const char *path);
-/* The same with a text that says more than the code's: "corral: text: about".
- * about may be NULL. */
+/* Reports a client error with a custom message, as "corral: text: about", and
+ * returns the exit status for code. about may be NULL. */
 int cli_fail_as(const struct cli *cli, int code, const char *text,
                 const char *about);
-/* The exit status for a code of the client. */
+/* Returns the exit status that corresponds to a client result code. */
 int cli_exit_status(int code);
-/* Prints "corral: ..." and gives status. Text from outside goes through
- * cli_error_about(). */
+/* Prints "corral: " and a formatted error message, and returns status. Use
+ * cli_error_about() for untrusted text. */
 int cli_error(const struct cli *cli, int status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* The servers refuse what, as only administrators may do it: says how to be
- * one. Gives CLI_NO_AUTH. */
+/* Reports that the operation named by what requires an administrator, and
+ * explains how to authenticate as one. Returns CLI_NO_AUTH. */
 int cli_fail_admin(const struct cli *cli, const char *what);
-/* The same where only the superuser may. */
+/* Reports that the operation named by what requires the superuser. Returns
+ * CLI_NO_AUTH. */
 int cli_fail_superuser(const struct cli *cli, const char *what);
-/* Prints "corral: text: about", about escaped, and gives status. */
+/* Prints "corral: text: about" with about escaped, and returns status. */
 int cli_error_about(const struct cli *cli, int status, const char *text,
                     const char *about);
-/* Asks at the terminal whether to go on. Without one, or in the shell, it says
- * that --yes is needed. CLI_OK: the answer was yes. */
+/* Prompts for confirmation and returns CLI_OK if the user types "yes". Without
+ * a terminal, or in the shell, fails with a message that --yes is required. */
 int cli_confirm(const struct cli *cli, const char *what);
 /* Returns true if messages must be JSON. Unlike cli->json, the result is also
  * correct while the command line is being parsed. */
 bool cli_wants_json(const struct cli *cli);
 /* Prints a notice on stderr even with --quiet. */
 void cli_warn(const struct cli *cli, const char *text);
-/* On stderr, unless quiet. */
+/* Prints a formatted notice on stderr unless --quiet is set. */
 void cli_notice(const struct cli *cli, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 enum cli_color { CLI_PLAIN, CLI_DIM, CLI_GREEN, CLI_RED, CLI_YELLOW, CLI_BLUE };
-/* Prints a line of text, escaped, in color if that is on. */
+/* Prints escaped text and a newline, in color if color is enabled. */
 void cli_line(const struct cli *cli, enum cli_color color, const char *text);
-/* The same without the end of the line; blanks at the text's end are those of a
- * column. */
+/* Prints escaped text without a newline. Trailing spaces are treated as column
+ * padding and are not escaped. */
 void cli_put(const struct cli *cli, enum cli_color color, const char *text);
-/* A node's name or path, whose blanks are its own. */
+/* Prints a znode's name or path. Trailing spaces are treated as part of the
+ * name. */
 void cli_put_name(const struct cli *cli, const char *name);
-/* {"path":path,"key":number}, or for people the number alone. */
+/* Prints a number by itself, or as {"path":path,"key":number} in JSON mode. */
 void cli_put_number(const struct cli *cli, const char *path, const char *key,
                     int64_t number);
 /* Prints bytes as a part of a line, escaped. */
 void cli_put_bytes(struct slice bytes);
-/* Prints a node's data: unchanged, or on a terminal escaped and with an end of
- * line. Absent data print nothing. */
+/* Prints a znode's data unchanged or, on a terminal, escaped and followed by a
+ * newline. Prints nothing for NULL data. */
 void cli_put_data(const struct cli *cli, struct slice data);
-/* Call it before other output: ends the line if a node's data did not. Whatever
- * writes to stdout does so. */
+/* Prints a newline if the preceding znode data did not end with one. Code that
+ * writes to stdout must call this function first. */
 void cli_end_data(void);
-/* Prints the names of a result, each with its part's data, on a line each. In
- * JSON the name's key is key. first is the color of the first one. */
+/* Prints each name in a result on its own line, followed by the data of the
+ * corresponding part. key is the JSON key for the name, and first is the color
+ * of the first name. */
 void cli_put_entries(const struct cli *cli, const struct corral_result *result,
                      const char *key, enum cli_color first);
 void cli_put_stat(const struct cli *cli, const struct corral_stat *stat);
-/* "2026-11-21T21:36:00.123Z" */
+/* Formats milliseconds since the Unix epoch in UTC, as in
+ * "2026-11-21T21:36:00.123Z". */
 void cli_time_format(int64_t ms, char text[40]);
 
 /* ---- JSON ---------------------------------------------------------------- */
 
-/* An object with this field, unless key is NULL. Others are added to it. */
+/* Starts a JSON object to which the caller can add fields. Unless key is NULL,
+ * the first field is key with the value text. */
 struct json cli_json_begin(const char *key, const char *text);
-/* Prints it as a line on stdout, and frees it. */
+/* Closes the object, prints it as one line on stdout, and frees it. */
 void cli_put_json(struct json *json);
-/* The same to another file. Control characters are escaped. */
+/* Closes the object, writes it as one line to file with control characters
+ * escaped, and frees it. */
 void cli_write_json(FILE *file, struct json *json);
-void cli_json_drop(struct json *json); /* frees it */
-/* The same for an object that other code has written. */
+/* Frees the object without printing it. */
+void cli_json_drop(struct json *json);
+/* Prints an already serialized JSON object as one line on stdout. */
 void cli_put_object(struct slice object);
-/* A name, escaped if it is not text; key NULL: in a list. */
+/* Adds a znode name to json, escaping it if it is not valid text. key is NULL
+ * inside an array. */
 void cli_json_name(struct json *json, const char *key, const char *name);
 
 /* ---- progress ------------------------------------------------------------ */
 
-/* A line on stderr that is overwritten. Only on a terminal. */
+/* A progress indicator that overwrites one line on stderr. It appears only on a
+ * terminal. */
 struct cli_progress {
-    bool shown;     /* stderr is a terminal */
-    bool printed;   /* the line is on the screen */
-    int64_t due_ms; /* next time to print it */
+    bool shown;     /* True if progress output is enabled. */
+    bool printed;   /* True if the line is currently on the screen. */
+    int64_t due_ms; /* Earliest time of the next update. */
 };
 void cli_progress_begin(const struct cli *cli, struct cli_progress *progress);
-/* total 0: unknown. */
+/* Updates the progress line. total is 0 if it is unknown. */
 void cli_progress_set(struct cli_progress *progress, const char *what,
                       uint64_t done, uint64_t total);
 void cli_progress_end(struct cli_progress *progress);

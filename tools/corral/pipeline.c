@@ -1,4 +1,5 @@
-/* Many requests at once, and deletes of many nodes. */
+/* Pipelines requests, and uses the pipeline to delete a subtree or set its
+ * ACLs. */
 #include "tools/corral/pipeline.h"
 
 #include <inttypes.h>
@@ -55,7 +56,8 @@ bool cli_pipe_send(struct cli_pipe *pipe, size_t bytes)
     return go;
 }
 
-/* True: all following requests would fail, too. */
+/* Returns true if the error means that all subsequent requests would fail
+ * too. */
 static bool is_fatal(int code)
 {
     switch (code) {
@@ -140,18 +142,19 @@ int cli_pipe_finish(struct cli_pipe *pipe)
     return status;
 }
 
-/* ---- changes of many nodes ----------------------------------------------- */
+/* ---- recursive changes --------------------------------------------------- */
 
 struct change {
     struct cli_pipe *pipe;
-    const char *path; /* in the list, which exists until all are answered */
+    /* Points into the path list, which outlives all requests. */
+    const char *path;
 };
 
 static void change_answered(void *arg, const struct corral_result *result)
 {
     struct change *change = arg;
 
-    /* A node that is gone needs no change. */
+    /* Treat a znode that no longer exists as a success. */
     cli_pipe_answered(change->pipe,
                       result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code,
                       change->path, 0);
@@ -188,8 +191,9 @@ int cli_change_below(struct cli *cli, struct corral *client, const char *path,
     struct cli_pipe pipe;
     int status;
 
-    /* This server may not have what the last command created at another. An
-     * error comes again below. */
+    /* Sync first, because this server may not have seen znodes that a previous
+     * command created through another server. If the sync fails, the listing
+     * below reports the error. */
     (void)corral_sync_wait(client, path);
     status = cli_paths_below(cli, client, path, &paths);
     if (status != CLI_OK) {

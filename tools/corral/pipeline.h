@@ -1,6 +1,6 @@
-/* Many requests at once, with a limit on unanswered ones. The main thread
- * sends, callbacks count the answers. Walks over a subtree and changes of many
- * nodes use it. */
+/* Pipelines requests while limiting how many are outstanding. The main thread
+ * sends the requests, and callbacks on the client's thread record the replies.
+ * Subtree traversals and recursive changes are built on this module. */
 #ifndef CORRAL_TOOLS_CORRAL_PIPELINE_H
 #define CORRAL_TOOLS_CORRAL_PIPELINE_H
 
@@ -11,35 +11,43 @@
 
 struct cli_pipe {
     struct cli *cli;
-    const char *what; /* "delete", for errors and progress */
+    /* Operation name for errors and progress, such as "delete". */
+    const char *what;
     pthread_mutex_t mutex;
     pthread_cond_t changed;
-    size_t outstanding, bytes; /* under the mutex, as all below */
-    uint64_t done, total;      /* total 0: not known */
+    /* Number and size of outstanding requests. The mutex protects these and all
+     * following fields. */
+    size_t outstanding, bytes;
+    /* Successful and expected requests; total is 0 if unknown. */
+    uint64_t done, total;
     uint64_t failed;
-    uint64_t lost; /* of those: without an answer, and so perhaps done */
-    bool reads;    /* nothing is changed */
-    int code;      /* of the first failure */
-    char *path;    /* path of that failure */
+    /* Failed requests that got no reply and may have been applied. */
+    uint64_t lost;
+    bool reads; /* True if the requests only read. */
+    int code;   /* Result code of the first failure. */
+    char *path; /* Path of the first failure. */
     char reason[REASON_SIZE];
-    bool stop; /* send no more: the rest would fail, too */
+    /* True if no more requests may be sent, after a fatal error or a signal. */
+    bool stop;
     struct cli_progress progress;
 };
 
-/* Takes over signals: Ctrl-C stops the sending. */
+/* Initializes the pipeline and intercepts signals, so that Ctrl-C stops further
+ * requests. */
 void cli_pipe_init(struct cli_pipe *pipe, struct cli *cli, const char *what);
-/* Waits until a request of this size fits, and counts it as sent. False: send
- * no more. */
+/* Waits until a request of this size fits in the window, and counts it as
+ * outstanding. Returns false if the caller must stop sending. */
 bool cli_pipe_send(struct cli_pipe *pipe, size_t bytes);
-/* A request was answered. A failure that all others would have, too, stops the
- * pipe. Any thread. */
+/* Records the reply to a request and releases its share of the window. An error
+ * that would affect all other requests stops the pipeline. May be called from
+ * any thread. */
 void cli_pipe_answered(struct cli_pipe *pipe, int code, const char *path,
                        size_t bytes);
 /* Records the outcome of one part of a request that remains outstanding.
  * Returns false if the caller must stop. May be called from any thread. */
 bool cli_pipe_record(struct cli_pipe *pipe, int code, const char *path);
-/* Waits for all answers, reports a failure, frees the pipe. Gives the exit
- * status. */
+/* Waits for all replies, reports the first failure and releases the pipeline.
+ * Returns the exit status. */
 int cli_pipe_finish(struct cli_pipe *pipe);
 
 /* Describes a traversal. visit runs on the client's thread. */
@@ -51,26 +59,31 @@ struct cli_walk {
     void (*visit)(void *arg, const struct walk_node *node);
     void *arg;
 };
-/* Skips nodes that are deleted meanwhile. Gives the exit status. */
+/* Traverses a subtree, skipping znodes that are deleted concurrently. Returns
+ * the exit status. */
 int cli_walk(struct cli *cli, struct corral *client,
              const struct cli_walk *walk);
 
-/* All paths of a walk. */
+/* A growable list of owned strings, such as the paths in a subtree. */
 struct cli_paths {
     char **items;
     size_t count, capacity;
 };
 int cli_paths_below(struct cli *cli, struct corral *client, const char *path,
                     struct cli_paths *paths);
-/* Copies the text, with room for a slash behind it. */
+/* Appends a copy of text, allocated with one spare byte for a trailing
+ * slash. */
 void cli_paths_add(struct cli_paths *paths, struct slice text);
 void cli_paths_finish(struct cli_paths *paths);
 
-/* Changes a node and all below it, from the end: children come before their
- * parents. */
+/* Describes a change that cli_change_below() applies to every znode in a
+ * subtree, children before their parents. */
 struct cli_change {
-    const char *what, *done;           /* "deleteall", "deleted" */
-    const struct corral_acl_list *acl; /* to set; NULL: deletes them */
+    /* Operation name and its past participle, such as "deleteall" and
+     * "deleted". */
+    const char *what, *done;
+    /* ACL to set, or NULL to delete the znodes. */
+    const struct corral_acl_list *acl;
 };
 int cli_change_below(struct cli *cli, struct corral *client, const char *path,
                      const struct cli_change *how);

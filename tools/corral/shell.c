@@ -1,4 +1,5 @@
-/* The shell: interactive at a terminal, else it runs the lines of stdin. */
+/* Implements the corral shell. It is interactive at a terminal, and otherwise
+ * runs the commands on stdin as a script. */
 #include <errno.h>
 #include <histedit.h>
 #include <locale.h>
@@ -24,7 +25,8 @@ struct shell {
     EditLine *edit;
     History *history;
     HistEvent event;
-    char *history_path; /* NULL: nowhere */
+    /* File for the command history, or NULL if it is not saved. */
+    char *history_path;
     char prompt[128];
     bool interrupted, ended;
     mbstate_t decoding;
@@ -32,7 +34,8 @@ struct shell {
 
 static int run_line(struct cli *cli, const char *line)
 {
-    /* Options apply to one command only. */
+    /* Save the global options, because options on a line apply only to that
+     * command. */
     const bool json = cli->json, quiet = cli->quiet, color = cli->color;
     const bool read_only = cli->read_only;
     const char *const hosts = cli->hosts;
@@ -57,8 +60,8 @@ static int run_line(struct cli *cli, const char *line)
     return status;
 }
 
-/* Runs one command per line. Continues after a failure, and ends with the first
- * failure's status. */
+/* Runs one command per line of stdin. Continues after a failure, and returns
+ * the exit status of the first failure. */
 static int run_script(struct cli *cli)
 {
     struct cli_lines lines;
@@ -99,8 +102,8 @@ static char *show_prompt(EditLine *edit)
     return shell->prompt;
 }
 
-/* Prints mail that comes while somebody types, above the line. Ignores mail of
- * earlier commands. */
+/* Prints events that arrive while the user is typing, above the input line.
+ * Discards leftover completion events from earlier commands. */
 static void show_mail(struct shell *shell)
 {
     struct mail *mail;
@@ -194,7 +197,7 @@ static unsigned char insert(const struct shell *shell, const char *partial,
         buf_append_text(&more, " ");
     }
     buf_append(&more, slice_make("", 1));
-    /* Does not insert names with control characters. */
+    /* Do not insert names that contain control characters. */
     text.len = 0;
     cli_escape(&text, slice_make(more.data, more.len - 1), CLI_ESCAPE_LINE);
     inserted =
@@ -275,7 +278,8 @@ static void stop(struct shell *shell)
     mem_free(shell->history_path);
 }
 
-/* True: the line has credentials, which do not belong in a file. */
+/* Returns true if the line may contain credentials, which must not be saved in
+ * the history file. */
 static bool is_secret(const char *line)
 {
     return strcasestr(line, "addauth") != NULL ||
@@ -300,7 +304,8 @@ static int run_terminal(struct cli *cli)
     int status = CLI_OK;
 
     cli_signals_take(cli);
-    /* From now on changes of state are printed. */
+    /* Open the client now, so that session state changes are printed from the
+     * start. */
     if (cli_client_opened(cli) == NULL || !start(&shell)) {
         stop(&shell);
         return CLI_USAGE;
@@ -312,7 +317,8 @@ static int run_terminal(struct cli *cli)
 
         shell.interrupted = false;
         cli->signal = 0;
-        /* Before the prompt: else a Ctrl-D that is typed early gets lost. */
+        /* Set up the terminal before showing the prompt, so that an early
+         * Ctrl-D is not lost. */
         (void)el_set(shell.edit, EL_PREP_TERM, 1);
         line = el_gets(shell.edit, &count);
         if (line != NULL && count > 0) {
@@ -321,7 +327,8 @@ static int run_terminal(struct cli *cli)
             status = run_line(cli, line);
             shell.ended = cli->signal != 0 && cli->signal != SIGINT;
             if (cli->interrupted || cli->ctrl_c) {
-                (void)putchar('\n'); /* after the terminal's ^C */
+                /* Start a new line after the terminal's ^C. */
+                (void)putchar('\n');
             }
             (void)fflush(stdout);
         } else if (shell.interrupted) {
@@ -344,7 +351,8 @@ int cli_shell(struct cli *cli)
     cli->prompt = isatty(STDIN_FILENO) == 1 && cli->terminal;
     if (cli->prompt) {
         status = run_terminal(cli);
-        cli->interrupted = false; /* it interrupted a command, not the shell */
+        /* SIGINT interrupted only a command, not the shell. */
+        cli->interrupted = false;
     } else {
         status = run_script(cli);
     }
@@ -381,7 +389,8 @@ static int run_quit(struct cli *cli, const struct cli_args *args)
     return CLI_OK;
 }
 
-/* Reads a line without showing it. False: there is none. */
+/* Reads a line from the terminal with echo disabled. Returns false if no line
+ * could be read. */
 static bool read_secret(char *text, size_t size)
 {
     struct termios before, silent;
@@ -426,7 +435,8 @@ static int run_addauth(struct cli *cli, const struct cli_args *args)
     return code == CORRAL_OK ? CLI_OK : cli_fail(cli, code, "addauth", scheme);
 }
 
-/* Completes the last word. */
+/* Implements "_complete", which prints the completion candidates for its last
+ * argument. */
 static int run_complete(struct cli *cli, const struct cli_args *args)
 {
     struct cli_paths candidates = {0};
@@ -441,7 +451,8 @@ static int run_complete(struct cli *cli, const struct cli_args *args)
     for (size_t i = 0; i < candidates.count; i++) {
         const char *text = candidates.items[i];
 
-        /* As they are: bash quotes them. One is a line. */
+        /* Print the candidates unescaped, because bash quotes them. The output
+         * has one candidate per line, so skip those that contain a newline. */
         if (strchr(text, '\n') == NULL) {
             (void)puts(text);
         }

@@ -1,4 +1,4 @@
-/* Text that people type and read. */
+/* Parses command-line input and formats values for display. */
 #include "tools/corral/text.h"
 
 #include <inttypes.h>
@@ -11,15 +11,16 @@
 #include "base/utf8.h"
 #include "client-lib/acl_text.h"
 
-#define DIGITS_MAX 19 /* of a duration or a size */
+#define DIGITS_MAX 19 /* Maximum number of digits in a duration or a size. */
 
 static bool is_blank(char c)
 {
     return c == ' ' || c == '\t' || c == '\n' || c == '\r';
 }
 
-/* The byte that an escape in "..." means, -1: none. *at is after the backslash,
- * and moves on. */
+/* Parses an escape sequence inside double quotes and returns its byte, or -1 if
+ * it is invalid. *at points just after the backslash and is advanced past the
+ * sequence. */
 static int escaped(const char **at)
 {
     char c = **at;
@@ -50,7 +51,8 @@ static int escaped(const char **at)
     }
 }
 
-/* Copies one word from *at to *to; both move on. Gives static text if it is
+/* Copies one word from *at to *to, removing its quotes, and advances both
+ * pointers. Returns NULL, or a static error message if the word is
  * malformed. */
 static const char *take_word(const char **at, char **to)
 {
@@ -98,7 +100,8 @@ int cli_words_split(const char *line, struct cli_words *words,
     char *to;
 
     words->count = 0;
-    /* A word is never longer than its text, and has a blank after it. */
+    /* Unquoting never lengthens a word, and each word's NUL replaces the
+     * separator after it. */
     words->memory = mem_alloc(len + 2);
     words->items = MEM_ARRAY(char *, len / 2 + 2);
     to = words->memory;
@@ -187,7 +190,7 @@ void cli_size_format(int64_t bytes, char text[16])
     double value = (double)bytes;
     int unit = -1;
 
-    while (value >= 1023.95) { /* 1023.9 is the last one shown as such */
+    while (value >= 1023.95) { /* Larger values would be rounded to 1024.0. */
         value /= 1024;
         unit++;
     }
@@ -206,7 +209,8 @@ void cli_age_format(int64_t ms, char text[24])
     } units[] = {{86400000, "d"}, {3600000, "h"}, {60000, "min"}, {1000, "s"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
-        int64_t least = units[i].ms == 1000 ? 1 : 2; /* "90 s", not "1 min" */
+        /* Prefer "90 s" to "1 min". */
+        int64_t least = units[i].ms == 1000 ? 1 : 2;
 
         if (ms >= least * units[i].ms) {
             (void)snprintf(text, 24, "%" PRId64 " %s", ms / units[i].ms,
@@ -219,7 +223,8 @@ void cli_age_format(int64_t ms, char text[24])
 
 /* ---- ACLs ---------------------------------------------------------------- */
 
-/* Splits "scheme:id:perms" in place. Gives static text if it is malformed. */
+/* Splits "scheme:id:perms" in place. Returns NULL, or a static error message if
+ * the entry is malformed. */
 static const char *parse_entry(char *text, struct corral_acl *entry)
 {
     char *first = strchr(text, ':');
@@ -236,7 +241,8 @@ static const char *parse_entry(char *text, struct corral_acl *entry)
     entry->id = first + 1;
     entry->perms = acl_perms_parse(last + 1);
     if (entry->perms < 0) {
-        *first = *last = ':'; /* the entry may continue after a comma */
+        /* Restore the text, because the entry may continue after a comma. */
+        *first = *last = ':';
         return "perms are of the letters cdrwa";
     }
     return NULL;
@@ -284,7 +290,7 @@ int cli_acl_parse(const char *text, struct cli_acl *acl, const char **reason)
             cli_acl_finish(acl);
             return ERR_MALFORMED;
         } else {
-            *comma = ','; /* this comma belongs to the id */
+            *comma = ','; /* Treat this comma as part of the id. */
         }
         comma++;
     }
@@ -292,15 +298,15 @@ int cli_acl_parse(const char *text, struct cli_acl *acl, const char **reason)
 
 /* ---- bytes as text ------------------------------------------------------- */
 
-/* Letters that act on terminals, that nobody sees, or that look like another
- * blank: control characters, Unicode's Default_Ignorable_Code_Point and
- * White_Space, Braille's blank, marks of annotations. visible() of
- * http/console/text.js has the same;
- * tests/system/cli/test_invisible_characters.py holds them against each
- * other. */
+/* Code points that control terminals, are invisible, or look like a space:
+ * control characters, Unicode's Default_Ignorable_Code_Point and White_Space,
+ * the blank Braille pattern, and annotation marks. visible() in
+ * http/console/text.js has the same list, and
+ * tests/system/cli/test_invisible_characters.py checks that the two agree. */
 static const struct letters {
     uint32_t first, last;
-    bool in_texts; /* usual there, in several languages */
+    /* True if the range is common in ordinary text in some languages. */
+    bool in_texts;
 } unseen[] = {
     {0, 0x1f, false},         {0x7f, 0x9f, false},
     {0xa0, 0xa0, true},       {0xad, 0xad, true},
@@ -331,7 +337,7 @@ static bool is_unseen(uint32_t character, bool in_name)
 
 void cli_escape(struct buf *out, struct slice bytes, enum cli_escape how)
 {
-    size_t blanks = 0; /* at the end of a name */
+    size_t blanks = 0; /* Number of trailing spaces in a name. */
 
     while (how == CLI_ESCAPE_NAME && bytes.len > 0 &&
            bytes.ptr[bytes.len - 1] == ' ') {

@@ -1,5 +1,5 @@
-/* Text that people type and read: words of a line, numbers, times, ACLs, bytes
- * as text and back. Pure. Errors come with a reason, which is static text. */
+/* Parses and formats command lines, numbers, durations, ACLs and escaped bytes.
+ * This module performs no I/O. Error reasons are static strings. */
 #ifndef CORRAL_TOOLS_CORRAL_TEXT_H
 #define CORRAL_TOOLS_CORRAL_TEXT_H
 
@@ -12,36 +12,45 @@
 #include "base/buf.h"
 #include "base/slice.h"
 
-/* The words of a line, quoted as in a shell: '...' is taken as it is; in "..."
- * and without quotes \ takes the next character; in "..." also \n, \r, \t and
- * \xNN work. A word that begins with # starts a comment. */
+/* A line split into words with shell-like quoting. Text in single quotes is
+ * literal. Elsewhere, a backslash escapes the next character, and double quotes
+ * also support \n, \r, \t and \xNN. A word that starts with # begins a
+ * comment. */
 struct cli_words {
-    char **items; /* NULL after the last */
+    char **items; /* NULL-terminated array of words. */
     int count;
     char *memory;
 };
-/* ERR_MALFORMED: an open quote, or \x00. Then words is empty. */
+/* Splits a line into words. Returns ERR_MALFORMED and leaves words empty if a
+ * quote is unterminated or an escape such as \x00 is invalid. */
 int cli_words_split(const char *line, struct cli_words *words,
                     const char **reason);
 void cli_words_finish(struct cli_words *words);
-/* Appends word so that cli_words_split() gives it back, and a shell, too. */
+/* Appends word, quoted so that both cli_words_split() and a shell parse it back
+ * unchanged. */
 void cli_word_quote(struct buf *out, const char *word);
 
-/* Decimal, or hexadecimal with 0x. False: not a number, or out of range. */
+/* Parses a decimal or 0x-prefixed hexadecimal integer. Returns false if it is
+ * invalid or out of range. */
 bool cli_parse_int(const char *text, int64_t min, int64_t max, int64_t *value);
-/* "500ms", "10s", "5m", "2h", "1d"; without a unit seconds. False: not a time,
- * or over max ms. */
+/* Parses a duration such as "500ms", "10s", "5m", "2h" or "1d". The default
+ * unit is seconds. Returns false if it is invalid or exceeds max
+ * milliseconds. */
 bool cli_parse_time(const char *text, int64_t max, int64_t *ms);
 
-/* Bytes: "1000", "100k", "1M", "2G", powers of 1024. False: not a size. */
+/* Parses a size in bytes such as "1000", "100k", "1M" or "2G", where units are
+ * powers of 1024. Returns false if it is invalid. */
 bool cli_parse_size(const char *text, int64_t *bytes);
-/* "1000", "97.7K", "1.5M", at most six characters below 10 P. */
+/* Formats a size, as in "1000", "97.7K" or "1.5M". The result has at most seven
+ * characters. */
 void cli_size_format(int64_t bytes, char text[16]);
-/* "250 ms", "40 s", "17 min", "5 h", "12 d"; "-" for less than 0. */
+/* Formats a duration, as in "250 ms", "40 s", "17 min", "5 h" or "12 d". A
+ * negative value becomes "-". */
 void cli_age_format(int64_t ms, char text[24]);
 
-/* "scheme:id:perms,...", perms of "cdrwa"; or the words open, read, creator. An
- * id may contain a comma, unless the text before it is an entry by itself. */
+/* An ACL parsed from "scheme:id:perms,...", where perms consists of the letters
+ * "cdrwa", or from one of the names open, read and creator. An id may contain a
+ * comma unless the text before the comma is a complete entry. */
 struct cli_acl {
     struct corral_acl_list list;
     struct corral_acl *items;
@@ -50,25 +59,34 @@ struct cli_acl {
 int cli_acl_parse(const char *text, struct cli_acl *acl, const char **reason);
 void cli_acl_finish(struct cli_acl *acl);
 
-/* For terminals and log lines: control characters (C0, C1, DEL), bytes that are
- * not UTF-8, and letters that nobody sees become \n, \t, \xNN or \u{NNNN}. */
+/* Selects how text is escaped for terminals and logs. Control characters (C0,
+ * C1, DEL), invalid UTF-8 and invisible characters become \n, \t, \xNN or
+ * \u{NNNN}. */
 enum cli_escape {
-    CLI_ESCAPE_LINE, /* but for unseen letters that are usual in texts */
-    CLI_ESCAPE_TEXT, /* the same, but for newline and tab */
-    CLI_ESCAPE_NAME /* all, and blanks at the end: no two names look the same */
+    /* Keeps the invisible characters that are common in ordinary text. */
+    CLI_ESCAPE_LINE,
+    /* Like CLI_ESCAPE_LINE, but also keeps newlines and tabs. */
+    CLI_ESCAPE_TEXT,
+    /* Escapes all of them and trailing spaces, so that distinct names look
+     * different. */
+    CLI_ESCAPE_NAME
 };
 void cli_escape(struct buf *out, struct slice bytes, enum cli_escape how);
-/* The same within JSON: characters that JSON allows unescaped become \uNNNN. */
+/* Appends serialized JSON, replacing with \uNNNN the control and invisible
+ * characters that JSON allows unescaped. */
 void cli_escape_json(struct buf *out, struct slice json);
 
-/* "00000000  68 65 ...  |he..|" lines of 16. */
+/* Appends a hex dump with 16 bytes per line, in the form "00000000 68 65 ...
+ * |he..|". */
 void cli_hex_dump(struct buf *out, struct slice bytes);
-/* Pairs of digits, blanks between them skipped. */
+/* Decodes pairs of hex digits, skipping whitespace between pairs. Returns false
+ * if the text is invalid. */
 bool cli_hex_decode(struct buf *out, struct slice text);
 
-/* True: path is root or below it. */
+/* Returns true if path is root or a descendant of root. */
 bool cli_path_is_below(const char *path, const char *root);
-/* path, which begins with from, moved to to. Gives. */
+/* Returns path with its prefix from replaced by to. The caller must free the
+ * result. */
 char *cli_path_move(const char *path, const char *from, const char *to);
 
 #endif

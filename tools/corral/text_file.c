@@ -1,4 +1,4 @@
-/* Text files line by line, in any common coding. */
+/* Reads UTF-8 and UTF-16 text files line by line. */
 #include "tools/corral/text_file.h"
 
 #include <errno.h>
@@ -8,7 +8,7 @@
 #include "base/text_file.h"
 #include "base/utf8.h"
 
-#define LINE_SIZE_MAX (64U << 20) /* no server takes as much in one frame */
+#define LINE_SIZE_MAX (64U << 20) /* No server accepts a frame this large. */
 
 void cli_lines_init(struct cli_lines *lines, FILE *file)
 {
@@ -21,7 +21,8 @@ void cli_lines_finish(struct cli_lines *lines)
     buf_wipe(&lines->decoded);
 }
 
-/* As text_decode() does. */
+/* Detects the encoding from the first two bytes, with the same rules as
+ * text_decode(). */
 static void find_coding(struct cli_lines *lines, const uint8_t first[2])
 {
     lines->utf16 = (first[0] == 0xff && first[1] == 0xfe) ||
@@ -30,8 +31,9 @@ static void find_coding(struct cli_lines *lines, const uint8_t first[2])
     lines->big_endian = first[0] == 0xfe || first[0] == 0;
 }
 
-/* Reads up to the next LF, and no further: somebody may be typing. False: there
- * is nothing more. */
+/* Reads up to and including the next LF. It does not read ahead, because the
+ * input may be interactive. Returns false at the end of the file or on
+ * error. */
 static bool read_bytes(struct cli_lines *lines)
 {
     struct buf *bytes = &lines->bytes;
@@ -40,7 +42,8 @@ static bool read_bytes(struct cli_lines *lines)
     int byte = 0;
 
     buf_clear(bytes);
-    if (lines->utf16) { /* for text_decode() */
+    /* Prepend the byte order mark that text_decode() needs. */
+    if (lines->utf16) {
         buf_append(bytes, lines->big_endian ? SLICE_LITERAL("\xfe\xff")
                                             : SLICE_LITERAL("\xff\xfe"));
     }
@@ -103,7 +106,9 @@ char *cli_lines_next(struct cli_lines *lines, size_t *len)
     if (lines->odd == 0 && !utf8_is_text(line)) {
         lines->odd = lines->number;
     }
-    text = (char *)(uintptr_t)line.ptr; /* in a buffer of ours */
+    /* Casting away const is safe because the line is in the reader's own
+     * buffer. */
+    text = (char *)(uintptr_t)line.ptr;
     text[line.len] = '\0';
     *len = line.len;
     return text;

@@ -1,7 +1,10 @@
-/* Reads text files line by line, whatever the editor: UTF-8 with or without a
- * byte order mark, or UTF-16; lines end in LF, CR LF or CR. Gives UTF-8. For
- * text of any length, and what somebody types: small files that have to be
- * there are read by base/text_file.h. Nodes' data are no text. */
+/* Reads text line by line and returns it as UTF-8. The input may be UTF-8, with
+ * or without a byte order mark, or UTF-16, and lines may end in LF, CR LF or
+ * CR.
+ *
+ * Use this module for input of any length and for interactive input. For small
+ * files that must exist, use base/text_file.h. Do not use it for znode data,
+ * which is binary. */
 #ifndef CORRAL_TOOLS_CORRAL_TEXT_FILE_H
 #define CORRAL_TOOLS_CORRAL_TEXT_FILE_H
 
@@ -12,24 +15,28 @@
 #include "base/buf.h"
 
 struct cli_lines {
-    FILE *file; /* the caller's */
+    FILE *file; /* Input stream, owned by the caller. */
     bool utf16, big_endian;
-    struct buf bytes; /* up to a LF; with a mark in front if they are UTF-16 */
-    struct buf decoded; /* of UTF-16 */
-    struct slice rest;  /* lines of these that were not given yet */
-    uint64_t number;    /* number of the last line given, from 1 */
-    uint64_t odd; /* the first line that is not UTF-8, which is given as it is;
-                     0: none */
+    /* Raw input up to an LF, with a byte order mark prepended if it is
+     * UTF-16. */
+    struct buf bytes;
+    struct buf decoded; /* UTF-16 input converted to UTF-8. */
+    struct slice rest;  /* Buffered text that has not been returned yet. */
+    uint64_t number;    /* Number of the last line returned, starting at 1. */
+    /* Number of the first line that is not valid UTF-8, or 0. Such lines are
+     * returned unchanged. */
+    uint64_t odd;
     const char *error;
 };
 
-/* file must be at its beginning. */
+/* Initializes a reader. file must be positioned at its beginning. */
 void cli_lines_init(struct cli_lines *lines, FILE *file);
-/* Gives the next line without its end. It ends with a NUL, contains none, and
- * is valid until the next call. NULL: the end, or error says what went wrong
- * (static text). */
+/* Returns the next line without its line ending. The line is NUL-terminated,
+ * has no embedded NUL, and is valid until the next call. Returns NULL at the
+ * end of the file or on error, in which case lines->error is a static
+ * message. */
 char *cli_lines_next(struct cli_lines *lines, size_t *len);
-/* Overwrites the last line, which may be a credential. */
+/* Wipes and frees the buffers, since the last line may contain a credential. */
 void cli_lines_finish(struct cli_lines *lines);
 
 #endif

@@ -1,9 +1,10 @@
-/* The files that corral keeps for its user. */
+/* Locates the per-user state files of corral, such as the shell history. */
 #ifndef CORRAL_TOOLS_CORRAL_USER_FILES_H
 #define CORRAL_TOOLS_CORRAL_USER_FILES_H
 
-/* The path of one below XDG's state directory, whose folders are made. Gives;
- * NULL: the user has no such directory. */
+/* Returns the path of the named file in corral's XDG state directory, creating
+ * the directory if necessary. Returns NULL if the user has no home or state
+ * directory. The caller must free the result. */
 char *cli_own_file(const char *name);
 
 #endif

@@ -1,4 +1,5 @@
-/* Waits for signals, mail and one more descriptor at once. */
+/* Waits for signals, mailbox events and an optional file descriptor at the same
+ * time. */
 #include <errno.h>
 #include <poll.h>
 #include <sys/signalfd.h>
@@ -115,7 +116,7 @@ void cli_signals_end(struct cli *cli)
     }
 }
 
-/* Reads pending signals. Gives what they mean. */
+/* Reads pending signals and returns the corresponding mask of enum cli_wake. */
 static int read_signals(struct cli *cli)
 {
     struct signalfd_siginfo info;
@@ -142,7 +143,9 @@ int cli_wait(struct cli *cli, int fd, int timeout_ms)
     int ready = poll(fds, 3, timeout_ms);
 
     if (ready <= 0) {
-        return 0; /* interrupted: the caller checks its state and waits again */
+        /* After a timeout or EINTR, the caller checks its state and waits
+         * again. */
+        return 0;
     }
     if (fds[0].revents != 0) {
         wake |= CLI_WAKE_MAIL;
