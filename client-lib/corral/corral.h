@@ -76,9 +76,8 @@ extern "C" {
 #define CORRAL_SIZED static __inline__
 #endif
 
-/* The version of this header. corral_version() returns the version of the
- * library. CORRAL_VERSION is a single number for comparisons: version 1.2.3 is
- * 1002003. */
+/* The version of this header. CORRAL_VERSION is a single number for
+ * comparisons: version 1.2.3 is 1002003. */
 #define CORRAL_VERSION_MAJOR 0
 #define CORRAL_VERSION_MINOR 4
 #define CORRAL_VERSION_PATCH 0
@@ -88,8 +87,6 @@ extern "C" {
 
 struct corral;     /* an opaque client handle */
 struct event_base; /* a libevent event loop */
-
-/* ---- error codes --------------------------------------------------------- */
 
 /* Lists each code as X(name, number, description). The numbers match
  * ZooKeeper's protocol and C client, except that numbers below -1000 are
@@ -152,9 +149,6 @@ CORRAL_API const char *corral_version(void);
  * string is valid until this thread next calls the library. */
 CORRAL_API const char *corral_reason(void);
 
-/* ---- data types ---------------------------------------------------------- */
-
-/* The metadata of a znode, equivalent to ZooKeeper's Stat. */
 struct corral_stat {
     int64_t czxid, mzxid;
     int64_t ctime, mtime; /* ms since the Unix epoch, by the leader's clock */
@@ -223,13 +217,10 @@ struct corral_result {
     size_t parts_count;
 };
 
-/* Receives the result of a request. result is valid only during the call. */
 typedef void corral_done_fn(void *arg, const struct corral_result *result);
 
 /* Frees the result of a _wait function. Accepts NULL and is thread-safe. */
 CORRAL_API void corral_result_free(struct corral_result *result);
-
-/* ---- events -------------------------------------------------------------- */
 
 enum corral_state {
     CORRAL_STATE_CONNECTING, /* disconnected; the session may still be alive */
@@ -296,8 +287,6 @@ struct corral_watch {
     bool session_events; /* also call fn when the client's state changes */
 };
 
-/* ---- client lifecycle ---------------------------------------------------- */
-
 enum corral_log_level {
     CORRAL_LOG_ERROR = 1,
     CORRAL_LOG_WARN,
@@ -315,7 +304,6 @@ struct corral_session {
     uint8_t password[16];
 };
 
-/* Selects whether to use TLS and how to verify the server's certificate. */
 enum corral_tls {
     CORRAL_TLS_OFF = 0, /* use plaintext connections */
     /* Require a valid certificate that matches the name or address in hosts. */
@@ -328,16 +316,14 @@ enum corral_tls {
     CORRAL_TLS_INSECURE
 };
 
-/* The options of corral_open(). Only hosts is required. Leave any other field 0
- * to use its default. */
+/* Only hosts is required. Leave any other field 0 to use its default. */
 struct corral_options {
     /* The connection string, such as "a:2181,[::1]:2182/chroot". The default
      * port is 2181. The chroot may follow the last host or every host. Host
      * names are resolved again for each round of connection attempts, each on a
      * short-lived thread. */
     const char *hosts;
-    /* The requested session timeout (default 10 s). The server may adjust
-     * it. */
+    /* The session timeout (default 10 s). The server may adjust it. */
     int timeout_ms;
     corral_event_fn *listener; /* receives session events; may be NULL */
     void *listener_arg;
@@ -348,10 +334,8 @@ struct corral_options {
     bool fail_fast;
     bool no_watch_reset; /* do not restore watches after a reconnect */
     const struct corral_session *resume; /* a session to resume, or NULL */
-    /* The maximum number of outstanding requests (default 1,000,000). */
-    size_t outstanding_max;
-    /* The maximum total size of outstanding requests (default 256 MB). */
-    size_t outstanding_bytes_max;
+    size_t outstanding_max;       /* limit on requests (default 1,000,000) */
+    size_t outstanding_bytes_max; /* limit on request bytes (default 256 MB) */
     uint32_t reply_size_max; /* maximum reply size in bytes (default 64 MB) */
     /* The maximum request size in bytes, which should match the servers'
      * jute.maxbuffer (default 1,048,575). */
@@ -400,8 +384,7 @@ CORRAL_SIZED int corral_open(const struct corral_options *options,
 /* Opens a client with the session timeout timeout_ms, and waits up to
  * timeout_ms for the client to connect. timeout_ms must not be negative. On
  * error, sets *client to NULL. Errors include CONNECTION_LOSS (no server
- * replied in time), AUTH_FAILED, and SESSION_EXPIRED (a resumed session has
- * expired). */
+ * replied in time), AUTH_FAILED, and SESSION_EXPIRED (of a resumed session). */
 CORRAL_API int corral_connect(const char *hosts, int timeout_ms,
                               struct corral **client);
 
@@ -432,8 +415,7 @@ CORRAL_API void corral_leave(struct corral *client);
 /* Returns the client's current state. Thread-safe. */
 CORRAL_API enum corral_state corral_state(const struct corral *client);
 
-/* Returns the session's ID and password. The ID is 0 if no session has been
- * established yet. Thread-safe. */
+/* The returned ID is 0 if no session has been established yet. Thread-safe. */
 CORRAL_API struct corral_session corral_session(const struct corral *client);
 
 /* Returns the negotiated session timeout in milliseconds. Thread-safe. */
@@ -478,8 +460,7 @@ CORRAL_API bool corral_on_thread(const struct corral *client);
 
 /* ---- requests ------------------------------------------------------------
  *
- * Each function returns OK if the request was queued. Otherwise, it does not
- * call done, and returns one of these errors:
+ * Each function returns OK if the request was queued, or one of these errors:
  *
  * - BAD_ARGUMENTS: the path is invalid or the request exceeds request_size_max.
  * - BUSY: the limit on outstanding requests has been reached.
@@ -501,8 +482,7 @@ CORRAL_SIZED int corral_create(struct corral *client, const char *path,
 CORRAL_API int corral_delete(struct corral *client, const char *path,
                              int32_t version, corral_done_fn *done, void *arg);
 
-/* Checks whether a znode exists. The result contains stat. The watch is set
- * even if the result is NO_NODE. */
+/* Checks whether a znode exists. The result contains stat. */
 CORRAL_API int corral_exists(struct corral *client, const char *path,
                              const struct corral_watch *watch,
                              corral_done_fn *done, void *arg);
@@ -556,8 +536,7 @@ CORRAL_API int corral_sync(struct corral *client, const char *path,
 CORRAL_API int corral_ephemerals(struct corral *client, const char *prefix,
                                  corral_done_fn *done, void *arg);
 
-/* Counts all descendants of a znode. The result contains the count in
- * number. */
+/* Counts all descendants of a znode. The result's number holds the count. */
 CORRAL_API int corral_count(struct corral *client, const char *path,
                             corral_done_fn *done, void *arg);
 
@@ -572,13 +551,11 @@ struct corral_reconfig {
     int64_t from_config; /* the expected config version, or -1 for any */
 };
 
-/* Reconfigures the ensemble. The result contains data (the new membership) and
- * stat. */
+/* Applies change. The result contains data (the new membership) and stat. */
 CORRAL_API int corral_reconfig(struct corral *client,
                                const struct corral_reconfig *change,
                                corral_done_fn *done, void *arg);
 
-/* The actions of corral_change_members(). */
 enum corral_members_action {
     CORRAL_MEMBERS_ADD = 1,
     CORRAL_MEMBERS_REMOVE,
@@ -622,7 +599,6 @@ enum corral_op_type {
     CORRAL_OP_CHECK_STAT
 };
 
-/* One operation of a multi. */
 struct corral_op {
     enum corral_op_type type;
     const char *path;
@@ -634,13 +610,11 @@ struct corral_op {
 
 /* Executes several operations in one request. Writes are applied atomically,
  * whereas reads succeed or fail individually. A Corral server accepts at most
- * 10,000 operations in one multi, and the client library accepts at most
- * 131,072.
+ * 10,000 operations, and the client library accepts at most 131,072.
  *
- * The result contains one entry in parts for each operation. Each entry has a
- * code, plus path and stat for CREATE, stat for SET, data and stat for GET, and
- * names for CHILDREN. If a write fails, the result's code is the code of that
- * operation. */
+ * Each entry in the result's parts has a code, plus path and stat for CREATE,
+ * stat for SET, data and stat for GET, and names for CHILDREN. If a write
+ * fails, the result's code is the code of that operation. */
 CORRAL_SIZED int corral_multi(struct corral *client,
                               const struct corral_op *ops, size_t count,
                               corral_done_fn *done, void *arg);
@@ -678,11 +652,9 @@ CORRAL_API int corral_remove_watches(struct corral *client, const char *path,
 
 /* ---- blocking functions --------------------------------------------------
  *
- * Each function sends the same request as its asynchronous form, waits for the
- * reply, and returns the result's code. Unless result is NULL, *result receives
- * the result, which the caller must free with corral_result_free(). If the
- * request cannot be queued, the function returns that error and sets *result to
- * NULL. */
+ * Each function waits for the reply and returns the result's code. Unless
+ * result is NULL, *result receives the result. If the request cannot be queued,
+ * the function returns that error and sets *result to NULL. */
 
 CORRAL_SIZED int corral_create_wait(struct corral *client, const char *path,
                                     const void *data, size_t len,
@@ -814,8 +786,7 @@ CORRAL_SIZED int corral_multi_wait(struct corral *client,
 #ifdef __cplusplus
 }
 
-/* In C++, the functions with the same names hide these three types. The aliases
- * let you refer to the types without writing `struct` or `enum`. */
+/* In C++, the functions with the same names hide these three types. */
 typedef struct corral_session corral_session_t;
 typedef struct corral_reconfig corral_reconfig_t;
 typedef enum corral_state corral_state_t;
