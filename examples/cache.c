@@ -4,8 +4,10 @@
  *     cc -o cache cache.c $(pkg-config --cflags --libs libcorral)
  *     ./cache 127.0.0.1:2181 /switches new-checkout
  *
- * To try it, run `corral create -p /switches/new-checkout on` and then `corral
- * set /switches/new-checkout off` in another shell. */
+ * To try it, run these commands in another shell:
+ *
+ *     corral create -p /switches/new-checkout on
+ *     corral set /switches/new-checkout off */
 #include <corral/recipes.h>
 
 #include <signal.h>

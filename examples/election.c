@@ -34,8 +34,8 @@ static void elected(void *arg, int code)
 }
 
 /* Handles the loss of leadership. A real leader must stop its work immediately,
- * because another process may be elected within a third of the session
- * timeout. */
+ * because the servers may expire its session and let another process lead after
+ * only one more third of the session timeout. */
 static void changed(void *arg, int code)
 {
     (void)arg;

@@ -3,9 +3,9 @@
  *     cc -o partition partition.c $(pkg-config --cflags --libs libcorral)
  *     ./partition 127.0.0.1:2181 /jobs/mail
  *
- * Run it in several shells, and then stop some processes with Ctrl-C or kill
- * -9. Two processes never work on the same partition, and no partition stays
- * unassigned for long. */
+ * Run it in several shells, and then stop some processes with Ctrl-C or
+ * `kill -9`. Two processes never work on the same partition, and no partition
+ * stays unassigned for long. */
 #include <corral/recipes.h>
 
 #include <signal.h>

@@ -449,9 +449,9 @@ CORRAL_API void corral_unlisten(struct corral *client,
                                 struct corral_listener *listener);
 
 /* Schedules fn to run on the client's thread after after_ms milliseconds.
- * Functions run in the order in which they were posted. If the client is closed
- * first, fn runs early, during the close. fn is dropped only if after_ms is
- * positive and the state is already CLOSED. */
+ * Functions with the same delay run in the order in which they were posted. If
+ * the client is closed first, fn runs early, during the close. fn is dropped
+ * only if after_ms is positive and the state is already CLOSED. */
 CORRAL_API void corral_post(struct corral *client, int after_ms,
                             void (*fn)(void *arg), void *arg);
 

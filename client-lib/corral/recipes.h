@@ -443,8 +443,8 @@ CORRAL_API void corral_partition_leave(struct corral_partition *partition);
 /* Receives the new value of a counter. value is valid only if code is OK. */
 typedef void corral_number_fn(void *arg, int code, int64_t value);
 
-/* Atomically adds add to the counter at path, and reports the new value. Adding
- * 0 reads the counter. The value is stored as decimal text, like kazoo's
+/* Atomically increments the counter at path by `add`, and reports the new
+ * value. Adding 0 reads the counter. It is stored as decimal text, like kazoo's
  * Counter, or as eight bytes in Curator's layout. The addition is never applied
  * twice, even if the connection is lost. Errors include:
  *

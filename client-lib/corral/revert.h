@@ -108,9 +108,10 @@ struct corral_plan_options {
     enum corral_moment moment;
     int64_t at;
     /* The zxid of the state to which the plan applies, or 0 for the current
-     * state. If you pass the zxid and base of an earlier plan as at and base,
-     * the new plan has the same steps, and is rejected if their znodes have
-     * changed since. */
+     * state. To build an earlier plan again, pass that plan's base and the same
+     * point in time, which for REVERT and UNDELETE is that plan's zxid. The new
+     * plan has the same steps, and is rejected if their znodes have changed
+     * since. */
     int64_t base;
     /* bytes_max and cancelled work as in struct corral_diff_options. */
     size_t bytes_max;

@@ -36,7 +36,8 @@ struct cache_node {
     bool listed;   /* found in the child list that is being processed */
 };
 
-/* A history cursor, which records how up to date the cached znodes are. */
+/* The cache's cursor: the position in the server's change history up to which
+ * the cached znodes are current. */
 struct cache_place {
     char cluster[CLUSTER_TEXT_SIZE]; /* the cluster ID, or "" if unknown */
     /* The cached znodes reflect all changes up to this zxid, which is 0 if

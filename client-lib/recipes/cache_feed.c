@@ -238,9 +238,9 @@ static void on_checked_page(void *arg, const struct corral_page *page)
     }
 }
 
-/* Handles the reply to a probe, whose mzxid is the zxid of the server's last
- * permission change. Queries the history if that change is newer than the last
- * check. */
+/* Handles the reply to a permission probe, in which mzxid is the zxid of the
+ * server's last permission change. Queries the history if that change is newer
+ * than the last check. */
 static void on_probe(void *arg, const struct corral_result *result)
 {
     struct catch_up *check = arg;

@@ -65,11 +65,12 @@ struct corral_claim {
     struct claim_ask ask;
     struct recipe_timer timer;
     struct recipe_node *place, *lease;
-    /* own watches the contender's znode. line_watch lists the wait queue, and
-     * then watches the predecessor or the leases. revoke reads the data of the
-     * contender's znode, and size reads kazoo's lease limit. */
+    /* `own` watches the contender's znode. `line_watch` lists the wait queue,
+     * and then watches the predecessor or the leases. `revoke` reads the data
+     * of the contender's znode, and `size` reads kazoo's lease limit. */
     struct recipe_watch *own, *line_watch, *revoke, *size;
-    /* Watches the leases while a single attempt waits for its turn. */
+    /* Watches a semaphore's leases while an acquire call with wait_ms 0 is in
+     * the wait queue. */
     struct recipe_watch *vacancy;
     int64_t czxid;        /* the czxid of the contender's znode; 0 if unknown */
     int32_t version_seen; /* the last known data version of that znode */

@@ -21,8 +21,8 @@ enum {
     DENIED_PAUSE_STEP_MS = 250,
     DENIED_PAUSE_MAX_MS = 5000,
     BOUND_MS = 10000, /* used until the session timeout is known */
-    /* A timer callback that runs more than this much too early indicates that
-     * the client is closing. */
+    /* If a timer's callback runs more than EARLY_MS before its deadline, the
+     * client is closing. */
     EARLY_MS = 50
 };
 

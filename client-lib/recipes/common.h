@@ -43,7 +43,8 @@ char *recipe_parent(const char *path);
 /* Returns a pointer to the last component of path, such as "b" in "/a/b". */
 const char *recipe_name(const char *path);
 
-/* Returns true if path is a valid ZooKeeper path. Sets the reason otherwise. */
+/* Returns true if path is a valid ZooKeeper path. Otherwise, describes the
+ * problem in corral_reason(). */
 bool recipe_path_ok(const char *path);
 
 /* Returns a copy of data, which is not NULL even if len is 0. The caller must
@@ -63,12 +64,12 @@ int recipe_pause_ms(int tries);
  * number of times. */
 int recipe_denied_pause_ms(int refusals);
 
-/* Sets the reason and returns CORRAL_LOST. cause is NO_NODE if the znode was
- * deleted, LOST if no server has replied in time, or the error that made the
- * znode unreadable. */
+/* Describes a loss of ownership in corral_reason(), and returns CORRAL_LOST.
+ * cause is NO_NODE if the znode was deleted, LOST if no server has replied in
+ * time, or the error that made the znode unreadable. */
 int recipe_lost(int cause);
 
-/* Sets the reason and returns CORRAL_INVALID_STATE. */
+/* Sets the text of corral_reason(), and returns CORRAL_INVALID_STATE. */
 int recipe_invalid_state(const char *reason);
 
 /* Returns true if code means that the session is permanently unusable:
@@ -88,7 +89,6 @@ int recipe_bound_ms(const struct corral *client, int wait_ms);
  * recipe's struct. It is reference counted. The application holds one reference
  * until it destroys the recipe, and each queued call and each outstanding
  * request holds another. */
-
 struct recipe {
     struct corral *client;
     /* A copy of the client's stamp, because the client may be freed before the
@@ -264,8 +264,9 @@ void recipe_read(struct recipe_watch **slot, struct corral *client,
  * stays disabled when the watch is renewed after a change. */
 void recipe_watch_skip_audit(struct recipe_watch *watch);
 
-/* Returns true once the watch's current read has succeeded. Returns false while
- * the znode is being read, either initially or after a change. */
+/* Returns true once the watch's current read has succeeded, which includes
+ * NO_NODE for RECIPE_EXISTS. Returns false while the znode is being read,
+ * either initially or after a change. */
 bool recipe_is_answered(const struct recipe_watch *watch);
 
 /* Removes the watch in *slot, if there is one, and sets *slot to NULL. No

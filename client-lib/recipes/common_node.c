@@ -19,14 +19,14 @@ enum {
 };
 
 /* The states of a znode's creation. A request is pending in every state except
- * EXISTS and FAILED.
+ * CREATED and FAILED.
  *
  *     state      event                next state
- *     CREATING   created              EXISTS
+ *     CREATING   created              CREATED
  *                parent is missing    PARENTS
  *                reply was lost       SYNCING
  *     SYNCING    synced               SEARCHING
- *     SEARCHING  znode found          EXISTS
+ *     SEARCHING  znode found          CREATED
  *                znode not found      CREATING
  *     PARENTS    parents created      CREATING
  *     any        error                FAILED */
@@ -243,9 +243,10 @@ static bool is_ours(const struct recipe_node *node, const char *name)
     return *name != '\0' && name[strspn(name, "0123456789")] == '\0';
 }
 
-/* Returns true if the create request has repeatedly lost the connection and
- * probably exceeds the server's size limit. The equivalent check in retry.c
- * cannot detect this, because its counter restarts in each state. */
+/* Returns true if the connection was repeatedly lost during the create request,
+ * and the request probably exceeds the server's size limit. The equivalent
+ * check in retry.c cannot detect this, because its counter restarts in each
+ * state. */
 static bool is_too_long(const struct recipe_node *node)
 {
     size_t path_len = strlen(node->parent) + strlen(node->prefix);

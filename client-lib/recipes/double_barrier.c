@@ -425,8 +425,8 @@ static void on_other(void *arg, const struct corral_result *result)
     }
 }
 
-/* Starts the given step. If the step is STEP_OUT, completes the pending call
- * with code. */
+/* Starts the given step. STEP_IN completes the pending call with OK, and
+ * STEP_OUT completes it with code. */
 static void begin(struct corral_double_barrier *barrier, enum step step,
                   int code)
 {

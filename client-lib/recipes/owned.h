@@ -20,7 +20,8 @@ struct owned_node {
 /* Deletes a znode that this session created, retrying until the znode is
  * deleted or the session is over. Unless sure is true, first reads the znode to
  * verify that it exists and belongs to this session. done, which may be NULL,
- * receives OK if the znode is gone, or an error such as NO_AUTH.
+ * receives OK if the znode is gone or the session has expired, or an error such
+ * as NO_AUTH.
  *
  * NO_AUTH is reported immediately. Unless node->harmless is set, the deletion
  * is still retried afterward, because the permission may be restored during the

@@ -179,8 +179,8 @@ static void make_step(struct corral_queue *queue)
     retry_start(&queue->paths, &queue->recipe, send_path, on_made, queue);
 }
 
-/* Creates the entries and taken znodes as persistent znodes, because kazoo
- * clients create them only once and expect them to remain. */
+/* Creates `entries` and `taken` as persistent znodes, because kazoo clients
+ * create them only once and expect them to remain. */
 void queue_make(struct corral_queue *queue)
 {
     if (queue->making == 0) {

@@ -59,8 +59,8 @@ struct corral_queue {
     int making;
     struct retry *paths;
 
-    /* Producer state. Only one multi is in flight at a time. */
-    /* Lists of struct queue_put. */
+    /* Producer state. Only one multi is in flight at a time. The next three
+     * fields are lists of struct queue_put. */
     struct list puts_waiting, puts_sent, puts_done;
     char *receipt;
     bool receipt_exists;

@@ -64,7 +64,7 @@ static int compare_entries(const void *a, const void *b)
 }
 
 /* Builds the sorted list of available entries, which are those that have no
- * lock znode in taken. */
+ * lock znode under `taken`. */
 static void take_lists(struct corral_queue *queue,
                        const struct corral_result *taken)
 {

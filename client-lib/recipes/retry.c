@@ -20,7 +20,7 @@ struct retry {
     bool in_session; /* stop retrying when the client's state becomes LOST */
     int tries;
     int refused;  /* the error with which the client rejected the request */
-    char *reason; /* the reason for the refusal, until it is reported */
+    char *reason; /* the corral_reason() text for that error */
 };
 
 static void send_try(void *arg);
@@ -77,10 +77,10 @@ void retry_stop(struct retry **slot)
     }
 }
 
-/* Returns true if the request has repeatedly lost the connection and probably
- * exceeds the server's size limit. Apache ZooKeeper servers close the
- * connection when a request exceeds jute.maxbuffer. The reason distinguishes
- * such a connection loss from others. */
+/* Returns true if the connection was repeatedly lost during this request, and
+ * the request probably exceeds the server's size limit. Apache ZooKeeper
+ * servers close the connection when a request exceeds jute.maxbuffer.
+ * corral_reason() distinguishes such a connection loss from others. */
 static bool is_too_long(const struct retry *retry, int code)
 {
     return code == CORRAL_CONNECTION_LOSS && reason_is_maybe_too_big() &&

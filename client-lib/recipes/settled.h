@@ -10,7 +10,7 @@
 struct settled {
     struct recipe *recipe;
     int code; /* the result, or CORRAL_BUSY while there is none */
-    char reason[REASON_SIZE]; /* the reason that accompanies code */
+    char reason[REASON_SIZE]; /* the corral_reason() text for code */
     struct list waiting;
 };
 
