@@ -129,7 +129,8 @@ int checkpoint_flush(struct checkpoint *checkpoint);
 /* ---- checkpoint_spill.c */
 /* Moves the incoming records from memory to a spill file. */
 int checkpoint_spill(struct checkpoint *checkpoint);
-/* Merges the incoming records into a new run of the live part. */
+/* Merges the incoming records and their spill files into a new run of the
+ * current checkpoint. */
 int checkpoint_write_spilled(struct checkpoint *checkpoint);
 void checkpoint_incoming_drop(struct checkpoint *checkpoint);
 

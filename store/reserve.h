@@ -29,9 +29,10 @@ uint64_t reserve_share(const char *dir, uint64_t size, unsigned part);
  * reduced. */
 int reserve_open(struct reserve *reserve, struct volume *volume,
                  const char *dir, uint64_t size);
-/* Creates the reserve file if it is missing and 2.5 times its size is free. On
- * file systems without preallocation, the file is written over several calls.
- * Returns 0 or ERR_IO. */
+/* Creates the reserve file if it is missing and enough space is free: at least
+ * 2.5 times its size, and at least free_until after a release. On file systems
+ * without preallocation, the file is written over several calls. Returns 0 or
+ * ERR_IO. */
 int reserve_keep(struct reserve *reserve);
 /* Deletes the reserve file, and returns true if that freed any space. The disk
  * is then treated as low on space until substantially more is free. */

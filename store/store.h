@@ -138,8 +138,8 @@ bool store_space_is_old(const struct store *store);
 struct store_stats {
     /* The total size of the checkpoint and state files, and of the log. */
     uint64_t data_bytes, log_bytes;
-    /* The N of the newest quarantine directory damaged.N that contains data, or
-     * 0. */
+    /* The N of the newest quarantine directory damaged.N if it contains data,
+     * and otherwise 0. */
     uint64_t damaged;
     uint64_t syncs, bytes_written;
     uint64_t sync_us_max;

@@ -11,8 +11,8 @@ enum store_finding {
     STORE_NOTE
 };
 
-/* Receives one finding. The path in `file` is derived from the directory that
- * the caller specified. */
+/* Receives one finding. `file` is the path of the affected file, starting with
+ * the directory that the caller specified. */
 typedef void store_finding_fn(void *arg, enum store_finding kind,
                               const char *file, uint64_t offset,
                               const char *what);

@@ -3,8 +3,8 @@
  * disk. */
 #include "zab/zab_internal.h"
 
-/* Returns true if only the leader's own disk write could still be missing from
- * the quorum that the next phase requires. */
+/* Returns true if enough learners have replied, so that the next phase is
+ * waiting only for the leader's own disk write. */
 static bool waits_for_disk(const struct zab *zab)
 {
     uint64_t acks = zab->phase == ZAB_PHASE_DISCOVERY ? zab->discovery.promises

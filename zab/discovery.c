@@ -77,8 +77,8 @@ static void send_new_epoch(struct zab *zab, uint64_t peers,
 }
 
 /* Once the membership has changed, the promises of non-voters matter too (rule
- * LaterPromises). A former voter may have promised an epoch while it had a
- * vote, and cannot follow us unless our epoch is higher. */
+ * LaterPromises in docs/zab.md). A former voter may have promised an epoch
+ * while it had a vote, and cannot follow us unless our epoch is higher. */
 bool discovery_accepts(const struct zab *zab, const struct zab_peer *learner)
 {
     return learner->voter || members_zxid(zab) != 0;
@@ -135,7 +135,7 @@ static void choose_epoch(struct zab *zab, struct zab_effects *effects)
     /* The only voter of a new ensemble makes its epoch current immediately.
      * After a restart, an accepted epoch without a current epoch then always
      * means that the server was synchronizing from another leader (rule
-     * Founders). */
+     * Founders in docs/zab.md). */
     zab_store_epochs(zab, zab->epoch,
                      members_one_votes(zab) && zab->logged == 0
                          ? zab->epoch

@@ -38,7 +38,7 @@ static bool is_first(const struct zab *zab)
 {
     /* A membership record proves that the ensemble already exists. A record
      * reported by a peer counts too, because the local files may be out of date
-     * (rule Founders). */
+     * (rule Founders in docs/zab.md). */
     bool founders = !has_records(zab) && !zab->config.members_of_record;
 
     if (members_one_votes(zab) && founders) {
@@ -69,7 +69,7 @@ static bool is_first(const struct zab *zab)
 bool zab_may_vote(const struct zab *zab)
 {
     /* Once membership records exist, even a non-voter votes, because a record
-     * that it lacks may make it a voter (rule WhoIsAsked). */
+     * that it lacks may make it a voter (rule WhoIsAsked in docs/zab.md). */
     if ((!zab->peers[zab->self].voter && !has_records(zab)) ||
         zab->snap.state == SNAP_ENDING) {
         return false;
@@ -330,7 +330,8 @@ static void elected(struct zab *zab, uint64_t id, struct zab_effects *effects)
 }
 
 /* Ends the election if a quorum agrees with our vote, and either all connected
- * voters agree or ELECTION_WAIT_TICKS have passed. */
+ * voters agree or ELECTION_WAIT_TICKS have passed. If the decision must be
+ * unanimous, waiting is not sufficient. */
 static void decide(struct zab *zab, struct zab_effects *effects)
 {
     uint64_t votes = zab_bit(zab->self);

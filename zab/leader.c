@@ -163,7 +163,7 @@ void leader_advance(struct zab *zab, struct zab_effects *effects)
     }
     if (zab->phase == ZAB_PHASE_DRAINING && zab->delivered == zab->logged) {
         /* Send the delayed COMMITs of this epoch before any RESIGN or NEW_EPOCH
-         * (rule EndOfEpoch). */
+         * (rule EndOfEpoch in docs/zab.md). */
         sync_release(zab, UINT64_MAX, effects);
         if (zab->leader.replacing) {
             replace_drained(zab, effects);
@@ -514,10 +514,10 @@ void leader_on_link_down(struct zab *zab, struct zab_effects *effects)
  * announced] can be delayed. Such a learner allows delays and has no client
  * waiting for a proposal in the range.
  *
- * A learner that is missing earlier commits for another reason is not delayed.
- * Neither are proposals that predate the learner's link, because they may
- * identify the waiting learner by a different slot or by its observer
- * master. */
+ * A COMMIT is not delayed for a learner that is missing earlier commits for
+ * another reason. It is also not delayed if the range includes proposals that
+ * predate the learner's link, because those proposals may identify the waiting
+ * learner by a different slot or by its observer master. */
 static uint64_t choose_held(const struct zab *zab, zxid_t before)
 {
     uint64_t held = zab->leader.held;
@@ -575,9 +575,9 @@ void leader_on_lazy(struct zab *zab, size_t peer, bool lazy,
 }
 
 /* Truncates the log to remove a JOINT membership record that this leader
- * proposed but did not commit (rule TakenBack). If the record stayed, an
- * election might require the votes of two machines with the same server ID and
- * never finish.
+ * proposed but did not commit (rule TakenBack in docs/zab.md). If the record
+ * stayed, an election might require the votes of two machines with the same
+ * server ID and never finish.
  *
  * This is safe because only this leader decides what its epoch commits, and
  * FINAL is proposed only after JOINT is committed. No other server can

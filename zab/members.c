@@ -186,8 +186,9 @@ static void count(struct zab *zab, struct zab_effects *effects)
     }
     voters = quorum_voters(&tally.quorum);
     zab->quorum = tally.quorum;
-    /* A joining server must not be elected (rule Joining). Its configuration
-     * may list only a few of the members, so it could form a quorum alone or
+    /* A joining server must not be elected (rule Joining in docs/zab.md). As
+     * leader, it would count votes by its configured member list, which may
+     * contain only a few of the members. It could then form a quorum alone or
      * with another new server. */
     if (members_joining(zab) && !zab->config.standalone) {
         tally.electable &= ~zab_bit(zab->self);
@@ -293,8 +294,8 @@ static void mark(struct zab *zab)
     if (!zab->quorum.now.plain) {
         ZAB_MARK(zab, MEMBERS_BY_WEIGHT);
     }
-    /* One base record plus a JOINT and a FINAL make three, so more than one
-     * change is pending. */
+    /* A single membership change needs three records (the previous one, JOINT
+     * and FINAL), so any more mean that several changes are pending. */
     if (zab->records.count > 3) {
         ZAB_MARK(zab, MEMBERS_PILED);
     }
@@ -419,7 +420,7 @@ enum zab_role members_role(const struct zab *zab)
 
 /* Our former followers may still have proposals that we withdrew. Until a later
  * epoch is current, those proposals must not make their histories appear longer
- * than ours (rule TakenBack). */
+ * than ours (rule TakenBack in docs/zab.md). */
 zxid_t members_end_of_history(const struct zab *zab)
 {
     return zab->withdrawn > zab->logged &&
@@ -429,10 +430,10 @@ zxid_t members_end_of_history(const struct zab *zab)
 }
 
 /* A peer that uses a different member list may need our vote, or may be
- * elected, regardless of what our own record says (rule WhoIsAsked). Otherwise,
- * a lagging server would reject the new members, and an available quorum could
- * fail to elect a leader. The promises of the discovery phase keep this
- * safe. */
+ * elected, regardless of what our own record says (rule WhoIsAsked in
+ * docs/zab.md). Otherwise, a lagging server would reject the new members, and
+ * an available quorum could fail to elect a leader. The promises of the
+ * discovery phase keep this safe. */
 bool members_differ(const struct zab *zab, size_t peer)
 {
     return zab->peers[peer].known &&

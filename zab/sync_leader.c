@@ -25,9 +25,9 @@ struct piece {
 
 /* A voter that lost its disk may have acknowledged writes that a newer leader
  * committed. So may an observer, if that leader's membership record makes it a
- * voter (rule BlankWaits). Such a learner must not be sent NEW_LEADER until a
- * PING round that started after it connected proves that a quorum still follows
- * us. */
+ * voter (rule BlankWaits in docs/zab.md). Such a learner must not be sent
+ * NEW_LEADER until a PING round that started after it connected proves that a
+ * quorum still follows us. */
 bool sync_awaits_round(const struct zab *zab, const struct zab_peer *learner)
 {
     return !learner->sync.voting &&
@@ -37,8 +37,8 @@ bool sync_awaits_round(const struct zab *zab, const struct zab_peer *learner)
 
 /* Returns true if the learner may be sent NEW_LEADER now. Observers receive
  * only committed proposals, so an observer must wait until the epoch's initial
- * history is committed. It must not serve without that history, in which one of
- * its sessions may have moved to another server. */
+ * history is committed. Otherwise it could keep serving a session that this
+ * history has moved to another server (ZOOKEEPER-417). */
 static bool may_send_new_leader(const struct zab *zab,
                                 const struct zab_peer *learner)
 {
@@ -375,8 +375,9 @@ void sync_start(struct zab *zab, size_t peer, struct zab_effects *effects)
 
 /* Returns the last zxid that the leader's and the learner's histories have in
  * common. This is the smaller of their last zxids in the latest epoch that both
- * contain, or the learner's checkpoint if they share no epoch. An epoch that
- * has been purged from our log is treated as ending at the log's base. */
+ * contain, or the learner's checkpoint if they share no epoch. If our history
+ * has no record from the epoch of the log's base, that epoch is treated as
+ * ending at the base. */
 static zxid_t common_point(const struct zab *zab, const struct peer_msg *msg)
 {
     for (uint32_t i = msg->ack_epoch.epoch_ends_count; i > 0; i--) {

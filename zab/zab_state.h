@@ -70,7 +70,7 @@ enum learner_stage {
 /* The contents of a VOTE message. */
 struct zab_vote {
     uint64_t candidate; /* ID of the server voted for, or 0 for no vote. */
-    uint32_t epoch;     /* The candidate's current epoch and last zxid. */
+    uint32_t epoch;     /* The candidate's current epoch. */
     zxid_t zxid;
     uint64_t round;
     enum peer_state state;
@@ -182,10 +182,10 @@ struct zab_log_op {
     uint32_t epoch_accepted, epoch_current; /* Set for STORE_EPOCHS. */
 };
 
-/* A pending barrier, which covers all barrier requests up to `number`. `place`
- * is the last zxid that had been proposed when the barrier was requested. A
- * learner confirms the barrier by answering the PING round `round` or by
- * acknowledging a later zxid. */
+/* A pending barrier, which covers all barrier requests up to `number`. It is
+ * positioned at the last zxid that had been proposed when the barrier was
+ * requested. A learner confirms the barrier by answering the PING round `round`
+ * or by acknowledging a later zxid. */
 struct zab_barrier {
     uint64_t number;
     zxid_t place;
@@ -412,10 +412,11 @@ struct zab {
     /* True if the data was written by a standalone server. Used only by
      * zab_waiting(). */
     bool alone;
-    /* Invariant: delivered <= min(committed, stored). */
+    /* The last zxid delivered to replica/, and the last zxid known to be
+     * committed. `delivered` never exceeds `committed` or `stored`. */
     zxid_t delivered, committed;
-    /* The last durable zxid and the last appended zxid. Invariant: stored <=
-     * logged and committed <= logged. */
+    /* The last durable zxid and the last appended zxid. Neither `stored` nor
+     * `committed` exceeds `logged`. */
     zxid_t stored, logged;
     struct zab_log log;
     struct history history; /* In-memory cache of the most recent proposals. */

@@ -52,8 +52,8 @@ static void check(struct index *index, char *error)
 }
 
 /* Returns the number of a table that LevelDB lists but whose file is missing,
- * or 0 if there is none. In LevelDB's list, the line for a table begins with "
- * NUMBER:". */
+ * or 0 if there is none. In LevelDB's list, the line for a table begins with a
+ * space, the number and a colon. */
 static unsigned long missing_table(const struct index *index)
 {
     char *tables = leveldb_property_value(index->db, "leveldb.sstables");

@@ -114,8 +114,8 @@ bool moment_resolve(struct asking *asking)
     if (request->question != ZK_HISTORY_CHANGES) {
         asking->response.notes |= ZK_HISTORY_NO_SUCH_ZXID;
     } else if (zxid_counter(*zxid) != 0) {
-        /* A counter of 0 denotes the start of an epoch and is valid. */
-        /* The subscriber has seen changes that the ensemble has lost. */
+        /* The subscriber has seen changes that the ensemble has lost. A counter
+         * of 0 is exempt, because it denotes the start of an epoch. */
         asking_unknown(asking, "no transaction has that zxid; the ensemble may "
                                "have been recovered from older data");
         return false;

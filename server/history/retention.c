@@ -403,7 +403,8 @@ bool shelf_is_outdated(const struct shelf *shelf)
     return atomic_load(&shelf->store->removals) != shelf->removals;
 }
 
-/* Drops the chapters whose files the store or an operator has deleted. */
+/* Removes chapters from the list if the store or an operator has deleted their
+ * files. */
 static void drop_removed(struct shelf *shelf)
 {
     uint64_t removals = atomic_load(&shelf->store->removals);

@@ -9,8 +9,8 @@
 
 /* The memory limit, which is enough for roughly ten thousand subscribers. */
 #define BYTES_MAX ((size_t)16 << 20)
-/* The number of changes that one call may examine, followed by the fixed cost
- * of starting to read a feed, in the same unit. */
+/* STEPS_MAX is the number of changes that one call may examine. Starting to
+ * read a feed costs as much as examining STEPS_OF_A_FEED changes. */
 #define STEPS_MAX 100000
 #define STEPS_OF_A_FEED 50
 /* A change to a path longer than this makes every subscriber check its feed. */

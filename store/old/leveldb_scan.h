@@ -71,8 +71,7 @@ void leveldb_version_finish(struct leveldb_version *version);
 int leveldb_table_scan(struct volume *volume, const char *path, uint64_t size,
                        struct buf *file);
 
-/* Helpers for LevelDB's encodings: little-endian integers, varints and masked
- * CRCs. */
+/* Helpers for LevelDB's little-endian integers and masked CRCs. */
 uint32_t leveldb_load32(const uint8_t *p);
 bool leveldb_crc_fits(struct slice bytes, uint32_t masked);
 
