@@ -198,9 +198,7 @@ def idle(table, args):
             result = bench(server, 'idle -c %d -t 3' % count)
             figures.append([(result['server_rss_bytes'] - before) / count])
         finally:
-            server.stop()
-            if start is start_corral:
-                server.close()
+            server.close()
     table.row('idle session', 'resident bytes', *figures)
 
 
@@ -245,9 +243,7 @@ def big(table, args):
         f['restart'] = time.monotonic() - began
         bench(server, 'get -c 1 --keep', 1)
         f['restarted'] = (rss(server.pid) - empty) / MILLION
-        server.stop()
-        if name == 'corral':
-            server.close()
+        server.close()
     for key, work, figure in (
             ('populated', '1 M znodes of 100 B', 'resident B per znode'),
             ('restarted', '1 M znodes, after a restart',
@@ -282,7 +278,7 @@ def main():
         figures = loads(table, args, apache, corral)
         half_rate(table, args, apache, corral, figures)
     finally:
-        apache.stop()
+        apache.close()
         corral.close()
     idle(table, args)
     cold_start(table, args)

@@ -37,7 +37,8 @@ from typing import Any, Dict, Iterator, List, NamedTuple, Optional
 
 import rig
 import holders
-from harness.corral_server import CorralServer, next_line
+from harness.corral_server import CorralServer
+from harness.processes import next_line
 from harness.programs import CORRAL
 from kazoo.client import KazooClient
 

@@ -47,7 +47,7 @@ def row(work: str, figure: str, *values: float) -> None:
 
 def below(wire: h.Wire, path: str) -> List[str]:
     return ['%s/%s' % (path, name.decode()) for name in
-            sorted(wire.must('getChildren', path=path)[2]['names'])]
+            sorted(wire.must('getChildren', path=path).body['names'])]
 
 
 def count_instructions(args: Any, verdict: rig.Verdict) -> None:
@@ -86,11 +86,11 @@ def latency(args: Any, verdict: rig.Verdict) -> None:
 def time_log(wire: h.Wire, path: str) -> Tuple[float, int]:
     """Milliseconds until the reply is there, and its entries."""
     began = time.monotonic()
-    wire.send([('history', {'question': h.LOG, 'path': path, 'limit': 100,
-                            'options': h.VALUES})])
-    frame = wire.link.read_frame()
+    wire.send_each([('history', {'question': h.LOG, 'path': path, 'limit': 100,
+                                 'options': h.VALUES})])
+    frame = wire.read_frame()
     took_ms = (time.monotonic() - began) * 1000
-    page = zkwire.parse_reply(frame, lambda _: 'history')[3]
+    page = zkwire.parse_reply(frame, lambda _: 'history').body
     assert page['outcome'] == h.ANSWERED, page
     assert len(page['entries']) == 100 or page['next'] is None, page['next']
     assert all(len(entry['data']) == 100 for entry in page['entries'])
@@ -131,20 +131,20 @@ class Follower:
     def __init__(self, address: Tuple[str, int], path: str) -> None:
         self.wire = h.Wire(address)
         self.path = path
-        self.zxid = self.wire.must('sync', path='/')[0]
+        self.zxid = self.wire.must('sync', path='/').zxid
         self.entries = 0
         self.waits = self.rung = False
         self.ask(None)
 
     def ask(self, next_page: Optional[bytes]) -> None:
         self.waits = self.rung = False
-        self.wire.send([('history', {
+        self.wire.send_each([('history', {
             'question': h.CHANGES, 'path': self.path, 'depth': h.ALL,
             'zxid': self.zxid, 'options': h.VALUES | h.WATCH,
             'next': next_page})])
 
     def take(self) -> None:
-        reply = zkwire.Reader(self.wire.link.read_frame())
+        reply = zkwire.Reader(self.wire.read_frame())
         xid, _, error = reply.i32(), reply.i64(), reply.i32()
         assert error == 0
         if xid == -1:
@@ -170,13 +170,12 @@ def follow(address: Tuple[str, int], paths: List[str],
     selector = selectors.DefaultSelector()
     followers = [Follower(address, path) for path in paths]
     for follower in followers:
-        selector.register(follower.wire.link.sock, selectors.EVENT_READ,
-                          follower)
+        selector.register(follower.wire.sock, selectors.EVENT_READ, follower)
     parent.send(0)
     while not parent.poll():
         for key, _ in selector.select(0.1):
             key.data.take()
-            while key.data.wire.link.buffer:
+            while key.data.wire.buffer:
                 key.data.take()
     parent.send(sum(follower.entries for follower in followers))
 
@@ -190,7 +189,7 @@ def beside_followers(args: Any, whole: Optional[bool]) -> List[float]:
         with h.Wire(server.address) as wire:
             paths = ([] if whole is None else [KEYS] * FOLLOWERS if whole
                      else below(wire, KEYS))
-            first = wire.must('sync', path='/')[0]
+            first = wire.must('sync', path='/').zxid
         ours, theirs = multiprocessing.Pipe()
         process = multiprocessing.Process(
             target=follow, args=(server.address, paths, theirs), daemon=True)
@@ -205,7 +204,7 @@ def beside_followers(args: Any, whole: Optional[bool]) -> List[float]:
         entries = ours.recv()
         process.join()
         with h.Wire(server.address) as wire:
-            changes = wire.must('sync', path='/')[0] - first
+            changes = wire.must('sync', path='/').zxid - first
         return p99s + [entries / changes / (FOLLOWERS if whole else 1)]
 
 

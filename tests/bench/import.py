@@ -102,7 +102,7 @@ def run(place: str, args: argparse.Namespace) -> None:
         zookeeper.process.wait()
         peak((CORRALD, '--import', wrote, config_of(place, 'second')))
     finally:
-        zookeeper.stop()
+        zookeeper.close()
     began = time.monotonic()
     with CorralServer(directory=os.path.join(place, 'second'),
                       deadline_s=600) as server:

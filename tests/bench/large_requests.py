@@ -23,8 +23,8 @@ from typing import Any, Callable, Dict, Iterator
 
 import rig  # it knows where the next ones are
 from harness import zkwire
-from harness.corral_server import RawClient
-from harness.ensemble import Ensemble, Member, wait_for
+from harness.checks import wait_for
+from harness.ensemble import Ensemble, Member
 
 CONFIG = 'maxSessionTimeout=600000\n'
 PIPELINED = 1000
@@ -36,33 +36,32 @@ LISTS = 5
 def list_children(e: Ensemble, args: argparse.Namespace) -> Iterator[None]:
     rig.bench(e.servers, 'populate --keep -b 0 --path /wide -k %d '
               '--per-parent %d' % (args.children, args.children))
-    with RawClient(e.leader().address, 300) as client:
-        client.connect(30000)
+    with zkwire.Conn(e.leader().address, 300) as client:
+        assert client.handshake(timeout=30000)
         yield
         for xid in range(LISTS):
-            client.send_bytes(zkwire.request(xid, 'getChildren',
-                                             path='/wide/d000'))
+            client.send(zkwire.request(xid, 'getChildren', path='/wide/d000'))
             size, _, _, err, count = struct.unpack(
-                '>iiqii', client.socket.recv(24, socket.MSG_WAITALL))
+                '>iiqii', client.sock.recv(24, socket.MSG_WAITALL))
             assert (err, count) == (0, args.children)
             left = size - 20
             while left > 0:
-                left -= len(client.socket.recv(min(left, 1 << 20)))
+                left -= len(client.sock.recv(min(left, 1 << 20)))
             time.sleep(LOAD_S / 2 / LISTS)
 
 
 def close_session(e: Ensemble, args: argparse.Namespace) -> Iterator[None]:
-    with RawClient(e.leader().address, 300) as client:
-        client.connect(30000)
+    with zkwire.Conn(e.leader().address, 300) as client:
+        assert client.handshake(timeout=30000)
         for first in range(0, args.ephemerals, PIPELINED):
-            client.send_bytes(b''.join(
+            client.send(b''.join(
                 zkwire.request(xid, 'create', path='/e%07d' % xid, flags=1)
                 for xid in range(first, first + PIPELINED)))
             for _ in range(PIPELINED):
-                assert client.reply()[2] == 0
+                assert client.read_raw_reply().err == 0
         yield
-        client.send_bytes(zkwire.request(0, 'closeSession'))
-        assert client.reply()[2] == 0
+        client.send(zkwire.request(0, 'closeSession'))
+        assert client.read_raw_reply().err == 0
 
 
 def expire_sessions(e: Ensemble, args: argparse.Namespace) -> Iterator[None]:

@@ -19,8 +19,7 @@ from typing import Callable, Dict, List, NamedTuple
 
 from rig import (CONFIG, Gap, Verdict, another_leader, total, wait_writing,
                  wrongs)
-from harness.ensemble import Member
-from system.ensemble.test_members import Growing
+from harness.ensemble import Growing, Member
 
 SERVERS = 5
 # what is done: the most that its median may be, in ms

@@ -24,10 +24,11 @@ from typing import Any, List, Tuple
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 sys.path.insert(0, os.path.join(ROOT, 'tests'))
-from harness import apache_server, zkwire  # noqa: E402
-from harness.migration import Migration, wait_for  # noqa: E402
+from harness import apache_server, migration, zkwire  # noqa: E402
+from harness.checks import wait_for  # noqa: E402
+from harness.kazoo_client import Kazoo  # noqa: E402
+from harness.migration import Migration  # noqa: E402
 from harness.programs import CORRAL  # noqa: E402
-from system.ensemble import test_migrate  # noqa: E402
 
 LOCKS = 5
 SLOWEST_MS = 2000
@@ -38,7 +39,7 @@ class Meter:
     """
 
     def __init__(self, hosts: str, number: int) -> None:
-        self.zk = test_migrate.connect(hosts)
+        self.zk = Kazoo(hosts, timeout=migration.SESSION_S)
         self.path = '/meters/%d' % number
         self.zk.create(self.path, b'')
         self.acks: List[Tuple[float, int]] = []
@@ -171,14 +172,14 @@ def measure(args: argparse.Namespace, place: str) -> float:
     with Migration(usual, usual,
                    heap='1g' if args.znodes > 50000 else '256m') as m:
         m.old.start().wait_serving()
-        zk = test_migrate.connect(m.old.hosts)
-        test_migrate.fill(zk)
+        zk = Kazoo(m.old.hosts, timeout=migration.SESSION_S)
+        migration.fill(zk)
         zk.create('/meters', b'')
         zk.create('/lines', b'')
         fill(zk, args.znodes)
         m.follow()
         lines = start_lines(m, args.clients // 3, java)
-        clients = [test_migrate.Client(i, m.hosts, '/lock%d' % (i % LOCKS))
+        clients = [migration.Client(i, m.hosts, '/lock%d' % (i % LOCKS))
                    for i in range(args.clients - len(lines) - 3)]
         meters = [Meter(m.hosts, i) for i in range(3)]
         for client in clients:
@@ -192,7 +193,7 @@ def measure(args: argparse.Namespace, place: str) -> float:
         for meter in meters:
             wait_for(lambda: meter.acks[-1][1] > old, 'writes', 60)
         time.sleep(3)  # for the slowest client
-        test_migrate.connect(m.new.hosts).set('/watched', b'new')
+        Kazoo(m.new.hosts, timeout=migration.SESSION_S).set('/watched', b'new')
         for client in clients:
             wait_for(lambda: client.events, 'an event of the watch')
             client.end()

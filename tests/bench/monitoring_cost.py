@@ -25,9 +25,10 @@ import time
 from typing import Callable, Dict, Iterator, List
 
 from rig import Verdict, bench, ensemble
-from harness.corral_server import RawClient
-from harness.ensemble import Member, wait_for
-from system.server.test_web_admin import ADMIN, http_port
+from harness import zkwire
+from harness.checks import wait_for
+from harness.corral_server import ADMIN
+from harness.ensemble import Member
 
 SCRAPERS = 10
 CONSOLES = 100
@@ -47,8 +48,8 @@ class Onlookers:
     def __init__(self, members: List[Member], leader: Member,
                  seconds: float) -> None:
         self.seconds = seconds
-        self.ports = [http_port(m) for m in members]
-        self.leader_port = http_port(leader)
+        self.ports = [m.http_port() for m in members]
+        self.leader_port = leader.http_port()
         self.stop = threading.Event()
         self.counts: Dict[str, int] = {}
         self.lock = threading.Lock()
@@ -139,8 +140,8 @@ class Onlookers:
 def watches(member: Member, count: int) -> Iterator[None]:
     """One client's, of nodes that do not exist."""
     done = threading.Event()
-    with RawClient(member.address, 300) as client:
-        client.connect(40000)
+    with zkwire.Conn(member.address, 300) as client:
+        assert client.handshake(timeout=40000)
         for first in range(0, count, WATCHES_PER_REQUEST):
             client.watch_new([b'/w%07d' % i for i in range(
                 first, min(first + WATCHES_PER_REQUEST, count))])

@@ -26,7 +26,8 @@ import sys
 from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 import rig
-from harness.ensemble import Ensemble, Member, wait_for
+from harness.checks import wait_for
+from harness.ensemble import Ensemble, Member
 from harness.programs import CORRALD, CORRAL_BENCH
 
 MOST = 3.0

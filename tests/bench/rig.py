@@ -13,7 +13,8 @@ ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 for folder in ('', 'chaos'):
     sys.path.insert(0, os.path.join(ROOT, 'tests', folder))
 from harness import apache_server  # noqa: E402
-from harness.ensemble import Ensemble, EnsembleFailed, wait_for  # noqa: E402
+from harness.checks import ServerFailed, wait_for  # noqa: E402
+from harness.ensemble import Ensemble  # noqa: E402
 from harness.programs import CORRAL_BENCH  # noqa: E402
 
 # As users have them, not as the tests: segments of the usual size.
@@ -127,7 +128,7 @@ def wait_in_sync(e, member, deadline_s=120):
 
     def there():
         if not member.alive():
-            raise EnsembleFailed('%r ended: %s' % (
+            raise ServerFailed('%r ended: %s' % (
                 member, member.log_text()[-2000:]))
         info = member.info()
         return info.get('Mode') in ('follower', 'leader', 'observer') and \

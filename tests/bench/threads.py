@@ -20,7 +20,8 @@ from typing import Dict, List, NamedTuple, Optional, Tuple
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 sys.path.insert(0, os.path.join(ROOT, 'tests'))
-from harness.corral_server import CorralServer, wait_for  # noqa: E402
+from harness.checks import wait_for  # noqa: E402
+from harness.corral_server import CorralServer  # noqa: E402
 from harness.programs import CORRAL_BENCH  # noqa: E402
 
 CONFIG = 'tickTime=2000\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n' \

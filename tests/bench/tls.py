@@ -22,6 +22,7 @@ from harness import apache_server  # noqa: E402
 from harness.certificates import Authority  # noqa: E402
 from harness.corral_server import CorralServer  # noqa: E402
 from harness.programs import CORRAL_BENCH  # noqa: E402
+from harness.server_process import free_port  # noqa: E402
 
 LOADS = [('get 100 B, 10 x 100', 'get -c 10 -d 100'),
          ('get 100 B, 50 x 1', 'get -c 50 -d 1'),
@@ -84,7 +85,7 @@ def judged(target: str, met: bool) -> str:
 def rates(bench: Bench, args: argparse.Namespace) -> bool:
     """Both servers, A B A B. True: no target was missed."""
     good = True
-    ports = [apache_server.free_port() for _ in range(2)]
+    ports = [free_port() for _ in range(2)]
     apache = apache_server.ApacheServer(heap='1g', config=[
         '%s=%s' % item for item in bench.config(ports[0]).items()
         if item[0] != 'maxClientCnxns'] + [
@@ -117,7 +118,7 @@ def rates(bench: Bench, args: argparse.Namespace) -> bool:
 
 def new_connections(bench: Bench, args: argparse.Namespace) -> bool:
     """Other clients' p99, in turns without and with newcomers."""
-    port = apache_server.free_port()
+    port = free_port()
     found: List[List[float]] = [[], []]
     opened: List[float] = []
     with CorralServer(bench.config(port)) as server:
