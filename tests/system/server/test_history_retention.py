@@ -3,6 +3,7 @@
 and gives its disk space up before a write fails."""
 
 import contextlib
+import errno
 import glob
 import os
 import re
@@ -41,6 +42,17 @@ class SmallDiskServer(CorralServer):
     def free_bytes(self) -> int:
         status = os.statvfs(self.disk())
         return status.f_bavail * status.f_frsize
+
+    def fill_disk(self, spare_bytes: int) -> bool:
+        """Returns false if the server took some of the space meanwhile."""
+        with open(self.disk() + '/other', 'wb') as other:
+            try:
+                os.posix_fallocate(other.fileno(), 0,
+                                   self.free_bytes() - spare_bytes)
+            except OSError as error:
+                assert error.errno == errno.ENOSPC, error
+                return False
+        return True
 
     def log_bytes(self) -> int:
         """Returns the size of the log, without the history's segments."""
@@ -133,9 +145,7 @@ def test_the_history_gives_way_when_another_program_fills_the_disk() -> None:
         zxid = overwrite(wire, '/a', 1)
         overwrite(wire, '/a', 3)
         wait_for(lambda: len(chapters(wire)) > 3, 'several chapters')
-        with open(server.disk() + '/other', 'wb') as other:
-            os.posix_fallocate(other.fileno(), 0,
-                               server.free_bytes() - MB // 4)
+        wait_for(lambda: server.fill_disk(MB // 4), 'the disk to be full')
         overwrite(wire, '/a', 4)
         equal(wire.page(h.STATE, '/a', zxid=zxid)['outcome'], h.ANSWERED)
         assert re.search('history_dropped.*too little free space',
