@@ -276,11 +276,12 @@ def test_giving_up_asks() -> None:
 
 def test_access_that_is_not_saved_stays() -> None:
     make('/acl', b'')
+    make('/elsewhere', b'')
     page.open_node('/acl')
     page.click('.tabs button', 'Access')
     page.click('.access button', 'Add')
     page.type('.access tr:nth-child(2) td:nth-child(2) input', 'ann:x')
-    page.open_node('/other')
+    page.open_node('/elsewhere')
     assert asks_before_it_leaves()
     page.open_node('/acl')
     field = page.find('.access tr:nth-child(2) td:nth-child(2) input')
