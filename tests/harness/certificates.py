@@ -1,9 +1,12 @@
-"""Certificates for tests, made by the command openssl."""
+"""Certificates for tests, made by the command openssl, and SASL users."""
 
 import os
 import subprocess
+import tempfile
 from pathlib import Path
-from typing import Iterable
+from typing import Iterable, Iterator
+
+from harness import named_tests
 
 
 def openssl(*args: str) -> None:
@@ -59,3 +62,13 @@ def between_servers(directory: str, hosts: Iterable[str]) -> str:
     return ('sslQuorum=true\nssl.quorum.keyStore.location=%s\n'
             'ssl.quorum.trustStore.location=%s\nquorumSecretFile=%s\n' % (
                 authority.issue('member', san=san), authority.file, secret))
+
+
+@named_tests.shared
+def jaas_file(password: str = 'secret') -> Iterator[str]:
+    """Returns the path of a JAAS file in which a server has the user bob."""
+    with tempfile.NamedTemporaryFile('w') as jaas:
+        jaas.write('Server { org.apache.zookeeper.server.auth.'
+                   'DigestLoginModule required user_bob="%s"; };' % password)
+        jaas.flush()
+        yield jaas.name

@@ -173,6 +173,10 @@ class ServerProcess:
         except FileNotFoundError:
             return ''
 
+    def wait_log(self, text: str, deadline_s: float = 20.0) -> None:
+        wait_for(lambda: text in self.log_text(), '%r in the log' % text,
+                 deadline_s)
+
     def cpu_s(self) -> float:
         """Returns the CPU seconds that the process has used so far."""
         fields = processes.stat_fields(self.pid)

@@ -99,7 +99,7 @@ def test_a_new_member_knows_who_has_an_old_session() -> None:
             bob.each([('setData', {'path': '/a', 'data': b''})] * 500)
         new.start()
         ensemble.wait_serving()
-        wait_for(lambda: 'event=copy_taken' in new.log_text(), 'the copy')
+        new.wait_log('event=copy_taken')
         bob.must('setData', path='/a', data=b'new')
         root = Wire(new.address, SUPER)
         root.must('sync', path='/')

@@ -9,7 +9,6 @@ import subprocess
 from typing import List
 
 from harness import named_tests
-from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
 from harness.processes import capture
 from harness.programs import CORRAL, CORRALD
@@ -61,17 +60,15 @@ def test_znodes_stay_until_somebody_says_whose_count() -> None:
         e.start()
         for member in e.servers:
             others = ', '.join(str(m.id) for m in e.servers if m != member)
-            wait_for(lambda: 'data of another ensemble: %s (see corrald '
-                     '--set-aside)' % others in member.log_text(),
-                     '%r to say why' % member)
+            member.wait_log('data of another ensemble: %s (see corrald '
+                            '--set-aside)' % others)
         for member in two, three:
             member.stop()
             said = shell(CORRALD, '--set-aside', member.config_path)
             assert member.data_dir + '/left.1 now' in said, said
             assert 'no room for both, remove left.1 before' in said, said
             member.start()
-        wait_for(lambda: 'only this server has data' in
-                 one.log_text(), 'it to say what helps')
+        one.wait_log('only this server has data')
         one.stop()
         said = shell(CORRALD, '--new-ensemble', one.config_path)
         one.start().wait_serving()

@@ -90,8 +90,8 @@ def test_nobody_knows_one_of_them() -> None:
             member.start()
         for member in there:
             member.wait_serving(DEADLINE_S)
-        wait_for(lambda: 'event=peer_unreachable link=election id=2 ' in
-                 there[1].log_text(), 'the reason', DEADLINE_S)
+        there[1].wait_log('event=peer_unreachable link=election id=2 ',
+                          DEADLINE_S)
 
 
 def test_one_machine_stays_on_loopback() -> None:
@@ -110,8 +110,8 @@ def test_loopback_in_the_own_line_is_told() -> None:
     with Ensemble(kind='corral') as e:
         e.servers[1].host, e.servers[2].host = address(2), address(3)
         e.servers[0].start()
-        wait_for(lambda: 'event=own_name_local host=127.0.0.1' in
-                 e.servers[0].log_text(), 'the warning', DEADLINE_S)
+        e.servers[0].wait_log('event=own_name_local host=127.0.0.1',
+                              DEADLINE_S)
         assert not answers(address(1), e.servers[0].quorum_port)
 
 
@@ -140,8 +140,7 @@ def test_any_address_never_becomes_the_others() -> None:
         # Its ports stay open on all addresses: it may not have the one by
         # which others know it.
         follower = next(m for m in old if m is not leader)
-        wait_for(lambda: 'event=members_written' in follower.log_text(),
-                 'its zoo.cfg', DEADLINE_S)
+        follower.wait_log('event=members_written', DEADLINE_S)
         follower.stop()
         with open(follower.config_path) as file:
             assert 'quorumListenOnAllIPs=true' in file.read()
@@ -159,8 +158,7 @@ def test_addresses_of_ipv4_are_no_others() -> None:
         stranger = socket.create_connection(
             (address(1), e.servers[0].quorum_port), DEADLINE_S)
         stranger.sendall(b'GET / HTTP/1.1\r\n\r\n')
-        wait_for(lambda: 'event=peer_refused' in e.servers[0].log_text(),
-                 'the refusal', DEADLINE_S)
+        e.servers[0].wait_log('event=peer_refused', DEADLINE_S)
         assert ' address=%s:' % address(1) in e.servers[0].log_text(), \
             e.servers[0].log_text()
         stranger.close()

@@ -160,7 +160,7 @@ def a_second_signal_ends_at_once():
             s.pause()
         os.kill(leader.pid, signal.SIGTERM)
         # Two at once may be one.
-        wait_for(lambda: 'event=stopping' in leader.log_text(), 'the first')
+        leader.wait_log('event=stopping')
         os.kill(leader.pid, signal.SIGTERM)
         began = time.monotonic()
         assert leader.wait_exit(10) == 0

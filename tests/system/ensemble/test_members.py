@@ -68,7 +68,7 @@ def one_to_three_and_back(e: Growing) -> None:
         'member', 'add', e.line(two), status=1)
     two.start()
     three.start()
-    wait_for(lambda: 'no member yet' in two.log_text(), 'a reason')
+    two.wait_log('no member yet')
     one.corral('member', 'add', e.line(one), e.line(two), e.line(three))
     assert sorted(map(str, modes(e)[:3])) == ['follower', 'follower', 'leader']
     writer.wait_progress()
@@ -86,7 +86,7 @@ def one_to_three_and_back(e: Growing) -> None:
     wait_for(lambda: 'leader' in modes(e)[1:3], 'another leader')
     writer.wait_progress()
     assert one.mode() is None, one.mode()
-    wait_for(lambda: 'no member: it was removed' in one.log_text(), 'a reason')
+    one.wait_log('no member: it was removed')
     one.stop()
     links = one.log_text().count('event=peer_up')
     one.start()  # it is no member, and still starts
@@ -119,7 +119,7 @@ def one_to_three_and_back(e: Growing) -> None:
 
     # An observer, promoted and demoted.
     four.start()
-    wait_for(lambda: 'no member yet' in four.log_text(), 'a reason')
+    four.wait_log('no member yet')
     told = four.corral('status', status=1)  # of all, and of itself
     assert 'no member yet: waiting to be added' in told, told
     assert 'leader' in told and ': corral member add' in told, told
@@ -274,7 +274,7 @@ def damaged_beside_a_fixed_zoo_cfg(e: Growing) -> None:
         member.start()
     one.wait_serving()
     one.corral('member', 'add', *map(e.line, e.servers))
-    wait_for(lambda: 'event=members_not_written' in one.log_text(), 'it')
+    one.wait_log('event=members_not_written')
     one.stop()
     logs = glob.glob(os.path.join(one.data_dir, 'log.*'))
     for path in logs:

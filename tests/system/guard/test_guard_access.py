@@ -16,7 +16,7 @@ import tempfile
 from typing import Any, Dict, Iterator, List, Tuple
 
 from harness import apache_server, kerberos, named_tests, zkwire
-from harness.certificates import Authority
+from harness.certificates import Authority, jaas_file
 from harness.checks import equal, wait_for
 from harness.corral_server import CorralServer
 from harness.guard_support import (Client, Guard, Program, holder, process_ids,
@@ -45,9 +45,6 @@ class Place:
         self.tls = ('--tls-ca', self.authority.file, '--tls-cert', self.cert)
         self.sasl = ('--sasl', 'DIGEST-MD5:bob', '--sasl-password-file',
                      self.write('password', 'secret\n'))
-        self.jaas = self.write('jaas.conf', 'Server { org.apache.zookeeper.'
-                               'server.auth.DigestLoginModule required '
-                               'user_bob="secret"; };\n')
 
     def write(self, name: str, text: str) -> str:
         with open(os.path.join(self.dir, name), 'w') as out:
@@ -76,7 +73,7 @@ class Strict:
         stores = [
             'ssl.keyStore.location=' + place().server,
             'ssl.trustStore.location=' + place().trusted]
-        jaas = 'java.security.auth.login.config=' + place().jaas
+        jaas = 'java.security.auth.login.config=' + jaas_file()
         if kind == 'corral':
             server = STACK.enter_context(CorralServer('\n'.join(
                 config + stores + [jaas, 'tickTime=2000'])))

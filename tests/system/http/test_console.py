@@ -11,6 +11,7 @@ from urllib.parse import quote
 
 from harness import apache_server, named_tests
 from harness.browser import Browser
+from harness.certificates import jaas_file
 from harness.checks import equal
 from harness.corral_server import CorralServer
 from harness.corral_web import Web
@@ -305,30 +306,26 @@ def test_full_disks_are_said_on_each_page() -> None:
 
 
 def test_servers_that_want_a_login() -> None:
-    with tempfile.NamedTemporaryFile('w') as jaas:
-        jaas.write('Server { org.apache.zookeeper.server.auth.'
-                   'DigestLoginModule required user_bob="bobs"; };')
-        jaas.flush()
-        with CorralServer('java.security.auth.login.config=%s\n'
-                          'sessionRequireClientSASLAuth=true\n' %
-                          jaas.name) as server, \
-                Web('--servers', server.hosts) as web:
-            page = Browser(web.url)
-            try:
-                page.see('only who has logged in', 'dialog')
-                page.type('dialog input[name=user]', 'bob')
-                page.type('dialog input[name=password]', 'guess')
-                page.press(Keys.ENTER)
-                page.see('authentication failed', 'dialog .error')
-                page.type('dialog input[name=password]', 'bobs')
-                page.press(Keys.ENTER)
-                page.see('zookeeper', '.tree')
-                page.click('#login', 'bob')
-                page.see('only who has logged in', 'dialog')
-                assert 'zookeeper' not in page.text(page.find('.tree'))
-                assert page.complaints() == []
-            finally:
-                page.close()
+    with CorralServer('java.security.auth.login.config=%s\n'
+                      'sessionRequireClientSASLAuth=true\n' %
+                      jaas_file('bobs')) as server, \
+            Web('--servers', server.hosts) as web:
+        page = Browser(web.url)
+        try:
+            page.see('only who has logged in', 'dialog')
+            page.type('dialog input[name=user]', 'bob')
+            page.type('dialog input[name=password]', 'guess')
+            page.press(Keys.ENTER)
+            page.see('authentication failed', 'dialog .error')
+            page.type('dialog input[name=password]', 'bobs')
+            page.press(Keys.ENTER)
+            page.see('zookeeper', '.tree')
+            page.click('#login', 'bob')
+            page.see('only who has logged in', 'dialog')
+            assert 'zookeeper' not in page.text(page.find('.tree'))
+            assert page.complaints() == []
+        finally:
+            page.close()
 
 
 if __name__ == '__main__':

@@ -18,6 +18,7 @@ import urllib.request
 from typing import Any, Iterator, List
 
 from harness import SOURCE, apache_server, named_tests
+from harness.certificates import jaas_file
 from harness.checks import equal, wait_for
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
@@ -424,31 +425,27 @@ def test_identities() -> None:
 
 def test_clients_that_wait_to_be_asked_for_a_password() -> None:
     port = free_port()
-    with tempfile.NamedTemporaryFile('w') as jaas:
-        jaas.write('Server { org.apache.zookeeper.server.auth.'
-                   'DigestLoginModule required user_bob="secret"; };')
-        jaas.flush()
-        with CorralServer('admin.serverPort=%d\n'
-                          'java.security.auth.login.config=%s\n'
-                          'sessionRequireClientSASLAuth=true\n'
-                          'administrators=digest:bob:'
-                          'fyVmFCwVbTJYrznoSu1koqYEYF0=\n' %
-                          (port, jaas.name)):
-            api = Api('127.0.0.1', port)
-            keeper = urllib.request.HTTPPasswordMgrWithDefaultRealm()
-            keeper.add_password(None, api.url, 'bob', 'secret')
-            opener = urllib.request.build_opener(
-                urllib.request.HTTPBasicAuthHandler(keeper))
-            with opener.open(api.url + '/v1/whoami', timeout=30) as answer:
-                assert {'scheme': 'sasl', 'id': 'bob'} in json.loads(
-                    answer.read())['ids']
-            # A browser must not ask beside the console's own form.
-            page = api('GET', '/v1/whoami', Corral_Token='')
-            equal((page.status, page.headers['WWW-Authenticate']),
-                  (401, 'Corral realm="Corral"'))
-            shed = api.url + '/commands/shed_connections'
-            with opener.open(shed, b'{"percentage": 0}') as answer:
-                equal(json.loads(answer.read())['connections_shed'], 0)
+    with CorralServer('admin.serverPort=%d\n'
+                      'java.security.auth.login.config=%s\n'
+                      'sessionRequireClientSASLAuth=true\n'
+                      'administrators=digest:bob:'
+                      'fyVmFCwVbTJYrznoSu1koqYEYF0=\n' %
+                      (port, jaas_file())):
+        api = Api('127.0.0.1', port)
+        keeper = urllib.request.HTTPPasswordMgrWithDefaultRealm()
+        keeper.add_password(None, api.url, 'bob', 'secret')
+        opener = urllib.request.build_opener(
+            urllib.request.HTTPBasicAuthHandler(keeper))
+        with opener.open(api.url + '/v1/whoami', timeout=30) as answer:
+            assert {'scheme': 'sasl', 'id': 'bob'} in json.loads(
+                answer.read())['ids']
+        # A browser must not ask beside the console's own form.
+        page = api('GET', '/v1/whoami', Corral_Token='')
+        equal((page.status, page.headers['WWW-Authenticate']),
+              (401, 'Corral realm="Corral"'))
+        shed = api.url + '/commands/shed_connections'
+        with opener.open(shed, b'{"percentage": 0}') as answer:
+            equal(json.loads(answer.read())['connections_shed'], 0)
 
 
 def test_a_wrong_method_is_told_the_right_ones() -> None:

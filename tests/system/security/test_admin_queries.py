@@ -13,6 +13,7 @@ import threading
 from typing import Any, Dict, Iterator, List, Tuple
 
 from harness import named_tests, zkwire
+from harness.certificates import jaas_file
 from harness.checks import equal
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
@@ -123,21 +124,17 @@ def test_below_a_chroot() -> None:
 
 
 def test_where_clients_have_to_log_in() -> None:
-    with tempfile.NamedTemporaryFile('w') as jaas:
-        jaas.write('Server { org.apache.zookeeper.server.auth.'
-                   'DigestLoginModule required user_bob="secret"; };')
-        jaas.flush()
-        port = free_port()
-        with CorralServer('sessionRequireClientSASLAuth=true\n'
-                          'java.security.auth.login.config=%s\n'
-                          'admin.serverPort=%d\n' % (jaas.name, port)) as one:
-            for op in ('sessions', 'load', 'find', 'endSession'):
-                link = zkwire.open_session(one.address)
-                equal(ask(link, op, path='/', session=1),
-                      SESSION_CLOSED_REQUIRE_AUTH)
-                equal(link.read_frame(), None)
-            for page in ('sessions', 'load', 'find', 'du'):
-                equal(Api('127.0.0.1', port)('GET', '/v1/' + page).status, 401)
+    port = free_port()
+    with CorralServer('sessionRequireClientSASLAuth=true\n'
+                      'java.security.auth.login.config=%s\n'
+                      'admin.serverPort=%d\n' % (jaas_file(), port)) as one:
+        for op in ('sessions', 'load', 'find', 'endSession'):
+            link = zkwire.open_session(one.address)
+            equal(ask(link, op, path='/', session=1),
+                  SESSION_CLOSED_REQUIRE_AUTH)
+            equal(link.read_frame(), None)
+        for page in ('sessions', 'load', 'find', 'du'):
+            equal(Api('127.0.0.1', port)('GET', '/v1/' + page).status, 401)
 
 
 # ---- texts of users --------------------------------------------------------

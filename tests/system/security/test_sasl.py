@@ -143,8 +143,8 @@ def expect_refusal(port: int, password: str) -> None:
 def test_kazoo_with_a_wrong_password() -> None:
     server = scene.server
     expect_refusal(server.port, 'guess')
-    wait_for(lambda: 'event=sasl_failed reason="wrong password" user=bob' in
-             server.log_text(), 'its line', DEADLINE)
+    server.wait_log('event=sasl_failed reason="wrong password" user=bob',
+                    DEADLINE)
     log = server.log_text()
     assert 'guess' not in log and 'bobs' not in log, log
 

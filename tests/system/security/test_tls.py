@@ -167,8 +167,7 @@ def test_a_resumed_connection_is_the_same_user() -> None:
 def test_passwords_are_shown_nowhere() -> None:
     with TlsClient(scene.alice) as client:
         assert client.handshake(timeout=10000)
-    wait_for(lambda: 'event=client_gone' in scene.server.log_text(),
-             'a line at the debug level')
+    scene.server.wait_log('event=client_gone')
     shown = scene.server.log_text() + scene.server.word('conf') + \
         scene.server.word('envi')
     assert PASSWORD not in shown
@@ -342,8 +341,7 @@ def test_certificates_change_under_connected_clients() -> None:
     good = Path(scene.certificate).read_text()
     # A broken one is one line, and the old one stays.
     Path(scene.certificate).write_text(good[:300])
-    wait_for(lambda: 'event=certificates_failed' in scene.server.log_text(),
-             'the line about the broken file')
+    scene.server.wait_log('event=certificates_failed')
     with TlsClient(scene.alice) as client:
         assert serial(client) == old
     scene.authority.issue('server', days=40)
@@ -376,8 +374,7 @@ def test_whose_certificate_has_expired() -> None:
         said = status_by(old)
         assert 'refuses our certificate: it has expired' in said, said
         scene.authority.issue('server', days=-1)
-        wait_for(lambda: 'event=certificate_expired' in
-                 scene.server.log_text(), 'the line about the end')
+        scene.server.wait_log('event=certificate_expired')
         said = status_by(scene.alice)
         assert "the other end's certificate has expired" in said, said
         assert 'Renew a certificate' in said, said

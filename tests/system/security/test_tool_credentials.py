@@ -6,22 +6,17 @@ Netty and on ours. One of each for all."""
 import contextlib
 import os
 import shutil
-import subprocess
 import tempfile
 import time
 from typing import Dict, Iterator, List, Tuple
 
 from harness import apache_server, corral_cli, corral_server, named_tests
+from harness.certificates import Authority, jaas_file, openssl
 from harness.processes import capture
 from harness.programs import CORRAL, CORRAL_BENCH, built_test
 from harness.server_process import free_port
 
 DEADLINE_S = 60
-JAAS = '''Server {
-    org.apache.zookeeper.server.auth.DigestLoginModule required
-    user_bob="secret";
-};
-'''
 
 
 def run(*command: str, **env: str) -> Tuple[int, str, str]:
@@ -36,18 +31,18 @@ class Place:
 
     def __init__(self) -> None:
         self.dir = tempfile.mkdtemp(prefix='corral-access-')
-        self.write('jaas.conf', JAAS)
         self.password = self.write('password', 'secret\n')
-        self.openssl('req -x509 -keyout ca.key -out ca.pem -subj /CN=ca '
-                     '-nodes -days 2 -newkey ec:')
+        authority = Authority(self.dir, 'ca')
+        # ZooKeeper derives the format of a file from its name.
+        shutil.copy(authority.file, self.path('ca.pem'))
         for name in ('server', 'me'):
-            self.certify(name)
-        self.openssl('pkey -in me.key -aes256 -passout pass:hush '
-                     '-out locked.key')
+            authority.issue(name, san='IP:127.0.0.1')
+        openssl('pkey', '-in', self.path('me.key'), '-aes256', '-passout',
+                'pass:hush', '-out', self.path('locked.key'))
         self.port = free_port()
         self.server = apache_server.ApacheServer(
             properties=(
-                'java.security.auth.login.config=' + self.path('jaas.conf'),
+                'java.security.auth.login.config=' + jaas_file(),
                 'zookeeper.serverCnxnFactory=org.apache.zookeeper.server.'
                 'NettyServerCnxnFactory',
                 'zookeeper.ssl.keyStore.location=' + self.path('server.pem'),
@@ -61,7 +56,7 @@ class Place:
             'secureClientPort': our_port,
             'ssl.keyStore.location': self.path('server.pem'),
             'ssl.trustStore.location': self.path('ca.pem'),
-            'java.security.auth.login.config': self.path('jaas.conf')})
+            'java.security.auth.login.config': jaas_file()})
         self.hosts = '127.0.0.1:%d' % self.port
         self.plain = '127.0.0.1:%d' % self.server.port
         self.both = [(self.hosts, self.plain),
@@ -76,26 +71,6 @@ class Place:
         with open(self.path(name), 'w') as out:
             out.write(text)
         return self.path(name)
-
-    def openssl(self, words: str) -> None:
-        given: List[str] = []
-        for word in words.split():
-            given += ['ec', '-pkeyopt', 'ec_paramgen_curve:P-256'] \
-                if word.startswith('ec:') else [word]
-        subprocess.run(['openssl'] + given, cwd=self.dir, check=True,
-                       stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                       timeout=60)
-
-    def certify(self, name: str) -> None:
-        self.openssl('req -keyout %s.key -out %s.csr -subj /CN=%s -nodes '
-                     '-newkey ec:' % (name, name, name))
-        extension = self.write('extension', 'subjectAltName=IP:127.0.0.1\n')
-        self.openssl('x509 -req -in %s.csr -CA ca.pem -CAkey ca.key '
-                     '-CAcreateserial -out %s.crt -days 2 -extfile %s' %
-                     (name, name, extension))
-        with open(self.path(name + '.crt')) as certificate, \
-                open(self.path(name + '.key')) as key:
-            self.write(name + '.pem', certificate.read() + key.read())
 
     def close(self) -> None:
         self.server.close()

@@ -125,7 +125,7 @@ def test_lines_say_who_changed_what() -> None:
         wait_for(lambda: len(read(path)) > len(EXPECTED), 'all lines')
         os.rename(path, path + '.1')
         server.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: 'what=audit' in server.log_text(), 'a new file')
+        server.wait_log('what=audit')
         assert server.stop() == 0
         lines = read(path + '.1')
         assert fields_of(lines[0])['operation'] == 'serverStart'

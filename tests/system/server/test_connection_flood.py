@@ -18,7 +18,7 @@ import time
 from typing import Iterator, List
 
 from harness import named_tests, zkwire
-from harness.certificates import Authority
+from harness.certificates import Authority, jaas_file
 from harness.checks import wait_for
 from harness.corral_server import CorralServer
 from harness.programs import CORRALD
@@ -52,17 +52,14 @@ def script_fixture() -> Iterator[None]:
     with tempfile.TemporaryDirectory() as directory:
         authority = Authority(directory)
         context = ssl.create_default_context(cafile=authority.file)
-        with open(authority.path('jaas.conf'), 'w') as jaas:
-            jaas.write(
-                'Server { org.apache.zookeeper.server.auth.DigestLoginModule '
-                'required user_bob="secret"; };')
-        server = CorralServer({
-            'clientPort': client_port, 'admin.serverPort': web_port,
-            'secureClientPort': tls_port, 'ssl.clientAuth': 'none',
-            'ssl.keyStore.location': authority.issue('server'),
-            'ssl.trustStore.location': authority.file,
-            'java.security.auth.login.config': jaas.name, 'maxClientCnxns': 0,
-            'preAllocSize': 64, 'checkpointRecords': 50}, preexec=limit)
+        server = CorralServer(
+            {'clientPort': client_port, 'admin.serverPort': web_port,
+             'secureClientPort': tls_port, 'ssl.clientAuth': 'none',
+             'ssl.keyStore.location': authority.issue('server'),
+             'ssl.trustStore.location': authority.file,
+             'java.security.auth.login.config': jaas_file(),
+             'maxClientCnxns': 0, 'preAllocSize': 64, 'checkpointRecords': 50},
+            preexec=limit)
         with server:
             login = b'Authorization: Basic %s\r\n' % base64.b64encode(
                 server.operator_login().encode())

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Dict, Tuple
 
 from harness import named_tests
-from harness.checks import equal, wait_for
+from harness.checks import equal
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, NamedPorts
@@ -104,7 +104,7 @@ def test_a_membership_change_keeps_unrelated_files() -> None:
         paths = [plant(member.data_dir, 'members'),
                  plant(member.config_path + '.tmp')]
         member.corral('member', 'demote', str(ensemble.followers()[0].id))
-        wait_for(lambda: 'members_written' in member.log_text(), 'the change')
+        member.wait_log('members_written')
         member.stop()
         equal([read(path) for path in paths], [TEXT, TEXT])
 

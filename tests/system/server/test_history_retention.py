@@ -115,7 +115,7 @@ def test_a_burst_drops_only_the_oldest_chapters() -> None:
         overwrite(wire, '/a', 42)
         zxid = overwrite(wire, '/a', 1)
         overwrite(wire, '/a', 5)
-        wait_for(lambda: 'exceeds historyBytes' in server.log_text(), 'a drop')
+        server.wait_log('exceeds historyBytes')
         assert re.search(r'event=history_dropped chapter=\S+/history/1 '
                          r'first=0x0 last=0x\w+ reason=', server.log_text())
         equal(wire.page(h.STATE, '/a', zxid=zxid)['outcome'], h.ANSWERED)
@@ -128,10 +128,10 @@ def test_a_tree_that_is_too_large_for_a_while_erases_nothing() -> None:
         wire.must('setData', path='/a', data=b'new')
         for i in range(3):
             wire.must('create', path='/%d' % i, data=bytes(800000))
-        wait_for(lambda: 'history_paused' in server.log_text(), 'the pause')
+        server.wait_log('history_paused')
         for i in range(3):
             wire.must('delete', path='/%d' % i)
-        wait_for(lambda: 'history_resumed' in server.log_text(), 'the resume')
+        server.wait_log('history_resumed')
         page = wire.page(h.STATE, '/a', zxid=zxid, options=h.VALUES)
         equal([entry['data'] for entry in page['entries']], [b'old'])
 
@@ -188,8 +188,7 @@ def test_a_history_directory_that_cannot_have_links_is_reported() -> None:
         server.config = 'dataLogDir=%s\n' % log_dir
         server.start()
         reason = 'the file system of dataLogDir has no hard links'
-        wait_for(lambda: 'history_paused reason="%s"' % reason in
-                 server.log_text(), 'the reason in the log', 5)
+        server.wait_log('history_paused reason="%s"' % reason, 5)
         wait_for(lambda: reason in Cli(server.hosts)('status'), 'the status')
 
 

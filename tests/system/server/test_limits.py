@@ -9,7 +9,6 @@ import time
 from typing import Iterator
 
 from harness import named_tests, zkwire
-from harness.checks import wait_for
 from harness.corral_cli import Cli
 from harness.corral_server import CorralServer
 
@@ -35,10 +34,6 @@ def metric(name: str) -> int:
         if line.startswith('zk_%s\t' % name):
             return int(line.split('\t')[1])
     raise KeyError(name)
-
-
-def logged(text: str) -> None:
-    wait_for(lambda: text in SERVER.log_text(), 'a line with ' + text)
 
 
 def make(parent: str, names: list[str]) -> None:
@@ -93,7 +88,7 @@ def test_a_request_that_is_too_long_is_answered() -> None:
     assert struct.unpack('>ii', answer[12:]) == (-8, 2000000), answer
     assert conn.read_reply()[:1] == (2,)
     conn.close()
-    logged('key=jute.maxbuffer')
+    SERVER.wait_log('key=jute.maxbuffer')
 
 
 def read_some(other: zkwire.Conn, xid: int) -> None:
@@ -139,7 +134,7 @@ def test_events_that_nobody_reads_end_no_server() -> None:
             assert reply is not None
             xid += 1
     assert metric('client_memory_bytes') <= HELD_MAX
-    logged('key=clientMemoryMax')
+    SERVER.wait_log('key=clientMemoryMax')
     for conn in conns:
         conn.close()
     other.close()
