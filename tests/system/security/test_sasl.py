@@ -343,6 +343,7 @@ def test_the_log_has_the_reason_of_kerberos() -> None:
         with server:
             corral('--sasl', 'GSSAPI', '--sasl-service', 'web/localhost',
                    port=server.port, status=6)
+            server.wait_log('event=sasl_failed')
             line = re.search('event=sasl_failed .*', server.log_text())
             assert line and all(text in line.group() for text in reason), \
                 server.log_text()
