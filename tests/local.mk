@@ -112,7 +112,6 @@ EXTRA_DIST += \
 	tests/chaos/recipes_run.py \
 	tests/chaos/history_faults.py \
 	tests/chaos/recover.py \
-	tests/chaos/shim_disk.py \
 	tests/chaos/slowlink.py \
 	tests/chaos/store_mutants.py \
 	tests/chaos/trees.py \
