@@ -91,7 +91,7 @@ static inline uint64_t hash_table_bit(uint32_t hash)
 }
 
 /* Returns the first element of the chain that may contain this hash, or NULL if
- * no element has the hash. */
+ * the bucket's filter rules the hash out. */
 static inline struct hash_link *hash_table_first(const struct hash_table *table,
                                                  uint32_t hash)
 {

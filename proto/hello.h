@@ -22,8 +22,8 @@
 #define HELLO_OPERATOR_SIZE 34 /* "super:" and a SHA-1 hash in base64 */
 #define HELLO_NONCE_SIZE 32
 #define HELLO_PROOF_SIZE 32
-#define HELLO_PROOFS_MAX 4 /* one proof for each of a server's shared secrets \
-                            */
+/* A hello contains one proof for each of the sender's shared secrets. */
+#define HELLO_PROOFS_MAX 4
 
 /* The range of protocol versions that are supported for the frames after the
  * hello. */

@@ -17,8 +17,8 @@
  * Sets of servers are represented as 64-bit masks. */
 #define MEMBERS_MAX 64
 /* The maximum number of servers in a record in the log. Two mask bits are
- * reserved for the local server and its leader, which the record may not
- * list. */
+ * reserved for the local server and its leader, which might not be listed in
+ * the record. */
 #define MEMBERS_RECORD_MAX (MEMBERS_MAX - 2)
 #define MEMBERS_ADDRESS_MAX 2048
 

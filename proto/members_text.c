@@ -34,8 +34,8 @@ static struct slice trim(struct slice text)
     return text;
 }
 
-/* Consumes the text up to and including the first character in stops. Returns
- * the text before that character, with whitespace trimmed. */
+/* Consumes the text up to and including the first character that is in `stops`.
+ * Returns the text before that character, with whitespace trimmed. */
 static struct slice take_until(struct slice *text, const char *stops)
 {
     size_t len = 0;
@@ -187,7 +187,7 @@ static const char *set_weight(struct reading *reading, struct slice key,
 }
 
 /* Parses one line, and returns NULL or an error message. The first pass
- * (servers is true) handles only server lines, because the group and weight
+ * (`servers` is true) handles only server lines, because the group and weight
  * lines of the second pass refer to the servers. */
 static const char *take_line(struct reading *reading, struct slice line,
                              bool servers)

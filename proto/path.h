@@ -20,8 +20,8 @@ bool path_is_plausible(struct slice path);
 /* Returns true for "/", "/zookeeper", "/zookeeper/quota" and
  * "/zookeeper/config". */
 bool path_is_builtin(struct slice path);
-/* Returns true if path equals top or is a descendant of top. top must not end
- * in a slash, so pass "" for the root. */
+/* Returns true if path equals `top` or is a descendant of it. `top` must not
+ * end in a slash, so pass "" for the root. */
 static inline bool path_is_within(struct slice path, struct slice top)
 {
     return (path.len == top.len ||

@@ -69,7 +69,7 @@ int record_next(struct slice *list, struct record_entry *entry);
 /* Appends an entry whose value already includes its CRC, as when it was read
  * from disk. */
 void record_put_raw(struct buf *list, struct slice key, struct slice sealed);
-/* Verifies the CRC at the end of sealed, and sets *value to the bytes before
+/* Verifies the CRC at the end of `sealed`, and sets *value to the bytes before
  * it. Returns ERR_CORRUPT if the CRC does not match. */
 int record_open(struct slice key, struct slice sealed, struct slice *value);
 

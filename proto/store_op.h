@@ -14,8 +14,8 @@
  * are empty, and block both queues while they run.
  *
  * PURGE is requested only after the result of a checkpoint. That result does
- * not mean that the checkpoint is durable, so the log retains the same changes
- * until the purge. */
+ * not guarantee that the checkpoint is durable yet, so the store never purges
+ * beyond the last durable checkpoint. */
 #ifndef CORRAL_PROTO_STORE_OP_H
 #define CORRAL_PROTO_STORE_OP_H
 

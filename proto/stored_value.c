@@ -24,8 +24,8 @@ static uint64_t take_number(struct slice *rest)
 }
 
 /* Consumes fields up to and including the next length-delimited field whose
- * number is first or second, and returns that field. Sets `erased` in the
- * result if the number is second. */
+ * number is `first` or `second`, and returns that field. Sets `erased` in the
+ * result if the number is `second`. */
 static struct stored_value take_field(struct slice *rest, unsigned first,
                                       unsigned second)
 {

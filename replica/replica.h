@@ -43,8 +43,8 @@ struct replica_config {
      * seeds. */
     uint8_t entropy[32];
     bool ttl_nodes, hard_quotas, skip_acl, digest_enabled;
-    /* True if the writes that mark queue items are subject to quotas and disk
-     * limits too (see znode/queue_mark.h). */
+    /* True if quotas and disk limits also apply to the writes that lock queue
+     * items (see znode/queue_mark.h). */
     bool limit_queue_marks;
     /* The localSessionsEnabled setting, which a standalone server ignores. */
     bool local_sessions;
@@ -244,8 +244,8 @@ enum replica_effect_type {
     REPLICA_RESUME_CLIENT,
     REPLICA_SEND_PEER,
     /* Closes any existing link to a leader, and opens a PEER_LINK_LEADER link
-     * to the server in peers unless peers is 0. server/ maintains the quorum
-     * links itself. */
+     * to the server in peers unless peers is 0. Election links need no such
+     * effect, because server/ maintains them itself. */
     REPLICA_CONNECT_PEER,
     REPLICA_DROP_PEER, /* Closes one link to another server. Uses why. */
     /* Reports that the members have changed (see inspect_members()). */
@@ -294,8 +294,8 @@ struct replica_effect {
         struct peer_msg message;
         struct store_op store; /* Owns a reference to its payload. */
         /* A static string with the reason, for REPLICA_CLOSE_CLIENT,
-         * REPLICA_DROP_PEER and REPLICA_CONNECT_PEER. It may be NULL for the
-         * last of these. */
+         * REPLICA_DROP_PEER and REPLICA_CONNECT_PEER. It may be NULL for
+         * REPLICA_CONNECT_PEER. */
         const char *why;
         bool serving;
         struct {
@@ -334,9 +334,9 @@ void replica_effects_finish(struct replica_effects *effects);
 struct replica *replica_create(const struct replica_config *config,
                                const struct durable_state *durable);
 /* Creates a member of a new ensemble that takes over the tree and sessions of
- * before, which must have been a learner without clients. All store operations
- * of before must be complete, and the only valid operation on it afterward is
- * replica_destroy(). */
+ * the replica `before`, which must have been a learner without clients. All its
+ * store operations must be complete, and the only valid operation on it
+ * afterward is replica_destroy(). */
 struct replica *
 replica_create_migrated(const struct replica_config *config,
                         struct replica *before,

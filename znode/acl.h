@@ -28,7 +28,7 @@ bool acl_is_sasl_super(const struct zk_auth *auth);
 /* Returns true if one of the auth IDs has superuser privileges. */
 bool acl_is_super(const struct zk_auth *auth, size_t auth_count);
 /* Returns true if the client is the superuser or matches one of the IDs in
- * names. names contains one line "scheme:id\n" per ID, and each line is matched
+ * `names`, which contains one line "scheme:id\n" per ID. Each line is matched
  * like an ACL entry. */
 bool acl_is_named(struct slice names, const struct zk_auth *auth,
                   size_t auth_count);

@@ -127,7 +127,7 @@ void child_lists_remove(struct child_lists *child_lists, struct znode *parent,
     child_list->bytes -= LENGTH_SIZE + child->link.len;
     child_lists->last = child_list;
     update_long(child_lists, child_list);
-    /* The last child is being removed, so stop tracking the list. */
+    /* Stop tracking the list when its last child is removed. */
     if (parent->children_count == 1) {
         parent->flags &= (uint16_t)~ZNODE_LIST_COUNTED;
         drop(child_lists, child_list);

@@ -71,8 +71,9 @@ static void heap_remove(struct collect *collect, struct collect_heap *heap,
     }
 }
 
-/* Removes the znode from its heap, if it is in one. The stored position is 1 +
- * 2 * index for the heap `due`, and 2 + 2 * index for the heap `unused`. */
+/* Removes the znode from its heap, if it is in one. The znode stores its
+ * position as 2 * index + 1 in the heap `due`, and as 2 * index + 2 in the heap
+ * `unused`. */
 void collect_remove(struct collect *collect, struct znode *node)
 {
     uint32_t place;

@@ -25,7 +25,7 @@ void tree_cursor_open(struct tree *tree, struct tree_cursor *cursor,
                       const struct znode *root);
 void tree_cursor_close(struct tree_cursor *cursor);
 /* Advances the cursor past cursor->next. Descends into that znode's children if
- * below is true, and skips them otherwise. */
+ * `below` is true, and skips them otherwise. */
 void tree_cursor_move(struct tree_cursor *cursor, bool below);
 /* Advances the cursor past the rest of node's subtree. node must be
  * cursor->next or one of its ancestors, but not an ancestor of the cursor's

@@ -17,8 +17,8 @@ struct account {
     struct list touched;
     struct tree_limit limit;
     struct tree_usage asked;
-    /* The multi operation from which onward a hard limit is exceeded, or
-     * NO_PART if the request is within the hard limits. */
+    /* The index of the multi operation that last pushed the usage over a hard
+     * limit, or NO_PART if the request is within the hard limits. */
     size_t over_since;
 };
 

@@ -35,8 +35,8 @@ struct usage_excess {
     /* The path of the quota. path.ptr is NULL if no limit is exceeded. */
     struct slice path;
     bool hard;
-    /* The index of the multi operation from which onward a hard limit is
-     * exceeded. */
+    /* The index of the multi operation that pushed the usage over a hard limit
+     * and is therefore reported as failed. */
     size_t part;
 };
 struct usage_excess pending_usage_excess(const struct pending_usage *usage);

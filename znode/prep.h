@@ -131,9 +131,10 @@ void prep_close_session(struct prep *prep, struct prep_context *context,
  * order, that the session has moved to another connection. */
 void prep_move_session(struct prep *prep, struct prep_context *context,
                        struct txn *txn);
-/* Prepares the leader's deletion of an expired container or TTL znode. Fails
- * with ZK_NOT_EMPTY, ZK_NO_NODE, or ZK_BAD_VERSION if the znode has changed in
- * the meantime or has not expired. */
+/* Prepares the leader's deletion of an expired container or TTL znode. Returns
+ * ZK_NO_NODE if the znode no longer exists, ZK_NOT_EMPTY if it has children,
+ * and ZK_BAD_VERSION if it is not eligible for deletion, for example because it
+ * was modified in the meantime. */
 enum zk_code prep_delete_container(struct prep *prep,
                                    struct prep_context *context,
                                    struct slice path, struct txn *txn);

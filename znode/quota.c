@@ -95,8 +95,9 @@ static struct quota_account *find(const struct quotas *quotas,
     return MAP_ENTRY(link, struct quota_account, link);
 }
 
-/* Writes a number in decimal and returns the end of the text. snprintf() would
- * take half the time of a change that many quotas cover. */
+/* Writes a number in decimal and returns the end of the text. This avoids
+ * snprintf(), which would account for half the cost of a change that is covered
+ * by many quotas. */
 static char *write_number(char *to, int64_t number)
 {
     uint64_t left = number < 0 ? -(uint64_t)number : (uint64_t)number;

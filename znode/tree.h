@@ -74,7 +74,7 @@ size_t znode_children_count(const struct znode *node);
 /* Returns the znode's parent, or NULL for the root. */
 const struct znode *znode_parent(const struct znode *node);
 /* Iterates over the znode's children in an unspecified order. Pass NULL as
- * after to get the first child. Returns NULL at the end. */
+ * `after` to get the first child. Returns NULL at the end. */
 const struct znode *znode_child_next(const struct znode *node,
                                      const struct znode *after);
 /* Returns the last child in iteration order, or NULL if there are no
@@ -125,8 +125,8 @@ size_t tree_acl_bytes(const struct tree *tree, uint32_t acl_id);
 bool tree_all_allow(const struct tree *tree, enum zk_perm perm,
                     const struct zk_auth *auth, size_t auth_count);
 
-/* Iterates over a session's ephemeral znodes, oldest first. Pass NULL as after
- * to get the first znode. Returns NULL at the end. */
+/* Iterates over a session's ephemeral znodes, oldest first. Pass NULL as
+ * `after` to get the first znode. Returns NULL at the end. */
 const struct znode *tree_ephemeral_next(const struct tree *tree,
                                         uint64_t session_id,
                                         const struct znode *after);
@@ -134,7 +134,7 @@ size_t tree_ephemeral_count(const struct tree *tree, uint64_t session_id);
 /* Returns the total length of the paths of a session's ephemeral znodes. */
 size_t tree_ephemeral_bytes(const struct tree *tree, uint64_t session_id);
 /* Iterates over the sessions that own ephemeral znodes, in an unspecified
- * order. Pass 0 as after to get the first session. Returns 0 at the end. */
+ * order. Pass 0 as `after` to get the first session. Returns 0 at the end. */
 uint64_t tree_ephemeral_session_next(const struct tree *tree, uint64_t after);
 
 /* Finds up to max container and TTL znodes that may be deleted now, starting

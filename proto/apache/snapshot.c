@@ -16,7 +16,7 @@
 #define MAGIC 0x5a4b534e /* "ZKSN" */
 #define SIGNATURE SLICE_LITERAL("BenWasHere")
 /* Longer strings and data are treated as corruption. ZooKeeper's default limit
- * is 1 MB, and no deployment raises it this far. */
+ * is 1 MB, and deployments are not expected to raise it this far. */
 #define LENGTH_MAX ((int64_t)1 << 28)
 #define ACL_SIZE_MAX ((size_t)1 << 24)
 

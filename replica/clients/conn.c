@@ -147,9 +147,9 @@ void conn_close(struct replica *r, struct conn *conn, const char *why)
     list_push_back(&r->conns.gone, &conn->in_inboxes);
 }
 
-/* A learner records the session once for each STATUS message to the leader.
- * Nothing is recorded while there is no leader, because RECLAIM will list all
- * open connections. */
+/* Extends the connection's session. A learner adds the session to the next
+ * STATUS message to the leader, at most once per message. Nothing is recorded
+ * while there is no leader, because RECLAIM will list all open connections. */
 void conn_touch_now(struct replica *r, struct conn *conn)
 {
     uint8_t *entry;

@@ -332,7 +332,7 @@ void event_send(struct replica *r, struct conn *conn, enum zk_event_type type,
                 zxid_t zxid, struct slice path);
 
 /* ---- forwarded.c */
-/* Initializes the table of pending requests. Request IDs start at first. */
+/* Initializes the table of pending requests. Request IDs start at `first`. */
 void waits_init(struct replica *r, uint64_t first);
 void waits_finish(struct replica *r);
 /* Registers a pending request and returns its request ID. Takes ownership of
@@ -381,7 +381,7 @@ void conns_init(struct replica *r, uint64_t seed);
 void conns_finish(struct replica *r);
 struct conn *conn_next(const struct replica *r, const struct conn *conn);
 void conn_opened(struct replica *r, const struct replica_input *input);
-/* Closes a connection. why is the reason for the log, or NULL if the client
+/* Closes a connection. `why` is the reason for the log, or NULL if the client
  * closed the connection and server/ therefore needs no notification. */
 void conn_close(struct replica *r, struct conn *conn, const char *why);
 void conn_touch_now(struct replica *r, struct conn *conn);
@@ -412,8 +412,8 @@ void conns_reset_counts(struct replica *r);
 void conns_unwatch(struct replica *r);
 void conns_free_gone(struct replica *r);
 
-/* Iterates over all connections. The loop body may close the current one. conn
- * and after are the names of the loop variables to declare. */
+/* Iterates over all connections. The loop body may close the current one.
+ * `conn` and `after` are the names of the loop variables to declare. */
 /* NOLINTBEGIN(bugprone-macro-parentheses) */
 #define CONNS_EACH(r, conn, after)                         \
     for (struct conn *conn = conn_next((r), NULL), *after; \

@@ -16,7 +16,7 @@
 #define COUNT_BITS 13
 
 /* Iterates over all local sessions. The loop body may remove the current one.
- * session and after are the names of the loop variables to declare. */
+ * `session` and `after` are the names of the loop variables to declare. */
 /* NOLINTBEGIN(bugprone-macro-parentheses) */
 #define LOCALS_EACH(r, session, after)                                      \
     for (struct session *session = session_next((r)->locals, NULL), *after; \
@@ -183,8 +183,9 @@ void locals_end(struct replica *r)
     }
 }
 
-/* This is needed after a restore, because clients may have seen a later state
- * than the restored tree, and no watch event could report the difference. */
+/* Closes all local sessions after a restore, because their clients may have
+ * seen a later state than the restored tree, and no watch event could report
+ * the difference. */
 void locals_drop(struct replica *r)
 {
     LOCALS_EACH(r, session, after)

@@ -176,7 +176,7 @@ void missed_events_withhold(struct replica *r, const struct conn *conn,
 }
 
 /* Returns the enum zk_event_type that a watch would have reported since the
- * zxid in seen, or 0 if no event was missed. */
+ * zxid `seen`, or 0 if no event was missed. */
 static int missed_event(enum watch_list which, const struct znode *node,
                         int64_t seen)
 {

@@ -52,11 +52,11 @@ struct learner_queue {
     uint32_t counts[SERVER_ID_MAX + 1];
     size_t bytes[SERVER_ID_MAX + 1];
     struct ring barriers; /* Incomplete barriers (struct barrier). */
-    /* Indexed by server ID. paths holds the learner on whose link the server's
-     * last request arrived, which is the server itself or its observer master.
-     * The array after it holds the ID of that request. Request IDs only
-     * increase. */
+    /* For each server ID, the learner on whose link that server's last request
+     * arrived. This is the server itself or its observer master. */
     uint16_t paths[SERVER_ID_MAX + 1];
+    /* For each server ID, the ID of that server's last request. Request IDs
+     * only increase. */
     uint64_t asked[SERVER_ID_MAX + 1];
 };
 
@@ -172,7 +172,7 @@ void learner_queue_forget(struct replica *r, uint64_t via);
  * may have begun by then. */
 void learner_queue_drop(struct replica *r);
 /* Sends a REFUSED, SYNC_REPLY or REVALIDATE_REPLY message for each completed
- * barrier up to number. Each message carries the given zxid. */
+ * barrier up to and including `number`. Each message carries the given zxid. */
 void learner_queue_answer(struct replica *r, uint64_t number, zxid_t place);
 
 /* ---- members_record.c */
@@ -193,7 +193,8 @@ void members_record_store(const struct replica *r, struct buf *list);
 bool propose_possible(const struct replica *r);
 /* Returns true if the leader can accept a client request. In addition to
  * propose_possible(), this requires that no change to subtree ACLs or quotas is
- * in flight and that the backlog of unapplied transactions is small. */
+ * in flight, that no membership change is waiting to complete, and that the
+ * backlog of unapplied transactions is small. */
 bool propose_takes_requests(const struct replica *r);
 /* Initializes the context for preparing the next transaction on behalf of
  * origin. */
@@ -214,15 +215,15 @@ void propose_txn(struct replica *r, const struct txn *txn);
  * NULL. */
 void propose_members(struct replica *r, const struct members *members,
                      const struct txn *txn);
-/* Answers a request with code and without a transaction, using a barrier to
- * keep the reply in order. */
+/* Replies to a request with the given result code without proposing a
+ * transaction, using a barrier to keep the reply in order. */
 void propose_refusal(struct replica *r, const struct origin *origin,
                      enum zk_code code);
 /* Returns the encoded author (the "who" field) for a transaction from origin.
  * The result is allocated in r->arena. */
 struct slice propose_who(struct replica *r, const struct origin *origin);
-/* Proposes closing a session. by is the administrator who requested it, or NULL
- * if the session has expired. */
+/* Proposes closing a session. `by` is the administrator who requested it, or
+ * NULL if the session has expired. */
 void propose_close(struct replica *r, struct session *session,
                    const struct origin *by);
 /* Submits a barrier to zab, ordered after everything proposed so far. */
@@ -243,7 +244,7 @@ void multi_continue(struct replica *r);
 /* Updates /zookeeper/config from this server's configuration if necessary.
  * Called at the start of a leadership, once proposals are possible. */
 void members_show(struct replica *r);
-/* Fills list with the members from the last membership record, or from the
+/* Fills *list with the members from the last membership record, or from the
  * configuration if there is no record. The list is allocated in r->arena. */
 void members_now(struct replica *r, struct member_list *list);
 /* Returns the configuration version that clients see in /zookeeper/config. */
@@ -337,7 +338,7 @@ void role_tick(struct replica *r);
 void role_set_serving(struct replica *r, bool serving);
 
 /* ---- from_learners.c */
-/* Handles a message from a learner. via is the learner on whose link the
+/* Handles a message from a learner. `via` is the learner on whose link the
  * message arrived. msg is borrowed. */
 void from_learner(struct replica *r, uint64_t via, const struct peer_msg *msg);
 bool from_learners_due(const struct replica *r);

@@ -71,7 +71,7 @@ bool leader_knows(const struct replica *r,
  * in the returned message before adding another effect. */
 struct peer_msg *peer_send(struct replica *r, uint64_t server_id,
                            enum peer_msg_type type);
-/* Queues a message like peer_send(), but over the link to the learner via,
+/* Queues a message like peer_send(), but over the link to the learner `via`,
  * which is either the recipient or the recipient's observer master. Only the
  * leader calls this function. */
 struct peer_msg *peer_send_by(struct replica *r, uint64_t server_id,
@@ -94,8 +94,8 @@ void feed_tick(struct replica *r);
  * observer master. */
 void feed_disk(struct replica *r, const struct zab_input *input);
 void feed_deliver(struct replica *r, zxid_t zxid, struct blob *payload);
-/* Stops acting as an observer master and disconnects the observers. why is the
- * reason for the log. */
+/* Stops acting as an observer master and disconnects the observers. `why` is
+ * the reason for the log. */
 void feed_end(struct replica *r, const char *why);
 /* Forwards a reply from the leader to the observer that it is addressed to.
  * feed_digest() forwards the leader's digest to all synchronized observers. */
@@ -148,8 +148,8 @@ void from_leader(struct replica *r, const struct peer_msg *msg);
  * handled before the next transaction is applied. */
 bool from_leader_due(const struct replica *r);
 void from_leader_take(struct replica *r);
-/* Replies to the leader's own clients whose barriers, up to number, have
- * completed. */
+/* Replies to the leader's own clients whose barriers, up to and including
+ * `number`, have completed. */
 void from_leader_barriers(struct replica *r, uint64_t number);
 
 #endif

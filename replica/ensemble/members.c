@@ -103,8 +103,8 @@ bool members_is_here(const struct replica *r, uint64_t id)
 }
 
 /* Returns true if the member is synchronized and can read membership records.
- * An observer behind an observer master always can, because every release with
- * observer masters supports these records. */
+ * An observer that is connected to an observer master always can, because every
+ * release with observer masters supports these records. */
 static bool can_read(const struct replica *r, size_t slot)
 {
     struct zab_learner learner;
@@ -264,8 +264,9 @@ void members_begin_change(struct replica *r, const struct origin *origin,
 
 /* Returns true if a voter has resynchronized onto different data than its vote
  * is bound to, because its disk was wiped or its machine replaced. Rebinding
- * the vote needs a quorum without that member. Otherwise, the change could not
- * be committed, and an election would need both the old and the new machine. */
+ * the vote needs a quorum without that member. Without such a quorum, the
+ * change could not be committed, and an election would need both the old and
+ * the new machine. */
 static bool has_new_data(const struct member *member,
                          const struct zab_learner *learner)
 {

@@ -181,8 +181,9 @@ static uint64_t data_of(const struct replica *r, uint64_t id,
     return before != NULL && before->weight > 0 ? before->data : 0;
 }
 
-/* Binds the voters in next to their data IDs, which a reconfig request does not
- * specify. Existing voters that have no data ID are left unbound. */
+/* Binds the voters in the new member list to their data IDs, which a reconfig
+ * request does not specify. Existing voters that have no data ID are left
+ * unbound. */
 static void name_data(const struct replica *r, const struct member_list *now,
                       struct member_list *next)
 {
@@ -277,8 +278,8 @@ static bool names_lines(const struct zk_members_request *request)
 }
 
 /* Returns true if all new voters are synchronized and the new members can form
- * a quorum. Otherwise, growing from one server to two would block all writes
- * until the new server had caught up. */
+ * a quorum. Without this check, growing from one server to two would block all
+ * writes until the new server had caught up. */
 static bool are_ready(const struct replica *r, const struct member_list *now,
                       const struct member_list *next)
 {

@@ -252,9 +252,9 @@ static void take_message(struct replica *r, const struct replica_input *input)
         peer_broken(r, PEER_LINK_LEARNER, input->peer_id,
                     "a request before the observer was synced");
     } else if (zab_peer_synced(r->zab, zab_leader_id(r->zab))) {
+        /* Forward the message only while the leader is reachable. If the leader
+         * has been lost, the observer's link is about to be closed anyway. */
         forward_to_leader(r, input->peer_id, msg);
-        /* Otherwise, the leader is lost and the observer's link is about to
-         * close. */
     }
 }
 

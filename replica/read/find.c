@@ -55,8 +55,8 @@ struct finding {
     struct zk_found *found;
     size_t count, bytes;
     int64_t visited, unreadable;
-    /* When the request asks for totals, group is the znode under which the
-     * current znodes are totaled, and sum is its entry in the reply, or NULL
+    /* When the request asks for totals, `group` is the znode under which the
+     * current znodes are totaled, and `sum` is its entry in the reply, or NULL
      * before the first match. */
     const struct znode *group;
     struct zk_found *sum;

@@ -159,8 +159,9 @@ bool access_to_backup(const struct replica *r, const struct conn *conn);
 bool access_to_restore(const struct replica *r, const struct conn *conn);
 bool access_to_forget(const struct replica *r, const struct conn *conn,
                       const struct zk_history_request *request);
-/* Returns the path that a single-znode read must be checked for against subtree
- * ACLs, or an absent slice for any other request. */
+/* Returns the path of a request that reads a single znode, so that the caller
+ * can check it against the subtree ACLs. Returns an absent slice for any other
+ * request. */
 struct slice read_path(const struct client_request *request);
 
 /* ---- list.c, page.c, watches.c
@@ -222,8 +223,8 @@ bool read_may_be_long(struct replica *r, const struct client_frame *frame);
 /* ---- job.c */
 void job_init(struct replica *r);
 void job_finish(struct replica *r);
-/* Starts a job for a long read. held is the blob that contains frame, and the
- * job keeps a reference to it. */
+/* Starts a job for a long read. `held` is the blob that contains the frame, and
+ * the job keeps a reference to it. */
 void read_job_begin(struct replica *r, struct conn *conn,
                     const struct client_frame *frame, struct blob *held);
 /* Runs the job for one step. Returns true if it has finished. */

@@ -91,10 +91,10 @@ void copy_txn(struct copy *copy, zxid_t zxid, const struct txn *txn)
 static void put_marker(const struct copy *copy, zxid_t zxid, struct buf *list)
 {
     struct marker_record marker = {
-        /* The root is counted twice. */
         .zxid = zxid,
         .tree_digest = tree_digest(copy->tree),
         .session_digest = session_digest(copy->sessions),
+        /* tree_count() counts the root twice. */
         .znode_count = tree_count(copy->tree) - 1,
         .session_count = session_count(copy->sessions),
     };

@@ -7,9 +7,9 @@
 #include "replica/replica_internal.h"
 
 /* The cost of a checkpoint depends on the changed records, but the cost of a
- * restart depends on the transactions to replay. To bound the latter when a few
- * znodes change often, a checkpoint is also due after this many times
- * checkpoint_records transactions. */
+ * restart depends on the transactions to replay. To bound the restart time when
+ * a few znodes change often, a checkpoint is also due when the number of
+ * transactions reaches checkpoint_records multiplied by this factor. */
 #define TXNS_PER_RECORD_MAX 16
 
 /* Transactions stop being applied if this many bytes change while a checkpoint

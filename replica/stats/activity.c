@@ -125,7 +125,7 @@ void activity_tick(struct replica *r)
 {
     struct activity *activity = r->activity;
 
-    /* This is the first tick since startup. */
+    /* Start the first period on the first tick after startup. */
     if (current_period(activity)->begin_ms == 0) {
         current_period(activity)->begin_ms = r->now_ms;
     } else if (r->now_ms - current_period(activity)->begin_ms >=

@@ -78,8 +78,8 @@ struct activity {
      * minute. */
     int64_t slow_over_ms;
     struct prng prng;
-    /* The number of periods started. Period i is periods[i %
-     * ACTIVITY_PERIODS]. */
+    /* The number of periods started. The periods array is a ring buffer that is
+     * indexed by period number. */
     uint64_t periods_begun;
     struct activity_period periods[ACTIVITY_PERIODS];
     /* The number of points recorded. Point i is points[i % ACTIVITY_POINTS]. */
@@ -98,8 +98,8 @@ activity_period_at(const struct activity *activity, uint64_t number)
 void activity_init(struct replica *r);
 void activity_finish(struct replica *r);
 void activity_tick(struct replica *r);
-/* Records a sampled request for its client and its subtree. sent is the number
- * of reply bytes that were sent while the request was processed. */
+/* Records a sampled request for its client and its subtree. `sent` is the
+ * number of reply bytes that were sent while the request was processed. */
 void activity_sample(struct replica *r, const struct conn *conn,
                      const struct client_frame *frame, uint64_t sent);
 /* Adds the reply size of a long read to the totals of its client and its
@@ -112,7 +112,7 @@ void activity_slow(struct replica *r, const struct conn *conn,
 /* Returns the number of the oldest period within the last minute. The minute
  * has fewer periods if the process was suspended. */
 uint64_t activity_first_period(const struct replica *r);
-/* Returns how much the counters have increased since the snapshot in before. */
+/* Returns how much the counters have increased since the snapshot `before`. */
 struct activity_totals activity_since(const struct replica *r,
                                       const struct activity_totals *before);
 struct activity_latency activity_latency(const struct histogram *times);

@@ -123,7 +123,8 @@ struct slow_steps slow_steps(const struct replica *r, int64_t taken_ms)
     if (write->proposed_ms == 0) {
         return (struct slow_steps){-1, -1, -1, -1};
     }
-    /* A quorum stored the write before the local disk did. */
+    /* Use the commit time if a quorum stored the write before the local disk
+     * did. */
     if (synced_ms == 0) {
         synced_ms = write->committed_ms;
     }

@@ -88,7 +88,7 @@ static struct slice place(struct replica *r, char part, uint64_t number)
                       (size_t)snprintf(text, 24, "%c%" PRIu64, part, number));
 }
 
-/* Adds sampled requests to the page. at is the starting position, computed as
+/* Adds sampled requests to the page. `at` is the starting position, computed as
  * the period number times SAMPLES_MAX plus the sample index. */
 static struct slice add_samples(struct page *page, uint64_t at)
 {

@@ -27,8 +27,8 @@ static enum turn_kind kind_of(const struct client_frame *frame)
  *
  * Outside a write turn, a write must not overtake the identity's queued writes.
  * It must also wait for pending deliveries, unless the identity has no writes
- * in flight. Otherwise, a stream of new writes could keep the delivery queue
- * from draining and starve all lower-priority work. */
+ * in flight. Without this rule, a stream of new writes could keep the delivery
+ * queue from draining and starve all lower-priority work. */
 static bool may_take(const struct replica *r,
                      const struct client_identity *identity,
                      enum turn_kind kind, bool in_turn)

@@ -12,8 +12,8 @@
 struct containers {
     int64_t next_ms;
     struct arena *arena;
-    /* The candidates from the last search. Those from index at onward have not
-     * been proposed yet. */
+    /* The candidates from the last search. The candidates from index `at`
+     * onward have not been proposed yet. */
     struct slice *paths;
     size_t at, count;
     /* The rate limiter's credit, in units of 1/60,000 of a deletion. */

@@ -192,7 +192,7 @@ static bool audit_events(struct replica *r)
 }
 
 /* Returns true if a transaction for request_op answers a request with the
- * opcode in asked. The final transaction of a membership change answers both
+ * opcode `asked`. The final transaction of a membership change answers both
  * reconfig and members requests. */
 static bool is_answer(enum zk_op asked, enum zk_op request_op)
 {

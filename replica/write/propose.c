@@ -122,7 +122,7 @@ void propose_barrier(struct replica *r, const struct barrier *barrier)
 }
 
 /* Rejects a request. A rejection has no log record, so a barrier orders it
- * relative to transactions. failed is the index of the failed operation in a
+ * relative to transactions. `failed` is the index of the failed operation in a
  * multi, or SIZE_MAX. */
 static void refuse_part(struct replica *r, const struct origin *origin,
                         const struct client_request *request, enum zk_code code,
@@ -150,9 +150,9 @@ struct slice propose_who(struct replica *r, const struct origin *origin)
     return auth_who(origin->auth, origin->auth_count, r->arena);
 }
 
-/* Proposes closing the session of origin. by identifies who requested it. It is
- * NULL if the session has expired, and has no credentials if a server made the
- * request. */
+/* Proposes closing the session of origin. `by` identifies who requested it. It
+ * is NULL if the session has expired, and has no credentials if a server made
+ * the request. */
 static void close_session(struct replica *r, const struct origin *origin,
                           const struct origin *by)
 {
