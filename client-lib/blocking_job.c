@@ -11,10 +11,11 @@
 #include "io/tls/tls.h"
 
 struct blocking_job {
-    /* work.arg belongs to the job until done is set */
+    /* Only the job's thread may access work.arg until done is set. */
     struct blocking_work work;
     pthread_mutex_t lock;
-    /* Protected by lock. NULL once the owner has abandoned the job. */
+    /* Notifies the owner that the job has finished. Protected by lock, and NULL
+     * once the owner has abandoned the job. */
     void (*wake)(void *arg);
     void *wake_arg;
     _Atomic bool done;

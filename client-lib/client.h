@@ -242,8 +242,9 @@ int client_end_code(const struct corral *client);
 /* Sets the client's state and notifies the listeners. Must be called on the
  * client's thread. */
 void client_change_state(struct corral *client, enum corral_state state);
-/* The two halves of client_change_state(), for callers that must do other work
- * between setting the state and notifying the listeners. */
+/* These functions perform the two parts of client_change_state() separately,
+ * for callers that must do other work between setting the state and notifying
+ * the listeners. */
 void client_set_state(struct corral *client, enum corral_state state);
 void client_notify_state(struct corral *client);
 /* Closes a client that has a dedicated thread and waits for that thread to

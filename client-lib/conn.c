@@ -505,8 +505,8 @@ void conn_end(struct corral *client, int state, int code)
     search->names = NULL;
     search->recheck = false;
     conn->phase = CONN_OVER;
-    /* Clear the timestamp, so that the final state cannot be replaced by
-     * LOST. */
+    /* Clear alive_since_ms, so that check_lost() cannot replace the final state
+     * with LOST. */
     atomic_store(&client->alive_since_ms, 0);
     client_set_state(client, (enum corral_state)state);
     conn_fail_all(client, code);

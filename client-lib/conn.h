@@ -182,7 +182,8 @@ struct conn {
 void conn_init(struct conn *conn, struct hosts *hosts, uint64_t entropy);
 void conn_finish(struct conn *conn);
 
-/* Performs the reads and writes that the socket is ready for. */
+/* Handles the socket's readiness: continues connecting, or reads and processes
+ * input. If the socket is writable, the next conn_flush() resumes sending. */
 void conn_ready(struct corral *client, bool readable, bool writable);
 /* Handles timeouts, pings and the search for a server. Defined in dial.c. */
 void conn_tick(struct corral *client, int64_t now_ms);
@@ -193,8 +194,8 @@ void conn_flush(struct corral *client);
  * is scheduled. Defined in dial.c. */
 int conn_wait_ms(const struct corral *client, int64_t now_ms);
 bool conn_wants_write(const struct conn *conn);
-/* Describes the last socket or TLS error, based on errno. The string stays
- * valid as long as conn. */
+/* Describes the last socket or TLS error, based on errno. The caller must not
+ * free the string, which a later error may overwrite. */
 const char *conn_reason(struct conn *conn);
 
 /* Closes the connection, fails its requests with CONNECTION_LOSS and starts

@@ -21,8 +21,9 @@
 #define ADDRESSES_MAX 256 /* per round of connection attempts */
 #define NAMES_PATIENCE_MAX_MS 1000
 #define ATTEMPT_MIN_MS 500
-/* The lower bound for the backoff cap. Without a pause, attempts that fail
- * immediately would keep a step from returning. */
+/* The backoff between rounds is capped according to the session timeout, but
+ * never below this value. Without a pause, connection attempts that fail
+ * immediately would keep drive_step() from returning. */
 #define ROUND_PAUSE_MIN_MS 10
 #define PROBE_FIRST_MS 200
 #define PROBE_MAX_MS 10000

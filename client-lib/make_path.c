@@ -14,7 +14,7 @@ struct making {
     size_t full, len;
     size_t top; /* length of the shortest path to create */
     int steps_left;
-    /* kind of the znodes whose path is longer than top */
+    /* The create mode of the znodes below the topmost path. */
     enum corral_kind kind;
     bool looking; /* the pending request is exists, not create */
     /* The error of the create request that preceded the exists request. */

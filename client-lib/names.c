@@ -39,7 +39,8 @@ struct names {
     struct corral *client;
     size_t jobs, wanted;
     int64_t patient_until_ms;
-    /* when the known addresses may be used, or 0 if unknown */
+    /* The time from which the client may connect without waiting for the
+     * remaining lookups, or 0 if that time has not been set yet. */
     int64_t enough_ms;
     unsigned changes; /* incremented when the known addresses change */
     const char *reason;

@@ -5,8 +5,8 @@
 
 #include "base/buf.h"
 
-/* For example, the limits of /a are stored in
- * /zookeeper/quota/a/zookeeper_limits. */
+/* The components of the paths of quota znodes. For example, the limits of /a
+ * are stored in /zookeeper/quota/a/zookeeper_limits. */
 #define QUOTA_ROOT "/zookeeper/quota"
 #define QUOTA_LIMITS "/zookeeper_limits"
 #define QUOTA_STATS "/zookeeper_stats"

@@ -14,7 +14,8 @@ static void set_option(int fd, int level, int name, int value)
     (void)setsockopt(fd, level, name, &value, sizeof(value));
 }
 
-/* Closes the socket after a failed call, and returns that call's error. */
+/* Closes the socket after a failed call, and returns that call's errno as a
+ * negative value. */
 static int close_failed(int fd)
 {
     int error = errno;

@@ -24,8 +24,9 @@ const char *secure_cert_path(const struct secure *secure);
  * corral_reason(). */
 int secure_renew(struct secure **secure);
 
-/* Creates a TLS stream on fd. host is the name or address against which the
- * server's certificate is verified. */
+/* Creates a TLS stream on fd. In the mode CORRAL_TLS_ON, the server's
+ * certificate must match host, which is a name or an address. The other modes
+ * ignore host. */
 struct tls_stream *secure_stream(const struct secure *secure, int fd,
                                  const char *host);
 

@@ -97,8 +97,9 @@ int guarded_init(struct guarded *guarded, const struct corral_options *options,
     if (code != CORRAL_OK) {
         guarded_finish(guarded);
     } else if (options->resume != NULL && guarded->own != NULL) {
-        /* Do not close the session to be resumed as a stale session. It may
-         * also belong to another program until it has been resumed. */
+        /* Remove the session that the client will resume from the file, so that
+         * it is not closed as stale. Until it is resumed, the session may also
+         * belong to another program. */
         own_sessions_remove(guarded->own, (uint64_t)options->resume->id);
     }
     return code;

@@ -8,7 +8,8 @@
 
 struct state {
     int fd;
-    /* the contents; call state_save() after changes */
+    /* The parsed contents of the file. Call state_save() after changing
+     * them. */
     struct session_file file;
     /* The size of the file if this process wrote its current contents, or 0. */
     size_t written;
@@ -33,7 +34,8 @@ int state_save(struct state *state);
  * possible. */
 int state_add(struct state *state, const struct saved_session *session);
 /* Locks the file without blocking and rereads it. Returns false if a process
- * recorded in the file, or one of its descendants, is still running. */
+ * recorded in the file, or one of its descendants, is still running, or if the
+ * file cannot be read. */
 bool state_lock(struct state *state);
 /* Like state_lock(), but retries briefly to let recently killed processes
  * exit. */

@@ -212,9 +212,9 @@ static void take_today(struct civil *civil, int64_t now_ms)
     civil->tm.tm_mday = day.tm_mday;
 }
 
-/* Converts civil to milliseconds since the Unix epoch, using `summer` as
- * tm_isdst. Returns false if the time does not exist, such as February 30, or
- * 02:30 on the day that daylight saving time begins. */
+/* Converts civil to milliseconds since the Unix epoch, passing the second
+ * argument to mktime() as tm_isdst. Returns false if the time does not exist,
+ * such as February 30, or 02:30 on the day that daylight saving time begins. */
 static bool to_ms(const struct civil *civil, int summer, int64_t *ms)
 {
     const struct tm *given = &civil->tm;

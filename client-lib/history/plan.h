@@ -42,7 +42,8 @@ struct plan {
      * is cast back to struct plan. */
     struct corral_plan out;
     struct arena *arena;
-    /* owns the entries that the rows refer to; may be NULL */
+    /* The subtree comparison that owns the entries to which the rows refer, or
+     * NULL. */
     struct corral_diff *diff;
     struct map rows;
     /* True if the client has no chroot, so that /zookeeper is the reserved

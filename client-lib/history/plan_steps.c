@@ -84,8 +84,9 @@ struct plan_row *plan_add_row(struct plan *plan, struct slice path)
 
 /* ---- steps --------------------------------------------------------------- */
 
-/* Appends a step to the row. If `against` specifies a reason why the action is
- * impossible, appends a CORRAL_STEP_STAYS step with that reason instead. */
+/* Appends a step to the row. If the last argument is not CORRAL_WHY_NONE, the
+ * action is impossible, and a CORRAL_STEP_STAYS step with that reason is
+ * appended instead. */
 static void add(struct plan_row *row, enum corral_action action,
                 enum corral_why against)
 {

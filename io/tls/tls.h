@@ -56,7 +56,9 @@ struct tls_settings {
     struct tls_store revoked;
     enum tls_peer peer;
     enum tls_versions versions;
-    bool cheap; /* offer only fast key exchanges (X25519 and P-256) */
+    /* If true, a server accepts only the fast key exchanges (X25519 and P-256).
+     * Clients ignore this field. */
+    bool cheap;
     /* A comma-separated list of cipher suites by their Java or OpenSSL names,
      * or NULL for OpenSSL's defaults. A TLS version for which the list has no
      * suite is disabled. */
@@ -137,8 +139,8 @@ int tls_id_rule_create(enum tls_id_type type, const char *match,
                        struct tls_id_rule **rule, struct buf *why);
 void tls_id_rule_destroy(struct tls_id_rule *rule); /* accepts NULL */
 /* Appends the peer's ID to id. If rule is NULL, the ID is always the subject in
- * Java's format. If Java 25 and earlier versions format the subject
- * differently, both forms are appended, separated by UTF8_NEVER. Returns false
+ * Java's format. Java 25 changed that format for some subjects. For those, both
+ * the old and the new form are appended, separated by UTF8_NEVER. Returns false
  * if the peer presented no certificate or one without a name. */
 bool tls_peer_id(const struct tls_stream *stream,
                  const struct tls_id_rule *rule, struct buf *id);

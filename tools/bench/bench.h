@@ -246,7 +246,7 @@ struct slice bench_parent(const struct bench_options *options, uint64_t parent,
                           char text[BENCH_PATH_MAX]);
 
 /* Creates the root and parent znodes if they are missing, and also all keys if
- * whole is true. Returns 0, or 1 after printing an error. */
+ * the last argument is true. Returns 0, or 1 after printing an error. */
 int bench_prepare(const struct bench_options *options, struct event_base *base,
                   bool whole);
 /* Deletes the keys and their parent znodes. */

@@ -467,8 +467,8 @@ static void provide_directory(const char *dir, const char *replaced,
                               struct user user)
 {
     make_directory(dir);
-    /* Do this even if the user owns the directory, because a server that ran as
-     * root may have left files in it. */
+    /* Change the ownership even if the user already owns the directory, because
+     * a server that ran as root may have left files in it. */
     give_directory(dir, user);
     if (strcmp(dir, replaced) != 0 && volumes_have_data(replaced)) {
         layout_link_zookeeper_data(replaced, dir);

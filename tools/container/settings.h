@@ -94,8 +94,9 @@ const char *settings_peek(const struct settings *settings, const char *name,
  * unset or empty, returns the given default. */
 const char *settings_get(struct settings *settings, const char *name,
                          const char *standard);
-/* Returns true if the variable is "yes", "true" or "1". Reports an error for
- * any other value except "no", "false" and "0". */
+/* Returns true if the variable is "yes", "true" or "1", and false if it is
+ * unset, "no", "false" or "0". For any other value, reports an error and
+ * returns false. */
 bool settings_is_yes(struct settings *settings, const char *name);
 /* Returns the name of the next unused variable that begins with prefix, or NULL
  * if there are no more. Set *at to 0 before the first call. */
@@ -109,12 +110,12 @@ void settings_set(struct settings *settings, const char *key,
                   struct slice value);
 void settings_set_text(struct settings *settings, const char *key,
                        const char *value);
-/* Sets a server.N key from the variable name, and reports an error if the key
- * is already set. */
+/* Sets a server.N key, and reports an error if the key is already set. name is
+ * the environment variable that the error message mentions. */
 void settings_set_server(struct settings *settings, const char *name,
                          const char *key, struct slice value);
-/* Sets key to the value of the variable name. Reports an error if the value
- * contains a line break. */
+/* Sets a zoo.cfg key to the value of the named environment variable. Reports an
+ * error if the value contains a line break. */
 void settings_take(struct settings *settings, const char *name,
                    const char *key);
 

@@ -50,8 +50,9 @@ struct dial *dial_after(struct servers *servers, size_t server, dial_fn *done,
 /* Tests whether one server accepts TCP connections, without starting TLS. */
 struct dial *dial_server(struct servers *servers, size_t server, dial_fn *done,
                          void *arg);
-/* Shortens the TLS handshake timeout. This is for dials that have no client,
- * whose own timeout would otherwise abandon an unresponsive server. */
+/* Shortens the TLS handshake timeout. Normally, the client's own timeout ends
+ * the wait for an unresponsive server. Use this function when no client is
+ * waiting for the connection. */
 void dial_hurry(struct dial *dial);
 /* Returns the index of the server that is currently being tried. */
 size_t dial_current(const struct dial *dial);

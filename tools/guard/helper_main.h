@@ -8,8 +8,8 @@
  * processes by that name spares the helper. */
 #define HELPER_NAME "lock-helper"
 
-/* Runs the helper and returns its exit status. words contains the arguments
- * that follow HELPER_WORD. */
+/* Runs the helper with the command-line arguments that follow HELPER_WORD, and
+ * returns its exit status. */
 int helper_main(char *const *words);
 
 #endif

@@ -19,16 +19,17 @@
 #define XID_TEST 0x7ffffffe
 #define XID_CLOSE 0x7fffffff
 #define HANDSHAKE_MAX 1024
-/* An allowance for the server, which expires a session up to two ticks after
- * its timeout. */
+/* The extra time for which a session may outlive its timeout, because the
+ * server expires it up to two ticks late. */
 #define LATE_MS 5000
 /* The maximum number of server connections kept open for departed clients.
  * Servers limit the connections per host, often to 60. */
 #define HELD_MAX 5
 #define SESSIONS_FEW 64
 #define SAVE_MS 50
-#define DYING_MS 100   /* expected delay from a disconnect to program exit */
-#define ANSWER_MS 1000 /* for a server to resume and close a session */
+#define DYING_MS 100 /* expected delay from a disconnect to program exit */
+/* The time limit for a server to resume and close a session. */
+#define ANSWER_MS 1000
 /* Time limit for starting to relay. Clients give up sooner than this. */
 #define BEGIN_MS 60000
 #define PAUSE_MS 200 /* delay before trying the next server */

@@ -30,8 +30,8 @@ void keeper_kill_orphans(void);
 /* Converts a status from waitpid() to the exit code, or to 128 plus the number
  * of the fatal signal. */
 int keeper_status(int how);
-/* The entry point of the reaper process. words contains the arguments that
- * follow KEEPER_WORD. */
+/* Runs the reaper process with the command-line arguments that follow
+ * KEEPER_WORD, and returns its exit status. */
 int keeper_main(char *const *words);
 
 /* ---- interface for the starter (reaper_start.c) ---- */
