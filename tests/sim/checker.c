@@ -27,7 +27,7 @@ void checker_destroy(struct checker *c)
     }
     for (unsigned i = 0; i <= c->servers_count; i++) {
         runs_finish(&c->servers[i].asked);
-        runs_finish(&c->servers[i].platter);
+        runs_finish(&c->servers[i].durable_log);
         runs_finish(&c->servers[i].ghost);
     }
     checker_log_finish(c);
@@ -62,7 +62,7 @@ static void adopt(struct checker *c, unsigned server,
 
             base = runs_before_epoch(&s->asked, epoch);
             if (!runs_has(&s->asked, durable->zxid_first)) {
-                base = runs_before_epoch(&s->platter, epoch);
+                base = runs_before_epoch(&s->durable_log, epoch);
             }
         }
     }
@@ -87,16 +87,17 @@ static void adopt(struct checker *c, unsigned server,
                  server, (unsigned long long)runs_last(&found),
                  (unsigned long long)last);
     } else if (s->cuts == 0 && s->life > 1 &&
-               (last < runs_last(&s->platter) ||
-                !runs_agree(&found, &s->platter, runs_last(&s->platter)) ||
+               (last < runs_last(&s->durable_log) ||
+                !runs_agree(&found, &s->durable_log,
+                            runs_last(&s->durable_log)) ||
                 !runs_agree(&found, &s->asked, last))) {
         sim_fail(c->sim,
                  "DurableAck: server %u starts with 0x%llx, 0x%llx was "
                  "durable",
                  server, (unsigned long long)last,
-                 (unsigned long long)runs_last(&s->platter));
+                 (unsigned long long)runs_last(&s->durable_log));
     }
-    runs_copy(&s->platter, &found);
+    runs_copy(&s->durable_log, &found);
     runs_copy(&s->asked, &found);
     runs_finish(&found);
 }
@@ -139,17 +140,17 @@ void checker_died(struct checker *c, unsigned server)
 void checker_wiped(struct checker *c, unsigned server)
 {
     struct server *s = &c->servers[server];
-    struct runs platter = s->platter;
+    struct runs durable_log = s->durable_log;
 
     /* The old disk still counts for servers that have counted on it. The disk
      * of a recovering server does not, if it is wiped again. */
     if (s->current != 0) {
-        s->platter = s->ghost;
-        s->ghost = platter;
+        s->durable_log = s->ghost;
+        s->ghost = durable_log;
         s->ghost_current = s->current;
         s->before = s->identity;
     }
-    runs_reset(&s->platter, 0);
+    runs_reset(&s->durable_log, 0);
     runs_reset(&s->asked, 0);
     s->cuts = 0;
     s->accepted = s->accepted_asked = 0;
@@ -169,7 +170,7 @@ void checker_durable(struct checker *c, unsigned server,
             s->current = op->epoch_current;
             break;
         case STORE_APPEND:
-            if (!runs_append(&s->platter, op->zxid)) {
+            if (!runs_append(&s->durable_log, op->zxid)) {
                 sim_fail(c->sim,
                          "DurableAck: server %u writes 0x%llx, it does not "
                          "follow what it has",
@@ -177,14 +178,15 @@ void checker_durable(struct checker *c, unsigned server,
             }
             break;
         case STORE_TRUNCATE:
-            (void)runs_truncate(&s->platter, op->zxid);
+            (void)runs_truncate(&s->durable_log, op->zxid);
             s->cuts -= s->cuts > 0;
             break;
         case STORE_SNAP_BEGIN:
             s->snap_durable = op->zxid;
             break;
         case STORE_SNAP_END:
-            runs_reset(&s->platter, op->zxid != 0 ? op->zxid : s->snap_durable);
+            runs_reset(&s->durable_log,
+                       op->zxid != 0 ? op->zxid : s->snap_durable);
             s->cuts -= s->cuts > 0;
             break;
         default:

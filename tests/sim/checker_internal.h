@@ -61,11 +61,11 @@ struct lazy {
 struct server {
     struct identity identity, before; /* before: identity of the ghost */
     uint32_t ghost_current;
-    uint32_t life;       /* number of processes so far */
-    struct runs asked;   /* log as requested from the disk */
-    struct runs platter; /* log that the worst crash would leave now */
-    struct runs ghost;   /* the platter before the disk was wiped */
-    unsigned cuts;       /* TRUNCATE and SNAP_END requested and not durable */
+    uint32_t life;           /* number of processes so far */
+    struct runs asked;       /* log as requested from the disk */
+    struct runs durable_log; /* log that the worst crash would leave now */
+    struct runs ghost;       /* durable_log before the disk was wiped */
+    unsigned cuts; /* TRUNCATE and SNAP_END requested and not durable */
     zxid_t snap_asked, snap_durable; /* of SNAP_BEGIN */
     uint32_t accepted_asked, current_asked, accepted, current;
     uint32_t counted; /* last epoch whose promise counted */

@@ -154,8 +154,9 @@ static bool is_on_disk(const void *question, unsigned server, bool wiped)
     const struct server *s = &q->checker->servers[server];
     zxid_t zxid = q->zxid;
 
-    return wiped ? runs_has(&s->ghost, zxid)
-                 : runs_has(&s->platter, zxid) || zxid < s->platter.base;
+    return wiped
+               ? runs_has(&s->ghost, zxid)
+               : runs_has(&s->durable_log, zxid) || zxid < s->durable_log.base;
 }
 
 /* Uses the last record of members in the leader's log, or the one before if the

@@ -29,12 +29,12 @@ static void ack_epoch(struct checker *c, unsigned server,
                  "DurableAck: server %u promises epoch %u, its disk has %u",
                  server, msg->epoch, s->accepted);
     }
-    if (!checker_has(c, &s->platter, msg->zxid)) {
+    if (!checker_has(c, &s->durable_log, msg->zxid)) {
         sim_fail(c->sim,
                  "DurableAck: server %u says that it has 0x%llx, its disk ends "
                  "at 0x%llx",
                  server, (unsigned long long)msg->zxid,
-                 (unsigned long long)runs_last(&s->platter));
+                 (unsigned long long)runs_last(&s->durable_log));
     }
 }
 
@@ -54,22 +54,22 @@ static void to_leader(struct checker *c, unsigned server,
                          "has %u and %u",
                          server, msg->epoch, s->accepted, s->current);
             }
-            if (!checker_has(c, &s->platter, msg->zxid) ||
-                !runs_agree(&s->platter, &s->asked, msg->zxid)) {
+            if (!checker_has(c, &s->durable_log, msg->zxid) ||
+                !runs_agree(&s->durable_log, &s->asked, msg->zxid)) {
                 sim_fail(c->sim,
                          "DurableAck: server %u takes epoch %u up with "
                          "0x%llx, its disk ends at 0x%llx",
                          server, msg->epoch, (unsigned long long)msg->zxid,
-                         (unsigned long long)runs_last(&s->platter));
+                         (unsigned long long)runs_last(&s->durable_log));
             }
             break;
         case PEER_ACK:
-            if (!checker_has(c, &s->platter, msg->zxid)) {
+            if (!checker_has(c, &s->durable_log, msg->zxid)) {
                 sim_fail(c->sim,
                          "DurableAck: server %u acknowledges 0x%llx, its disk "
                          "ends at 0x%llx",
                          server, (unsigned long long)msg->zxid,
-                         (unsigned long long)runs_last(&s->platter));
+                         (unsigned long long)runs_last(&s->durable_log));
             }
             break;
         default:

@@ -4,13 +4,13 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "tests/sim/sim_internal.h"
+#include "tests/support/disk_model.h"
 #include "tests/support/lanes.h"
-#include "tests/support/platter.h"
 
 #define SLOW_WAIT_US (50 * SIM_MS)
 
 struct disk {
-    struct platter *platter;
+    struct disk_model *model;
 
     /* requested by the process */
     struct lanes lanes;
@@ -32,9 +32,9 @@ struct disk *disk_create(struct sim *sim)
     struct disk *disk = MEM_NEW(struct disk);
 
     lanes_init(&disk->lanes);
-    disk->platter = platter_create(sim->options.log_segment != 0
-                                       ? sim->options.log_segment
-                                       : segments[draw(sim, PRNG_DISK, 0, 3)]);
+    disk->model = disk_model_create(sim->options.log_segment != 0
+                                        ? sim->options.log_segment
+                                        : segments[draw(sim, PRNG_DISK, 0, 3)]);
     return disk;
 }
 
@@ -44,7 +44,7 @@ void disk_destroy(struct disk *disk)
         return;
     }
     lanes_finish(&disk->lanes);
-    platter_destroy(disk->platter);
+    disk_model_destroy(disk->model);
     mem_free(disk->results);
     mem_free(disk);
 }
@@ -57,17 +57,17 @@ bool disk_idle(const struct disk *disk)
 void disk_wipe(struct disk *disk)
 {
     CHECK(disk_idle(disk));
-    platter_wipe(disk->platter);
+    disk_model_wipe(disk->model);
 }
 
 const struct durable_state *disk_durable(struct disk *disk)
 {
-    return platter_durable(disk->platter);
+    return disk_model_durable(disk->model);
 }
 
 bool disk_whole(const struct disk *disk)
 {
-    return platter_epoch(disk->platter) > 0;
+    return disk_model_epoch(disk->model) > 0;
 }
 
 void disk_slow(struct disk *disk, uint64_t until_us)
@@ -170,7 +170,7 @@ static void run(struct sim *sim, struct server *server, int lane, size_t count,
                                            .seq = op->seq,
                                            .reader_id = op->reader_id,
                                            .zxid = op->zxid};
-        why = platter_do(disk->platter, op, &results[i]);
+        why = disk_model_do(disk->model, op, &results[i]);
         if (why != NULL) {
             sim_fail(sim, "Disk: server %u: %s (0x%llx)", server->id, why,
                      (unsigned long long)op->zxid);
@@ -180,7 +180,7 @@ static void run(struct sim *sim, struct server *server, int lane, size_t count,
         }
         if (sim->histories != NULL && results[i].err == 0) {
             histories_durable(sim->histories, server->id, op,
-                              platter_checkpoint(disk->platter));
+                              disk_model_checkpoint(disk->model));
         }
     }
     for (size_t i = 0; i < count; i++) {
@@ -241,5 +241,5 @@ void disk_crash(struct sim *sim, struct server *server)
     disk->running = 0;
     disk->due = false;
     disk->stamp++;
-    platter_process_ends(disk->platter);
+    disk_model_process_ends(disk->model);
 }

@@ -35,7 +35,7 @@ tests_sim_libsim_a_SOURCES = \
 	tests/sim/trace.c \
 	tests/sim/wire.c \
 	tests/support/lanes.c tests/support/lanes.h \
-	tests/support/platter.c tests/support/platter.h
+	tests/support/disk_model.c tests/support/disk_model.h
 sim_libs = tests/sim/libsim.a $(text_libs) server/history/libhistory.a \
 	store/libstore.a $(replica_libs) $(LEVELDB_LIBS)
 

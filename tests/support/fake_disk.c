@@ -6,7 +6,7 @@
 #include "tests/support/lanes.h"
 
 struct fake_disk {
-    struct platter *platter;
+    struct disk_model *model;
     struct lanes lanes;
     uint64_t checkpoints;
     int fail_next;
@@ -16,7 +16,7 @@ struct fake_disk *fake_disk_create(void)
 {
     struct fake_disk *disk = MEM_NEW(struct fake_disk);
 
-    disk->platter = platter_create(1);
+    disk->model = disk_model_create(1);
     lanes_init(&disk->lanes);
     return disk;
 }
@@ -27,18 +27,18 @@ void fake_disk_destroy(struct fake_disk *disk)
         return;
     }
     lanes_finish(&disk->lanes);
-    platter_destroy(disk->platter);
+    disk_model_destroy(disk->model);
     mem_free(disk);
 }
 
-struct platter *fake_disk_platter(struct fake_disk *disk)
+struct disk_model *fake_disk_model(struct fake_disk *disk)
 {
-    return disk->platter;
+    return disk->model;
 }
 
 const struct durable_state *fake_disk_durable(struct fake_disk *disk)
 {
-    return platter_durable(disk->platter);
+    return disk_model_durable(disk->model);
 }
 
 void fake_disk_submit(struct fake_disk *disk, const struct store_op *op)
@@ -61,7 +61,7 @@ static void carry_out(struct fake_disk *disk, struct store_result *result)
         result->err = disk->fail_next;
         disk->fail_next = 0;
     } else {
-        CHECK(platter_do(disk->platter, op, result) == NULL);
+        CHECK(disk_model_do(disk->model, op, result) == NULL);
         disk->checkpoints += op->type == STORE_CHECKPOINT && !op->more;
     }
     lanes_pop(&disk->lanes, lane);
@@ -89,7 +89,7 @@ void fake_disk_crash(struct fake_disk *disk, size_t kept)
         store_result_finish(&result);
     }
     lanes_clear(&disk->lanes);
-    platter_process_ends(disk->platter);
+    disk_model_process_ends(disk->model);
 }
 
 uint64_t fake_disk_checkpoints(const struct fake_disk *disk)

@@ -5,7 +5,7 @@
 #define CORRAL_TESTS_FAKE_DISK_H
 
 #include "proto/store_op.h"
-#include "tests/support/platter.h"
+#include "tests/support/disk_model.h"
 
 struct fake_disk;
 
@@ -27,7 +27,7 @@ size_t fake_disk_waiting(const struct fake_disk *disk);
 void fake_disk_crash(struct fake_disk *disk, size_t kept);
 
 /* What tests look at and break. */
-struct platter *fake_disk_platter(struct fake_disk *disk);
+struct disk_model *fake_disk_model(struct fake_disk *disk);
 uint64_t fake_disk_checkpoints(const struct fake_disk *disk);
 /* The next op that is done fails so, once. */
 void fake_disk_fail_next(struct fake_disk *disk, int err);

@@ -6,7 +6,7 @@ tests_unit_replica_SOURCES = \
 	tests/support/client_samples.c tests/support/client_samples.h \
 	tests/support/fake_disk.c tests/support/fake_disk.h \
 	tests/support/lanes.c tests/support/lanes.h \
-	tests/support/platter.c tests/support/platter.h \
+	tests/support/disk_model.c tests/support/disk_model.h \
 	tests/unit/replica/peers.c tests/unit/replica/peers.h \
 	tests/unit/replica/peers_lines.c tests/unit/replica/peers_send.c \
 	tests/unit/replica/rig.c tests/unit/replica/rig.h \

@@ -76,7 +76,7 @@ Test(replica_restart, checkpoint_and_log_give_the_same_tree)
     rig_ask(&rig, client, request_set("/n0002", "new", -1));
     cr_assert_geq(fake_disk_checkpoints(rig.disk), 2);
     /* What is below the checkpoint is purged. */
-    cr_assert_lt(platter_log_count(fake_disk_platter(rig.disk)), 1100);
+    cr_assert_lt(disk_model_log_count(fake_disk_model(rig.disk)), 1100);
     expect_same_after_restart();
 }
 
@@ -89,7 +89,7 @@ Test(replica_restart, an_idle_server_checkpoints_after_a_second)
     cr_assert_eq(fake_disk_checkpoints(rig.disk), 0);
     rig_pass(&rig, 200);
     cr_assert_eq(fake_disk_checkpoints(rig.disk), 1);
-    cr_assert_eq(platter_log_count(fake_disk_platter(rig.disk)), 0);
+    cr_assert_eq(disk_model_log_count(fake_disk_model(rig.disk)), 0);
     cr_assert_eq(rig_view(&rig).checkpoint_zxid, rig_view(&rig).zxid);
     rig_pass(&rig, 3000);
     cr_assert_eq(fake_disk_checkpoints(rig.disk), 1);
@@ -237,7 +237,7 @@ Test(replica_restart, a_lost_record_is_found)
     rig_make(&rig, client, "/b", "");
     rig_pass(&rig, 1500);
     rig_crash(&rig, 0);
-    platter_lose_record(fake_disk_platter(rig.disk), "/a");
+    disk_model_lose_record(fake_disk_model(rig.disk), "/a");
     rig_start(&rig);
     rig_settle(&rig);
     cr_assert(rig.fatal);
@@ -254,7 +254,7 @@ Test(replica_restart, a_gap_in_the_log_is_damage)
     rig_make(&rig, client, "/a", "");
     rig_make(&rig, client, "/b", "");
     rig_crash(&rig, 0);
-    platter_lose_logged(fake_disk_platter(rig.disk));
+    disk_model_lose_logged(fake_disk_model(rig.disk));
     rig_start(&rig);
     rig_settle(&rig);
     cr_assert(rig.fatal);
@@ -269,7 +269,7 @@ Test(replica_restart, a_forged_record_is_found)
     rig_make(&rig, client, "/a", "");
     rig_pass(&rig, 1500);
     rig_crash(&rig, 0);
-    platter_forge_record(fake_disk_platter(rig.disk), "/a");
+    disk_model_forge_record(fake_disk_model(rig.disk), "/a");
     rig_start(&rig);
     rig_settle(&rig);
     cr_assert(rig.fatal);

@@ -45,7 +45,7 @@ static const char *logged(void)
     struct slice list, payload, copy;
     struct txn txn;
 
-    (void)platter_do(fake_disk_platter(rig->disk), &op, &result);
+    (void)disk_model_do(fake_disk_model(rig->disk), &op, &result);
     cr_assert_eq(result.err, 0);
     list = blob_bytes(result.payload);
     while (record_next_log(&list, &seen, &payload) == 0) {

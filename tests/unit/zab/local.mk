@@ -4,7 +4,7 @@ TESTS += tests/unit-zab
 tests_unit_zab_SOURCES = \
 	tests/support/fake_disk.c tests/support/fake_disk.h \
 	tests/support/lanes.c tests/support/lanes.h \
-	tests/support/platter.c tests/support/platter.h \
+	tests/support/disk_model.c tests/support/disk_model.h \
 	tests/unit/zab/alone.c tests/unit/zab/alone.h \
 	tests/unit/zab/net.c tests/unit/zab/net.h \
 	tests/unit/zab/net_effects.c tests/unit/zab/net_internal.h \

@@ -169,7 +169,7 @@ Test(zab_sync_learner, a_snapshot_takes_the_place_of_the_history)
     cr_assert_eq(p->loads, 2, "at start, and now");
     cr_assert_eq(p->delivered, Z(4, 7));
     cr_assert_eq(fake_disk_durable(p->disk)->zxid_checkpoint, Z(4, 7));
-    cr_assert_eq(platter_log_count(fake_disk_platter(p->disk)), 0);
+    cr_assert_eq(disk_model_log_count(fake_disk_model(p->disk)), 0);
     pupil_propose(p, PEER_PROPOSE, 5, Z(4, 8), 1);
     pupil_say(p, PEER_NEW_LEADER, 5, Z(4, 8));
     pupil_settle(p);

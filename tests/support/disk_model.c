@@ -2,7 +2,7 @@
  * store/ does them: a log that is purged by whole segments, a checkpoint, the
  * next generation of one beside it, readers that see what was there when they
  * began. */
-#include "tests/support/platter.h"
+#include "tests/support/disk_model.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -39,7 +39,7 @@ struct reader {
     size_t at;
 };
 
-struct platter {
+struct disk_model {
     uint32_t epoch_accepted, epoch_current;
     uint8_t cluster_id[16];
     zxid_t checkpoint, floor; /* the log begins behind floor */
@@ -69,19 +69,19 @@ static struct map *records_create(void)
     return records;
 }
 
-struct platter *platter_create(size_t segment)
+struct disk_model *disk_model_create(size_t segment)
 {
-    struct platter *platter = MEM_NEW(struct platter);
+    struct disk_model *model = MEM_NEW(struct disk_model);
 
-    platter->records = records_create();
-    platter->segment = segment;
-    return platter;
+    model->records = records_create();
+    model->segment = segment;
+    return model;
 }
 
-static void forget_changes(struct platter *platter)
+static void forget_changes(struct disk_model *model)
 {
-    buf_finish(&platter->changes);
-    platter->changed = 0;
+    buf_finish(&model->changes);
+    model->changed = 0;
 }
 
 static void records_destroy(struct map *records)
@@ -99,62 +99,61 @@ static void records_destroy(struct map *records)
     mem_free(records);
 }
 
-void platter_wipe(struct platter *platter)
+void disk_model_wipe(struct disk_model *model)
 {
-    platter->epoch_accepted = 0;
-    platter->epoch_current = 0;
-    memset(platter->cluster_id, 0, sizeof(platter->cluster_id));
-    platter->checkpoint = 0;
-    platter->floor = 0;
-    while (platter->log_count > platter->log_first) {
-        blob_unref(platter->log[--platter->log_count].payload);
+    model->epoch_accepted = 0;
+    model->epoch_current = 0;
+    memset(model->cluster_id, 0, sizeof(model->cluster_id));
+    model->checkpoint = 0;
+    model->floor = 0;
+    while (model->log_count > model->log_first) {
+        blob_unref(model->log[--model->log_count].payload);
     }
-    platter->log_first = platter->log_count = 0;
-    records_destroy(platter->records);
-    records_destroy(platter->staging);
-    platter->records = records_create();
-    platter->staging = NULL;
-    forget_changes(platter);
-    buf_finish(&platter->parts);
+    model->log_first = model->log_count = 0;
+    records_destroy(model->records);
+    records_destroy(model->staging);
+    model->records = records_create();
+    model->staging = NULL;
+    forget_changes(model);
+    buf_finish(&model->parts);
 }
 
-static void forget_members(struct platter *platter)
+static void forget_members(struct disk_model *model)
 {
-    while (platter->members_count > 0) {
-        blob_unref(platter->members[--platter->members_count].payload);
+    while (model->members_count > 0) {
+        blob_unref(model->members[--model->members_count].payload);
     }
 }
 
-void platter_destroy(struct platter *platter)
+void disk_model_destroy(struct disk_model *model)
 {
-    if (platter == NULL) {
+    if (model == NULL) {
         return;
     }
-    platter_wipe(platter);
-    records_destroy(platter->records);
+    disk_model_wipe(model);
+    records_destroy(model->records);
     for (size_t i = 0; i < READERS_MAX; i++) {
-        buf_finish(&platter->readers[i].list);
+        buf_finish(&model->readers[i].list);
     }
-    mem_free(platter->log);
-    mem_free(platter->epoch_ends);
-    forget_members(platter);
-    mem_free(platter->members);
-    mem_free(platter);
+    mem_free(model->log);
+    mem_free(model->epoch_ends);
+    forget_members(model);
+    mem_free(model->members);
+    mem_free(model);
 }
 
-static void note_members(struct platter *platter, struct store_members members)
+static void note_members(struct disk_model *model, struct store_members members)
 {
-    platter->members =
-        mem_grow(platter->members, &platter->members_capacity,
-                 platter->members_count + 1, sizeof(platter->members[0]));
-    platter->members[platter->members_count++] = members;
+    model->members =
+        mem_grow(model->members, &model->members_capacity,
+                 model->members_count + 1, sizeof(model->members[0]));
+    model->members[model->members_count++] = members;
 }
 
 /* The checkpoint's, if there is one. Gives. */
-static struct store_members kept_members(const struct platter *platter)
+static struct store_members kept_members(const struct disk_model *model)
 {
-    struct map_link *link =
-        map_find_bytes(platter->records, SLICE_LITERAL("c"));
+    struct map_link *link = map_find_bytes(model->records, SLICE_LITERAL("c"));
     const struct record *record;
     struct store_members members = {0};
     struct record_entry entry;
@@ -176,140 +175,138 @@ static struct store_members kept_members(const struct platter *platter)
 }
 
 /* The checkpoint's record, and those behind it in the log. */
-static void find_members(struct platter *platter)
+static void find_members(struct disk_model *model)
 {
-    struct store_members kept = kept_members(platter);
+    struct store_members kept = kept_members(model);
 
-    forget_members(platter);
+    forget_members(model);
     if (kept.payload != NULL) {
-        note_members(platter, kept);
+        note_members(model, kept);
     }
-    for (size_t i = platter->log_first; i < platter->log_count; i++) {
-        const struct log_record *record = &platter->log[i];
+    for (size_t i = model->log_first; i < model->log_count; i++) {
+        const struct log_record *record = &model->log[i];
 
-        if (record->zxid > platter->checkpoint &&
+        if (record->zxid > model->checkpoint &&
             members_in(blob_bytes(record->payload))) {
-            note_members(platter, (struct store_members){
-                                      record->zxid, blob_ref(record->payload)});
+            note_members(model, (struct store_members){
+                                    record->zxid, blob_ref(record->payload)});
         }
     }
 }
 
-const struct durable_state *platter_durable(struct platter *platter)
+const struct durable_state *disk_model_durable(struct disk_model *model)
 {
-    struct durable_state *durable = &platter->durable;
+    struct durable_state *durable = &model->durable;
 
     *durable = (struct durable_state){
-        .epoch_accepted = platter->epoch_accepted,
-        .epoch_current = platter->epoch_current,
-        .zxid_checkpoint = platter->checkpoint,
-        .zxid_committed = platter->checkpoint,
+        .epoch_accepted = model->epoch_accepted,
+        .epoch_current = model->epoch_current,
+        .zxid_checkpoint = model->checkpoint,
+        .zxid_committed = model->checkpoint,
     };
-    memcpy(durable->cluster_id, platter->cluster_id,
-           sizeof(platter->cluster_id));
-    if (platter->log_count > platter->log_first) {
-        durable->zxid_first = platter->log[platter->log_first].zxid;
-        durable->zxid_last = platter->log[platter->log_count - 1].zxid;
+    memcpy(durable->cluster_id, model->cluster_id, sizeof(model->cluster_id));
+    if (model->log_count > model->log_first) {
+        durable->zxid_first = model->log[model->log_first].zxid;
+        durable->zxid_last = model->log[model->log_count - 1].zxid;
     }
-    for (size_t i = platter->log_first; i < platter->log_count; i++) {
-        const struct log_record *record = &platter->log[i];
+    for (size_t i = model->log_first; i < model->log_count; i++) {
+        const struct log_record *record = &model->log[i];
         size_t count = durable->epoch_ends_count;
 
         if (record->committed > durable->zxid_committed) {
             durable->zxid_committed = record->committed;
         }
-        if (count == 0 || zxid_epoch(platter->epoch_ends[count - 1]) !=
+        if (count == 0 || zxid_epoch(model->epoch_ends[count - 1]) !=
                               zxid_epoch(record->zxid)) {
-            platter->epoch_ends =
-                mem_grow(platter->epoch_ends, &platter->epoch_ends_capacity,
+            model->epoch_ends =
+                mem_grow(model->epoch_ends, &model->epoch_ends_capacity,
                          count + 1, sizeof(zxid_t));
             durable->epoch_ends_count++;
         }
-        platter->epoch_ends[durable->epoch_ends_count - 1] = record->zxid;
+        model->epoch_ends[durable->epoch_ends_count - 1] = record->zxid;
     }
-    durable->epoch_ends = platter->epoch_ends;
-    find_members(platter);
-    durable->members = platter->members;
-    durable->members_count = platter->members_count;
+    durable->epoch_ends = model->epoch_ends;
+    find_members(model);
+    durable->members = model->members;
+    durable->members_count = model->members_count;
     return durable;
 }
 
-uint32_t platter_epoch(const struct platter *platter)
+uint32_t disk_model_epoch(const struct disk_model *model)
 {
-    return platter->epoch_current;
+    return model->epoch_current;
 }
 
-zxid_t platter_checkpoint(const struct platter *platter)
+zxid_t disk_model_checkpoint(const struct disk_model *model)
 {
-    return platter->checkpoint;
+    return model->checkpoint;
 }
 
-void platter_process_ends(struct platter *platter)
+void disk_model_process_ends(struct disk_model *model)
 {
-    forget_changes(platter);
-    buf_finish(&platter->parts);
-    records_destroy(platter->staging);
-    platter->staging = NULL;
+    forget_changes(model);
+    buf_finish(&model->parts);
+    records_destroy(model->staging);
+    model->staging = NULL;
     for (size_t i = 0; i < READERS_MAX; i++) {
-        buf_finish(&platter->readers[i].list);
-        platter->readers[i].open = false;
+        buf_finish(&model->readers[i].list);
+        model->readers[i].open = false;
     }
 }
 
-static const char *append(struct platter *platter, const struct store_op *op)
+static const char *append(struct disk_model *model, const struct store_op *op)
 {
-    zxid_t last = platter->log_count > platter->log_first
-                      ? platter->log[platter->log_count - 1].zxid
-                      : platter->floor;
+    zxid_t last = model->log_count > model->log_first
+                      ? model->log[model->log_count - 1].zxid
+                      : model->floor;
 
     if (op->zxid <= last) {
         return "a record appended that is not behind the last one";
     }
-    platter->log = mem_grow(platter->log, &platter->log_capacity,
-                            platter->log_count + 1, sizeof(struct log_record));
-    platter->log[platter->log_count++] = (struct log_record){
+    model->log = mem_grow(model->log, &model->log_capacity,
+                          model->log_count + 1, sizeof(struct log_record));
+    model->log[model->log_count++] = (struct log_record){
         op->zxid, op->zxid_committed, blob_ref(op->payload)};
     return NULL;
 }
 
-static int truncate_log(struct platter *platter, zxid_t after)
+static int truncate_log(struct disk_model *model, zxid_t after)
 {
-    if (after < platter->floor) {
+    if (after < model->floor) {
         return ERR_NOT_FOUND;
     }
-    while (platter->log_count > platter->log_first &&
-           platter->log[platter->log_count - 1].zxid > after) {
-        blob_unref(platter->log[--platter->log_count].payload);
+    while (model->log_count > model->log_first &&
+           model->log[model->log_count - 1].zxid > after) {
+        blob_unref(model->log[--model->log_count].payload);
     }
     return 0;
 }
 
 /* Whole segments only. */
-static void purge(struct platter *platter, zxid_t up_to)
+static void purge(struct disk_model *model, zxid_t up_to)
 {
     size_t gone = 0;
     size_t end = 0;
 
-    up_to = up_to < platter->checkpoint ? up_to : platter->checkpoint;
-    while (platter->log_first + gone < platter->log_count &&
-           platter->log[platter->log_first + gone].zxid <= up_to) {
+    up_to = up_to < model->checkpoint ? up_to : model->checkpoint;
+    while (model->log_first + gone < model->log_count &&
+           model->log[model->log_first + gone].zxid <= up_to) {
         gone++;
-        if ((platter->log_dropped + gone) % platter->segment == 0) {
+        if ((model->log_dropped + gone) % model->segment == 0) {
             end = gone;
         }
     }
     for (size_t i = 0; i < end; i++) {
-        platter->floor = platter->log[platter->log_first].zxid;
-        blob_unref(platter->log[platter->log_first++].payload);
+        model->floor = model->log[model->log_first].zxid;
+        blob_unref(model->log[model->log_first++].payload);
     }
-    platter->log_dropped += end;
-    if (platter->log_first > 1024 &&
-        platter->log_first > platter->log_count - platter->log_first) {
-        memmove(platter->log, platter->log + platter->log_first,
-                (platter->log_count - platter->log_first) *
-                    sizeof(platter->log[0]));
-        platter->log_count -= platter->log_first;
-        platter->log_first = 0;
+    model->log_dropped += end;
+    if (model->log_first > 1024 &&
+        model->log_first > model->log_count - model->log_first) {
+        memmove(model->log, model->log + model->log_first,
+                (model->log_count - model->log_first) * sizeof(model->log[0]));
+        model->log_count -= model->log_first;
+        model->log_first = 0;
     }
 }
 
@@ -385,20 +382,20 @@ static int records_put(struct map *records, struct slice list, zxid_t *marker)
     return 0;
 }
 
-static void flush(struct platter *platter)
+static void flush(struct disk_model *model)
 {
     zxid_t marker = 0;
 
-    if (platter->changed != 0) {
-        CHECK(records_put(platter->records, buf_bytes(&platter->changes),
+    if (model->changed != 0) {
+        CHECK(records_put(model->records, buf_bytes(&model->changes),
                           &marker) == 0);
-        platter->checkpoint = platter->changed;
+        model->checkpoint = model->changed;
     }
-    forget_changes(platter);
+    forget_changes(model);
 }
 
 /* It stays in memory while the log is short, as the log has the same. */
-static int write_checkpoint(struct platter *platter, const struct store_op *op)
+static int write_checkpoint(struct disk_model *model, const struct store_op *op)
 {
     zxid_t marker = 0;
     int err = records_check(blob_bytes(op->payload), &marker);
@@ -407,29 +404,29 @@ static int write_checkpoint(struct platter *platter, const struct store_op *op)
         return ERR_MALFORMED;
     }
     if (op->more) {
-        buf_append(&platter->parts, blob_bytes(op->payload));
+        buf_append(&model->parts, blob_bytes(op->payload));
         return 0;
     }
-    buf_append(&platter->changes, buf_bytes(&platter->parts));
-    buf_finish(&platter->parts);
-    buf_append(&platter->changes, blob_bytes(op->payload));
-    platter->changed = op->zxid;
-    if (platter->changed - platter->checkpoint >= platter->segment) {
-        flush(platter);
+    buf_append(&model->changes, buf_bytes(&model->parts));
+    buf_finish(&model->parts);
+    buf_append(&model->changes, blob_bytes(op->payload));
+    model->changed = op->zxid;
+    if (model->changed - model->checkpoint >= model->segment) {
+        flush(model);
     }
     return 0;
 }
 
-static int stage_end(struct platter *platter, zxid_t zxid)
+static int stage_end(struct disk_model *model, zxid_t zxid)
 {
     struct map_link *link;
     zxid_t marker = 0;
     struct buf list = {0};
 
-    if (platter->staging == NULL) {
+    if (model->staging == NULL) {
         return ERR_NOT_FOUND;
     }
-    link = map_find_bytes(platter->staging, SLICE_LITERAL("m"));
+    link = map_find_bytes(model->staging, SLICE_LITERAL("m"));
     if (link != NULL) {
         const struct record *record = MAP_ENTRY(link, struct record, link);
         struct map *scratch = records_create();
@@ -440,33 +437,33 @@ static int stage_end(struct platter *platter, zxid_t zxid)
         buf_finish(&list);
     }
     if (marker != zxid) {
-        records_destroy(platter->staging);
-        platter->staging = NULL;
+        records_destroy(model->staging);
+        model->staging = NULL;
         return ERR_CORRUPT;
     }
-    records_destroy(platter->records);
-    platter->records = platter->staging;
-    platter->staging = NULL;
-    while (platter->log_count > platter->log_first) {
-        blob_unref(platter->log[--platter->log_count].payload);
+    records_destroy(model->records);
+    model->records = model->staging;
+    model->staging = NULL;
+    while (model->log_count > model->log_first) {
+        blob_unref(model->log[--model->log_count].payload);
     }
-    platter->log_first = platter->log_count = 0;
-    platter->checkpoint = zxid;
-    platter->floor = zxid;
-    forget_changes(platter);
-    buf_finish(&platter->parts);
+    model->log_first = model->log_count = 0;
+    model->checkpoint = zxid;
+    model->floor = zxid;
+    forget_changes(model);
+    buf_finish(&model->parts);
     return 0;
 }
 
-static size_t first_behind(const struct platter *platter, zxid_t zxid)
+static size_t first_behind(const struct disk_model *model, zxid_t zxid)
 {
-    size_t low = platter->log_first;
-    size_t high = platter->log_count;
+    size_t low = model->log_first;
+    size_t high = model->log_count;
 
     while (low < high) {
         size_t middle = low + (high - low) / 2;
 
-        if (platter->log[middle].zxid <= zxid) {
+        if (model->log[middle].zxid <= zxid) {
             low = middle + 1;
         } else {
             high = middle;
@@ -475,26 +472,26 @@ static size_t first_behind(const struct platter *platter, zxid_t zxid)
     return low;
 }
 
-static void read_log(struct platter *platter, const struct store_op *op,
+static void read_log(struct disk_model *model, const struct store_op *op,
                      struct store_result *result)
 {
     struct buf list = {0};
-    size_t i = first_behind(platter, op->zxid);
+    size_t i = first_behind(model, op->zxid);
 
-    if (op->zxid < platter->floor) {
+    if (op->zxid < model->floor) {
         result->err = ERR_NOT_FOUND;
         return;
     }
-    for (; i < platter->log_count; i++) {
-        struct slice payload = blob_bytes(platter->log[i].payload);
+    for (; i < model->log_count; i++) {
+        struct slice payload = blob_bytes(model->log[i].payload);
 
         if (list.len > 0 && list.len + payload.len > op->size_max) {
             break;
         }
-        record_put_log(&list, platter->log[i].zxid, payload);
-        result->zxid = platter->log[i].zxid;
+        record_put_log(&list, model->log[i].zxid, payload);
+        result->zxid = model->log[i].zxid;
     }
-    result->last = i == platter->log_count;
+    result->last = i == model->log_count;
     result->payload = blob_copy(buf_bytes(&list));
     buf_finish(&list);
 }
@@ -508,7 +505,7 @@ static int by_key(const void *a, const void *b)
 }
 
 /* What the checkpoint is now, whatever comes later. */
-static struct reader *open_reader(struct platter *platter,
+static struct reader *open_reader(struct disk_model *model,
                                   const struct store_op *op)
 {
     size_t count, at = 0;
@@ -516,7 +513,7 @@ static struct reader *open_reader(struct platter *platter,
     struct reader *reader = NULL;
 
     for (size_t i = 0; i < READERS_MAX; i++) {
-        struct reader *each = &platter->readers[i];
+        struct reader *each = &model->readers[i];
 
         if (each->open && each->owner == op->owner &&
             each->id == op->reader_id) {
@@ -525,16 +522,16 @@ static struct reader *open_reader(struct platter *platter,
         reader = !each->open && reader == NULL ? each : reader;
     }
     CHECK(reader != NULL);
-    flush(platter);
-    count = map_count(platter->records);
+    flush(model);
+    count = map_count(model->records);
     reader->open = true;
     reader->owner = op->owner;
     reader->id = op->reader_id;
-    reader->zxid = platter->checkpoint;
+    reader->zxid = model->checkpoint;
     reader->at = 0;
     sorted = MEM_ARRAY(struct record *, count);
-    for (struct map_link *link = map_first(platter->records); link != NULL;
-         link = map_next(platter->records, link)) {
+    for (struct map_link *link = map_first(model->records); link != NULL;
+         link = map_next(model->records, link)) {
         sorted[at++] = MAP_ENTRY(link, struct record, link);
     }
     qsort(sorted, count, sizeof(sorted[0]), by_key);
@@ -545,11 +542,11 @@ static struct reader *open_reader(struct platter *platter,
     return reader;
 }
 
-static void close_reader(struct platter *platter, enum store_owner owner,
+static void close_reader(struct disk_model *model, enum store_owner owner,
                          uint64_t id)
 {
     for (size_t i = 0; i < READERS_MAX; i++) {
-        struct reader *reader = &platter->readers[i];
+        struct reader *reader = &model->readers[i];
 
         if (reader->open && reader->owner == owner && reader->id == id) {
             buf_finish(&reader->list);
@@ -558,7 +555,7 @@ static void close_reader(struct platter *platter, enum store_owner owner,
     }
 }
 
-static void read_snap(struct platter *platter, const struct store_op *op,
+static void read_snap(struct disk_model *model, const struct store_op *op,
                       struct store_result *result)
 {
     struct reader *reader;
@@ -567,12 +564,12 @@ static void read_snap(struct platter *platter, const struct store_op *op,
     size_t begin;
 
     result->zxid = 0;
-    if (platter->checkpoint == 0 && platter->changed == 0) {
+    if (model->checkpoint == 0 && model->changed == 0) {
         result->last = true;
         result->payload = blob_copy((struct slice){NULL, 0});
         return;
     }
-    reader = open_reader(platter, op);
+    reader = open_reader(model, op);
     begin = reader->at;
     left = slice_after(buf_bytes(&reader->list), begin);
     while (reader->at - begin < op->size_max &&
@@ -584,63 +581,63 @@ static void read_snap(struct platter *platter, const struct store_op *op,
     result->payload =
         blob_copy(slice_make(reader->list.data + begin, reader->at - begin));
     if (result->last) {
-        close_reader(platter, op->owner, op->reader_id);
+        close_reader(model, op->owner, op->reader_id);
     }
 }
 
-const char *platter_do(struct platter *platter, const struct store_op *op,
-                       struct store_result *result)
+const char *disk_model_do(struct disk_model *model, const struct store_op *op,
+                          struct store_result *result)
 {
     const char *why = NULL;
 
     switch (op->type) {
         case STORE_EPOCHS:
-            platter->epoch_accepted = op->epoch_accepted;
-            platter->epoch_current = op->epoch_current;
-            memcpy(platter->cluster_id, op->cluster_id,
-                   sizeof(platter->cluster_id));
+            model->epoch_accepted = op->epoch_accepted;
+            model->epoch_current = op->epoch_current;
+            memcpy(model->cluster_id, op->cluster_id,
+                   sizeof(model->cluster_id));
             break;
         case STORE_APPEND:
-            why = append(platter, op);
+            why = append(model, op);
             break;
         case STORE_TRUNCATE:
-            result->err = truncate_log(platter, op->zxid);
+            result->err = truncate_log(model, op->zxid);
             if (result->err != 0) {
                 why = "truncation below the log's beginning";
             }
             break;
         case STORE_PURGE:
-            purge(platter, op->zxid);
-            result->zxid = platter->floor;
+            purge(model, op->zxid);
+            result->zxid = model->floor;
             break;
         case STORE_CHECKPOINT:
-            result->err = write_checkpoint(platter, op);
+            result->err = write_checkpoint(model, op);
             break;
         case STORE_SNAP_BEGIN:
-            records_destroy(platter->staging);
-            platter->staging = records_create();
+            records_destroy(model->staging);
+            model->staging = records_create();
             break;
         case STORE_SNAP_CHUNK: {
             zxid_t marker = 0;
 
-            result->err = platter->staging == NULL
+            result->err = model->staging == NULL
                               ? ERR_NOT_FOUND
-                              : records_put(platter->staging,
+                              : records_put(model->staging,
                                             blob_bytes(op->payload), &marker);
             break;
         }
         case STORE_SNAP_END:
-            result->err = stage_end(platter, op->zxid);
-            result->members = kept_members(platter);
+            result->err = stage_end(model, op->zxid);
+            result->members = kept_members(model);
             break;
         case STORE_READ_LOG:
-            read_log(platter, op, result);
+            read_log(model, op, result);
             break;
         case STORE_READ_SNAP:
-            read_snap(platter, op, result);
+            read_snap(model, op, result);
             break;
         case STORE_READ_CLOSE:
-            close_reader(platter, op->owner, op->reader_id);
+            close_reader(model, op->owner, op->reader_id);
             break;
     }
     return why;
@@ -648,17 +645,17 @@ const char *platter_do(struct platter *platter, const struct store_op *op,
 
 /* ---- what tests break */
 
-size_t platter_log_count(const struct platter *platter)
+size_t disk_model_log_count(const struct disk_model *model)
 {
-    return platter->log_count - platter->log_first;
+    return model->log_count - model->log_first;
 }
 
-void platter_lose_logged(struct platter *platter)
+void disk_model_lose_logged(struct disk_model *model)
 {
     struct log_record *last;
 
-    CHECK(platter_log_count(platter) >= 2);
-    last = &platter->log[--platter->log_count];
+    CHECK(disk_model_log_count(model) >= 2);
+    last = &model->log[--model->log_count];
     blob_unref(last[-1].payload);
     last[-1] = *last;
 }
@@ -669,21 +666,21 @@ static struct slice record_key(const char *path, struct buf *key)
     return buf_bytes(key);
 }
 
-void platter_lose_record(struct platter *platter, const char *path)
+void disk_model_lose_record(struct disk_model *model, const char *path)
 {
     struct buf key = {0};
-    size_t count = map_count(platter->records);
+    size_t count = map_count(model->records);
 
-    record_remove(platter->records, record_key(path, &key));
-    CHECK(map_count(platter->records) == count - 1);
+    record_remove(model->records, record_key(path, &key));
+    CHECK(map_count(model->records) == count - 1);
     buf_finish(&key);
 }
 
-void platter_forge_record(struct platter *platter, const char *path)
+void disk_model_forge_record(struct disk_model *model, const char *path)
 {
     struct buf key = {0}, list = {0};
     struct map_link *link =
-        map_find_bytes(platter->records, record_key(path, &key));
+        map_find_bytes(model->records, record_key(path, &key));
     struct arena *arena = arena_create(1024);
     struct record_entry entry;
     struct znode_record znode;
@@ -696,7 +693,7 @@ void platter_forge_record(struct platter *platter, const char *path)
     CHECK(record_get_znode(&entry, arena, &znode) == 0);
     znode.data = SLICE_LITERAL("forged");
     record_put_znode(&list, &znode);
-    CHECK(records_put(platter->records, buf_bytes(&list), &marker) == 0);
+    CHECK(records_put(model->records, buf_bytes(&list), &marker) == 0);
     buf_finish(&key);
     buf_finish(&list);
     arena_destroy(arena);

@@ -1,0 +1,36 @@
+/* What is on one disk, and what the ops of proto/store_op.h do to it. */
+#ifndef CORRAL_TESTS_DISK_MODEL_H
+#define CORRAL_TESTS_DISK_MODEL_H
+
+#include "proto/store_op.h"
+
+struct disk_model;
+
+/* segment: records of the log that are purged together. */
+struct disk_model *disk_model_create(size_t segment);
+void disk_model_destroy(struct disk_model *model); /* NULL is fine */
+void disk_model_wipe(struct disk_model *model);
+/* Readers, and what was staged, are gone. */
+void disk_model_process_ends(struct disk_model *model);
+/* Borrowed until the next call. */
+const struct durable_state *disk_model_durable(struct disk_model *model);
+uint32_t
+disk_model_epoch(const struct disk_model *model); /* current; 0: blank */
+zxid_t
+disk_model_checkpoint(const struct disk_model *model); /* the durable one */
+/* Does it, and fills in what of the result is not the op's own; payloads in it
+ * are the caller's. What no server may ask is the answer, as text; NULL: fine.
+ */
+const char *disk_model_do(struct disk_model *model, const struct store_op *op,
+                          struct store_result *result);
+
+/* What tests look at and break. */
+size_t disk_model_log_count(const struct disk_model *model);
+/* Loses the record before the last one of the log. */
+void disk_model_lose_logged(struct disk_model *model);
+/* Loses one znode record, as damage would. */
+void disk_model_lose_record(struct disk_model *model, const char *path);
+/* Changes one znode record's data and mends its CRC. */
+void disk_model_forge_record(struct disk_model *model, const char *path);
+
+#endif
