@@ -5,12 +5,13 @@ tests_unit_zab_SOURCES = \
 	tests/support/fake_disk.c tests/support/fake_disk.h \
 	tests/support/lanes.c tests/support/lanes.h \
 	tests/support/disk_model.c tests/support/disk_model.h \
-	tests/unit/zab/alone.c tests/unit/zab/alone.h \
+	tests/unit/zab/fixture.c tests/unit/zab/fixture.h \
+	tests/unit/zab/fixture_disk.c \
+	tests/unit/zab/fixture_leader.c tests/unit/zab/fixture_leader.h \
+	tests/unit/zab/fixture_learner.c tests/unit/zab/fixture_learner.h \
 	tests/unit/zab/net.c tests/unit/zab/net.h \
 	tests/unit/zab/net_effects.c tests/unit/zab/net_internal.h \
 	tests/unit/zab/net_links.c \
-	tests/unit/zab/pupil.c tests/unit/zab/pupil.h \
-	tests/unit/zab/rig.c tests/unit/zab/rig.h \
 	tests/unit/zab/test_barrier.c \
 	tests/unit/zab/test_boot.c \
 	tests/unit/zab/test_discovery.c \

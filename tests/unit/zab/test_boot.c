@@ -1,67 +1,82 @@
 /* Tests of how zab starts from checkpoint and log. */
 #include <criterion/criterion.h>
 
-#include "tests/unit/zab/alone.h"
+#include "tests/unit/zab/fixture.h"
 
 #include "base/err.h"
 
-/* A checkpoint of 5 chunks at 1.4, the log from 1.3 to 2.3, 2.1 known
- * committed. */
-static void fill_disk(struct alone *alone)
+static const zxid_t full_log[] = {Z(1, 3), Z(1, 4), Z(1, 5), Z(1, 6),
+                                  Z(2, 1), Z(2, 2), Z(2, 3)};
+
+/* Prepares a disk in epoch 2 with the given log and a checkpoint at 1.4. The
+ * log is known to be committed up to 2.1. */
+static void fill_disk_with(struct fixture *f, const zxid_t *log, size_t count,
+                           unsigned chunks)
 {
-    alone_init(alone);
-    alone->epoch_accepted = 2;
-    alone->epoch_current = 2;
-    alone->cluster_id[0] = 9;
-    alone->checkpoint = zxid_make(1, 4);
-    alone->checkpoint_chunks = 5;
-    alone->committed = zxid_make(2, 1);
-    for (uint32_t i = 3; i <= 6; i++) {
-        alone_add_log(alone, zxid_make(1, i));
+    fixture_init_standalone(f);
+    f->durable.cluster_id[0] = 9;
+    fixture_set_epochs(f, 2, 2);
+    fixture_set_checkpoint(f, Z(1, 4), chunks, FIXTURE_CHUNK_SIZE);
+    for (size_t i = 0; i < count; i++) {
+        fixture_append(f, log[i]);
     }
-    for (uint32_t i = 1; i <= 3; i++) {
-        alone_add_log(alone, zxid_make(2, i));
-    }
+    f->durable.zxid_committed = Z(2, 1);
+}
+
+static void fill_disk(struct fixture *f)
+{
+    fill_disk_with(f, full_log, 7, 5);
+}
+
+/* Changes the epochs on a prepared disk and keeps its committed zxid. */
+static void change_epochs(struct fixture *f, uint32_t accepted,
+                          uint32_t current)
+{
+    zxid_t committed = f->durable.zxid_committed;
+
+    fixture_set_epochs(f, accepted, current);
+    f->durable.zxid_committed = committed;
 }
 
 /* What is known committed is delivered before the election, the rest when the
  * epoch is taken up; nothing is proposed before all of it is delivered. */
 Test(zab_boot, tree_then_committed_log_then_election_then_the_rest)
 {
-    struct alone alone;
+    struct fixture f;
 
-    fill_disk(&alone);
-    alone.log_chunk = 2;
-    alone_start(&alone);
-    alone_tick(&alone);
-    while (!alone.tree_whole) {
-        cr_assert_eq(alone.writes_count, 0);
-        cr_assert_leq(alone.reads_count, 2);
-        alone_read(&alone);
+    fill_disk(&f);
+    f.records_per_read = 2;
+    fixture_create(&f);
+    fixture_tick(&f, 1);
+    while (f.tree_loads == 0) {
+        cr_assert_eq(fixture_pending_writes(&f), 0);
+        cr_assert_leq(fixture_pending_reads(&f), 2);
+        fixture_read(&f);
     }
-    cr_assert_eq(alone.closes, 1); /* a chunk had been asked ahead */
-    cr_assert_eq(zab_committed(alone.zab), zxid_make(2, 1));
-    while (alone.reads_count > 0) {
-        cr_assert_eq(alone.writes_count, 0);
-        alone_read(&alone);
+    cr_assert_eq(fixture_op_count(&f, STORE_READ_CLOSE),
+                 1); /* a chunk had been asked ahead */
+    cr_assert_eq(zab_committed(f.zab), zxid_make(2, 1));
+    while (fixture_pending_reads(&f) > 0) {
+        cr_assert_eq(fixture_pending_writes(&f), 0);
+        fixture_read(&f);
     }
-    cr_assert_eq(alone.delivered, zxid_make(2, 1));
-    alone_store(&alone, 1);
-    cr_assert_eq(alone.delivered, zxid_make(2, 1));
-    alone_store(&alone, 1);
-    cr_assert_eq(zab_role(alone.zab), ZAB_LEADING);
-    cr_assert_not(zab_can_propose(alone.zab));
-    alone_barrier(&alone, 1);
-    cr_assert_eq(zab_epoch(alone.zab), 3);
-    alone_settle(&alone);
-    cr_assert_eq(alone.delivered, zxid_make(2, 3));
-    cr_assert(zab_can_propose(alone.zab));
-    cr_assert_eq(zab_next_zxid(alone.zab), zxid_make(3, 1));
+    cr_assert_eq(f.delivered, zxid_make(2, 1));
+    fixture_write(&f, 1);
+    cr_assert_eq(f.delivered, zxid_make(2, 1));
+    fixture_write(&f, 1);
+    cr_assert_eq(zab_role(f.zab), ZAB_LEADING);
+    cr_assert_not(zab_can_propose(f.zab));
+    fixture_barrier(&f, 1);
+    cr_assert_eq(zab_epoch(f.zab), 3);
+    fixture_settle(&f);
+    cr_assert_eq(f.delivered, zxid_make(2, 3));
+    cr_assert(zab_can_propose(f.zab));
+    cr_assert_eq(zab_next_zxid(f.zab), zxid_make(3, 1));
     /* The barrier's place is behind the whole log. */
-    cr_assert_eq(alone.events_count, 6);
-    cr_assert(alone.events[5].is_barrier);
-    cr_assert_eq(alone.cluster_id[0], 9);
-    alone_finish(&alone);
+    cr_assert_eq(fixture_completions(&f), 6);
+    cr_assert(fixture_completion(&f, 5)->type == ZAB_BARRIER_DONE);
+    cr_assert_eq(disk_model_durable(f.disk)->cluster_id[0], 9);
+    fixture_finish(&f);
 }
 
 /* However the log is cut into chunks, and whatever was known committed. */
@@ -69,150 +84,150 @@ Test(zab_boot, every_chunk_size_and_committed_zxid)
 {
     for (size_t chunk = 1; chunk <= 8; chunk++) {
         for (size_t known = 0; known <= 7; known++) {
-            struct alone alone;
+            struct fixture f;
 
-            fill_disk(&alone);
-            alone.log_chunk = chunk;
-            alone.committed = known == 7 ? 0 : alone.log[known].zxid;
-            alone.checkpoint_chunks = 1 + known % 4;
-            alone_serve(&alone);
-            cr_assert_eq(alone.delivered, zxid_make(2, 3));
-            cr_assert_eq(alone.events_count, 5);
-            alone_finish(&alone);
+            fill_disk_with(&f, full_log, 7, (unsigned)(1 + known % 4));
+            f.records_per_read = chunk;
+            f.durable.zxid_committed = known == 7 ? 0 : full_log[known];
+            fixture_serve(&f);
+            cr_assert_eq(f.delivered, zxid_make(2, 3));
+            cr_assert_eq(fixture_completions(&f), 5);
+            fixture_finish(&f);
         }
     }
 }
 
 Test(zab_boot, a_checkpoint_without_a_log)
 {
-    struct alone alone;
+    struct fixture f;
 
-    fill_disk(&alone);
-    alone.log_count = 0;
-    alone.committed = alone.checkpoint;
-    alone_serve(&alone);
-    cr_assert_eq(alone.delivered, zxid_make(1, 4));
-    cr_assert_eq(alone.events_count, 0);
-    alone_finish(&alone);
+    fill_disk_with(&f, NULL, 0, 5);
+    f.durable.zxid_committed = f.durable.zxid_checkpoint;
+    fixture_serve(&f);
+    cr_assert_eq(f.delivered, zxid_make(1, 4));
+    cr_assert_eq(fixture_completions(&f), 0);
+    fixture_finish(&f);
 }
 
 /* A batch header may name what was torn off behind it. */
 Test(zab_boot, committed_behind_the_torn_end_is_cut_to_it)
 {
-    struct alone alone;
+    struct fixture f;
 
-    fill_disk(&alone);
-    alone.committed = zxid_make(2, 9);
-    alone_serve(&alone);
-    cr_assert_eq(alone.delivered, zxid_make(2, 3));
-    alone_finish(&alone);
+    fill_disk(&f);
+    f.durable.zxid_committed = zxid_make(2, 9);
+    fixture_serve(&f);
+    cr_assert_eq(f.delivered, zxid_make(2, 3));
+    fixture_finish(&f);
 }
 
 Test(zab_boot, epoch_accepted_without_being_taken_up_is_not_used_again)
 {
-    struct alone alone;
+    struct fixture f;
 
-    fill_disk(&alone);
-    alone.epoch_accepted = 7;
-    alone_serve(&alone);
-    cr_assert_eq(zab_epoch(alone.zab), 8);
-    alone_finish(&alone);
+    fill_disk(&f);
+    change_epochs(&f, 7, 2);
+    fixture_serve(&f);
+    cr_assert_eq(zab_epoch(f.zab), 8);
+    fixture_finish(&f);
 }
 
-static void boot_to_end(struct alone *alone, const char *why)
+/* Starts a server that must fail for the given reason, and frees the fixture.
+ * Returns true if the server reported corruption. */
+static bool boot_to_end(struct fixture *f, const char *why)
 {
-    alone_start(alone);
-    alone_tick(alone);
-    for (unsigned i = 0; i < 100 && !alone->ended; i++) {
-        cr_assert(alone->reads_count + alone->writes_count > 0);
-        if (alone->reads_count > 0) {
-            alone_read(alone);
+    bool corrupt;
+
+    fixture_create(f);
+    fixture_tick(f, 1);
+    for (unsigned i = 0; i < 100 && f->fatal_reason == NULL; i++) {
+        cr_assert(fixture_pending_reads(f) + fixture_pending_writes(f) > 0);
+        if (fixture_pending_reads(f) > 0) {
+            fixture_read(f);
         } else {
-            alone_store(alone, 1);
+            fixture_write(f, 1);
         }
     }
-    cr_assert_str_eq(alone->why, why);
+    cr_assert_str_eq(f->fatal_reason, why);
+    corrupt = f->corrupt;
     /* Nothing more comes of it. */
-    buf_clear(&alone->trace);
-    alone_tick(alone);
-    alone_expect(alone, "> tick\n");
-    cr_assert_not(zab_can_propose(alone->zab));
-    alone_finish(alone);
+    buf_clear(&f->trace);
+    fixture_tick(f, 1);
+    fixture_expect_trace(f, "> tick\n");
+    cr_assert_not(zab_can_propose(f->zab));
+    fixture_finish(f);
+    return corrupt;
 }
 
-static void boot_to_damage(struct alone *alone, const char *why)
+static void boot_to_damage(struct fixture *f, const char *why)
 {
-    boot_to_end(alone, why);
-    cr_assert(alone->damaged);
+    cr_assert(boot_to_end(f, why));
 }
 
 Test(zab_boot, a_gap_in_the_log_is_damage)
 {
-    struct alone alone;
+    static const zxid_t gap_at_new_epoch[] = {Z(1, 3), Z(1, 4), Z(1, 5),
+                                              Z(1, 6), Z(2, 2), Z(2, 3)};
+    static const zxid_t gap_after_checkpoint[] = {Z(1, 6), Z(2, 1)};
+    struct fixture f;
 
-    fill_disk(&alone);
-    alone.log[4].zxid = zxid_make(2, 2);
-    boot_to_damage(&alone, "the log has a gap");
-    fill_disk(&alone);
-    alone.log[0].zxid = zxid_make(1, 6);
-    alone.log[1].zxid = zxid_make(2, 1);
-    alone.log_count = 2;
-    boot_to_damage(&alone, "the log has a gap");
+    fill_disk_with(&f, gap_at_new_epoch, 6, 5);
+    boot_to_damage(&f, "the log has a gap");
+    fill_disk_with(&f, gap_after_checkpoint, 2, 5);
+    boot_to_damage(&f, "the log has a gap");
 }
 
 Test(zab_boot, a_log_that_misses_what_is_committed_is_damage)
 {
-    struct alone alone;
+    struct fixture f;
 
-    fill_disk(&alone);
-    alone.committed = zxid_make(1, 9);
-    boot_to_damage(&alone, "the log lacks committed records");
+    fill_disk(&f);
+    f.durable.zxid_committed = zxid_make(1, 9);
+    boot_to_damage(&f, "the log lacks committed records");
 }
 
 /* What it promised is not known: as one that recovers it would be asked for
  * that too soon. */
 Test(zab_boot, a_log_later_than_the_state_files_is_the_end)
 {
-    struct alone alone;
+    struct fixture f;
 
-    fill_disk(&alone);
-    alone.epoch_accepted = 1;
-    alone.epoch_current = 1;
-    boot_to_end(&alone, "the log is of a later epoch than the state files");
-    cr_assert_not(alone.damaged);
+    fill_disk(&f);
+    change_epochs(&f, 1, 1);
+    cr_assert_not(
+        boot_to_end(&f, "the log is of a later epoch than the state files"));
 }
 
 Test(zab_boot, the_last_epoch_is_the_end)
 {
-    struct alone alone;
+    struct fixture f;
 
-    fill_disk(&alone);
-    alone.epoch_accepted = UINT32_MAX;
-    boot_to_end(&alone, "no epoch is left");
-    cr_assert_not(alone.damaged);
+    fill_disk(&f);
+    change_epochs(&f, UINT32_MAX, 2);
+    cr_assert_not(boot_to_end(&f, "no epoch is left"));
 }
 
 /* What the disk says in answer to the first read. */
 static void boot_with_answer(struct store_result answer, const char *why,
                              bool damage)
 {
-    struct alone alone;
+    struct fixture f;
     struct zab_effects effects = {0};
 
-    fill_disk(&alone);
-    alone_start(&alone);
-    alone_tick(&alone);
+    fill_disk(&f);
+    fixture_create(&f);
+    fixture_tick(&f, 1);
     if (answer.type == STORE_READ_LOG) {
-        while (!alone.tree_whole) {
-            alone_read(&alone);
+        while (f.tree_loads == 0) {
+            fixture_read(&f);
         }
-        while (alone.reads[0].type != STORE_READ_LOG) {
-            alone_read(&alone);
+        while (fixture_next_read(&f)->type != STORE_READ_LOG) {
+            fixture_read(&f);
         }
     }
-    answer.seq = alone.reads[0].seq;
-    answer.reader_id = alone.reads[0].reader_id;
-    zab_step(alone.zab,
+    answer.seq = fixture_next_read(&f)->seq;
+    answer.reader_id = fixture_next_read(&f)->reader_id;
+    zab_step(f.zab,
              &(struct zab_input){.type = ZAB_IN_RESULT, .result = &answer},
              &effects);
     cr_assert_eq(effects.count, 1);
@@ -221,7 +236,7 @@ static void boot_with_answer(struct store_result answer, const char *why,
     cr_assert_eq(effects.items[0].damage, damage);
     free(effects.items);
     blob_unref(answer.payload);
-    alone_finish(&alone);
+    fixture_finish(&f);
 }
 
 Test(zab_boot, answers_of_the_disk_that_cannot_be)

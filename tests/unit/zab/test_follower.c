@@ -1,65 +1,58 @@
 /* Tests of a follower: proposals, ACKs, commits. */
 #include <criterion/criterion.h>
 
-#include "tests/unit/zab/pupil.h"
+#include "tests/unit/zab/fixture_learner.h"
 
-#define Z(epoch, counter) ((zxid_t)(epoch) << 32 | (counter))
-
-static struct pupil pupil;
-static struct pupil *const p = &pupil;
+static struct fixture fixture;
+static struct fixture *const f = &fixture;
 
 static void begin(void)
 {
-    pupil_init(p, 0);
-    pupil_follows(p, 5);
+    fixture_init_follower(f, 0);
+    run_to_following(f, 5);
 }
 
 Test(zab_follower, a_proposal_is_acknowledged_when_it_is_stored)
 {
     begin();
-    pupil_propose(p, PEER_PROPOSE, 5, Z(5, 1), 1);
-    cr_assert_eq(pupil_asked(p, STORE_APPEND)->zxid, Z(5, 1));
-    cr_assert_null(pupil_sent(p, PEER_ACK));
-    pupil_disk(p);
-    cr_assert_eq(pupil_sent(p, PEER_ACK)->zxid, Z(5, 1));
-    cr_assert_eq(pupil_sent(p, PEER_ACK)->epoch, 5);
-    pupil_finish(p);
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 1);
+    cr_assert_eq(fixture_op(f, STORE_APPEND)->zxid, Z(5, 1));
+    cr_assert_null(fixture_message(f, PEER_ACK));
+    fixture_disk_step(f);
+    cr_assert_eq(fixture_message(f, PEER_ACK)->zxid, Z(5, 1));
+    cr_assert_eq(fixture_message(f, PEER_ACK)->epoch, 5);
+    fixture_finish(f);
 }
 
 Test(zab_follower, one_ack_stands_for_all_before_it)
 {
     begin();
-    pupil_propose(p, PEER_PROPOSE, 5, Z(5, 1), 3);
-    pupil_propose(p, PEER_PROPOSE, 5, Z(5, 4), 1);
-    while (fake_disk_waiting(p->disk) > 1) {
-        struct store_result result;
-
-        cr_assert(fake_disk_next(p->disk, &result));
-    }
-    pupil_disk(p);
-    cr_assert_eq(pupil_sent_count(p, PEER_ACK), 1);
-    cr_assert_eq(pupil_sent(p, PEER_ACK)->zxid, Z(5, 4));
-    pupil_finish(p);
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 3);
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 4), 1);
+    fixture_write(f, fixture_pending_writes(f));
+    cr_assert_eq(fixture_sent_count(f, PEER_ACK, 0), 1);
+    cr_assert_eq(fixture_message(f, PEER_ACK)->zxid, Z(5, 4));
+    fixture_finish(f);
 }
 
 Test(zab_follower, an_append_only_sends_an_ack_unless_a_commit_waits_for_it)
 {
     struct peer_msg ack;
 
-    pupil_init(p, 0);
-    pupil_takes_up(p, 5);
-    cr_assert_not(zab_only_acks_appends(p->zab, &ack));
-    pupil_finish(p);
+    fixture_init_follower(f, 0);
+    run_to_ack_new_leader(f, 5);
+    cr_assert_not(zab_only_acks_appends(f->zab, &ack));
+    fixture_finish(f);
     begin();
-    pupil_propose(p, PEER_PROPOSE, 5, Z(5, 1), 1);
-    cr_assert(zab_only_acks_appends(p->zab, &ack));
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 1);
+    cr_assert(zab_only_acks_appends(f->zab, &ack));
     cr_assert_eq(ack.type, PEER_ACK);
     cr_assert_eq(ack.epoch, 5);
-    pupil_say(p, PEER_COMMIT, 5, Z(5, 1));
-    cr_assert_not(zab_only_acks_appends(p->zab, &ack));
-    pupil_disk(p);
-    cr_assert(zab_only_acks_appends(p->zab, &ack));
-    pupil_finish(p);
+    leader_sends_type(f, PEER_COMMIT, 5, Z(5, 1));
+    cr_assert_not(zab_only_acks_appends(f->zab, &ack));
+    fixture_disk_step(f);
+    cr_assert(zab_only_acks_appends(f->zab, &ack));
+    fixture_finish(f);
 }
 
 Test(zab_follower, a_hole_breaks_the_link)
@@ -68,33 +61,33 @@ Test(zab_follower, a_hole_breaks_the_link)
 
     for (size_t i = 0; i < 5; i++) {
         begin();
-        pupil_propose(p, PEER_PROPOSE, 5, Z(5, 1), 2);
-        pupil_forget(p);
-        pupil_propose(p, PEER_PROPOSE, 5, wrong[i], 1);
-        pupil_expect_dropped(p, "a proposal does not follow the one before");
-        cr_assert_eq(pupil_asked_count(p, STORE_APPEND), 0);
-        pupil_finish(p);
+        leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 2);
+        fixture_clear(f);
+        leader_sends_records(f, PEER_PROPOSE, 5, wrong[i], 1);
+        fixture_expect_dropped(f, "a proposal does not follow the one before");
+        cr_assert_eq(fixture_op_count(f, STORE_APPEND), 0);
+        fixture_finish(f);
     }
 }
 
 Test(zab_follower, a_proposal_without_payload_breaks_the_link)
 {
     begin();
-    pupil_propose(p, PEER_PROPOSE, 5, Z(5, 1), 0);
-    pupil_expect_dropped(p, "PROPOSE without records");
-    pupil_finish(p);
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 0);
+    fixture_expect_dropped(f, "PROPOSE without records");
+    fixture_finish(f);
 }
 
 Test(zab_follower, delivers_what_is_committed_and_stored)
 {
     begin();
-    pupil_propose(p, PEER_PROPOSE, 5, Z(5, 1), 3);
-    pupil_settle(p);
-    pupil_say(p, PEER_COMMIT, 5, Z(5, 2));
-    cr_assert_eq(p->delivered, Z(5, 2));
-    pupil_say(p, PEER_COMMIT, 5, Z(5, 3));
-    cr_assert_eq(p->delivered, Z(5, 3));
-    pupil_finish(p);
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 3);
+    fixture_settle(f);
+    leader_sends_type(f, PEER_COMMIT, 5, Z(5, 2));
+    cr_assert_eq(f->delivered, Z(5, 2));
+    leader_sends_type(f, PEER_COMMIT, 5, Z(5, 3));
+    cr_assert_eq(f->delivered, Z(5, 3));
+    fixture_finish(f);
 }
 
 /* A quorum without us has it: so much the better, but a checkpoint must never
@@ -102,15 +95,15 @@ Test(zab_follower, delivers_what_is_committed_and_stored)
 Test(zab_follower, a_commit_ahead_of_its_disk_waits_for_it)
 {
     begin();
-    pupil_propose(p, PEER_PROPOSE, 5, Z(5, 1), 2);
-    pupil_say(p, PEER_COMMIT, 5, Z(5, 2));
-    cr_assert_eq(p->delivered, 0);
-    cr_assert_eq(zab_marks(p->zab)[ZAB_MARK_COMMITTED_AHEAD], 1);
-    pupil_disk(p);
-    cr_assert_eq(p->delivered, Z(5, 1));
-    pupil_disk(p);
-    cr_assert_eq(p->delivered, Z(5, 2));
-    pupil_finish(p);
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 2);
+    leader_sends_type(f, PEER_COMMIT, 5, Z(5, 2));
+    cr_assert_eq(f->delivered, 0);
+    cr_assert_eq(zab_marks(f->zab)[ZAB_MARK_COMMITTED_AHEAD], 1);
+    fixture_disk_step(f);
+    cr_assert_eq(f->delivered, Z(5, 1));
+    fixture_disk_step(f);
+    cr_assert_eq(f->delivered, Z(5, 2));
+    fixture_finish(f);
 }
 
 /* The log goes from 5.2 to 6.1: there is no place for it. */
@@ -119,112 +112,112 @@ Test(zab_follower, a_commit_of_what_was_not_sent_breaks_the_link)
     static const zxid_t wrong[] = {Z(5, 3), Z(5, 9), Z(6, 0), Z(6, 2)};
 
     for (size_t i = 0; i < 4; i++) {
-        pupil_init(p, 0);
-        pupil_syncs(p, 6);
-        pupil_propose(p, PEER_PROPOSE, 6, Z(5, 1), 2);
-        pupil_propose(p, PEER_PROPOSE, 6, Z(6, 1), 1);
-        pupil_say(p, PEER_NEW_LEADER, 6, Z(6, 1));
-        pupil_settle(p);
-        pupil_say(p, PEER_UP_TO_DATE, 6, Z(5, 1));
-        cr_assert_eq(p->delivered, Z(5, 1));
-        pupil_say(p, PEER_COMMIT, 6, wrong[i]);
-        pupil_expect_dropped(p, "COMMIT of records that it has not sent");
-        cr_assert_eq(p->delivered, Z(5, 1));
-        cr_assert_eq(zab_committed(p->zab), Z(5, 1));
-        pupil_finish(p);
+        fixture_init_follower(f, 0);
+        run_to_sync(f, 6);
+        leader_sends_records(f, PEER_PROPOSE, 6, Z(5, 1), 2);
+        leader_sends_records(f, PEER_PROPOSE, 6, Z(6, 1), 1);
+        leader_sends_type(f, PEER_NEW_LEADER, 6, Z(6, 1));
+        fixture_settle(f);
+        leader_sends_type(f, PEER_UP_TO_DATE, 6, Z(5, 1));
+        cr_assert_eq(f->delivered, Z(5, 1));
+        leader_sends_type(f, PEER_COMMIT, 6, wrong[i]);
+        fixture_expect_dropped(f, "COMMIT of records that it has not sent");
+        cr_assert_eq(f->delivered, Z(5, 1));
+        cr_assert_eq(zab_committed(f->zab), Z(5, 1));
+        fixture_finish(f);
     }
 }
 
 Test(zab_follower, an_older_commit_says_nothing_new)
 {
     begin();
-    pupil_propose(p, PEER_PROPOSE, 5, Z(5, 1), 2);
-    pupil_settle(p);
-    pupil_say(p, PEER_COMMIT, 5, Z(5, 2));
-    pupil_say(p, PEER_COMMIT, 5, Z(5, 1));
-    cr_assert_eq(zab_committed(p->zab), Z(5, 2));
-    cr_assert(pupil_is(p, "following"));
-    pupil_finish(p);
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 2);
+    fixture_settle(f);
+    leader_sends_type(f, PEER_COMMIT, 5, Z(5, 2));
+    leader_sends_type(f, PEER_COMMIT, 5, Z(5, 1));
+    cr_assert_eq(zab_committed(f->zab), Z(5, 2));
+    cr_assert(fixture_in_phase(f, "following"));
+    fixture_finish(f);
 }
 
 Test(zab_follower, a_commit_of_a_later_epoch_breaks_the_link)
 {
     begin();
-    pupil_say(p, PEER_COMMIT, 5, Z(6, 1));
-    pupil_expect_dropped(p, "unexpected COMMIT");
-    pupil_finish(p);
+    leader_sends_type(f, PEER_COMMIT, 5, Z(6, 1));
+    fixture_expect_dropped(f, "unexpected COMMIT");
+    fixture_finish(f);
 }
 
 /* ZOOKEEPER-4394: every position of proposals and commits around NEW_LEADER
  * and UP_TO_DATE. */
 Test(zab_follower, commits_before_up_to_date_are_kept_in_mind)
 {
-    pupil_init(p, 0);
-    pupil_syncs(p, 5);
-    pupil_propose(p, PEER_PROPOSE, 5, Z(4, 1), 1);
-    pupil_say(p, PEER_COMMIT, 5, Z(4, 1));
-    pupil_propose(p, PEER_PROPOSE, 5, Z(4, 2), 1);
-    pupil_say(p, PEER_NEW_LEADER, 5, Z(4, 2));
-    pupil_say(p, PEER_COMMIT, 5, Z(4, 2));
-    pupil_propose(p, PEER_PROPOSE, 5, Z(5, 1), 1);
-    pupil_settle(p);
-    pupil_propose(p, PEER_PROPOSE, 5, Z(5, 2), 1);
-    pupil_say(p, PEER_COMMIT, 5, Z(5, 1));
-    pupil_settle(p);
-    cr_assert_eq(p->delivered, 0);
-    pupil_say(p, PEER_UP_TO_DATE, 5, Z(4, 2));
-    cr_assert_eq(p->delivered, Z(5, 1));
-    cr_assert_eq(zab_role(p->zab), ZAB_FOLLOWING);
-    cr_assert_geq(zab_marks(p->zab)[ZAB_MARK_SYNC_COMMIT_BEFORE_UP_TO_DATE], 3);
-    cr_assert_geq(zab_marks(p->zab)[ZAB_MARK_SYNC_PROPOSE_BEFORE_UP_TO_DATE],
+    fixture_init_follower(f, 0);
+    run_to_sync(f, 5);
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(4, 1), 1);
+    leader_sends_type(f, PEER_COMMIT, 5, Z(4, 1));
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(4, 2), 1);
+    leader_sends_type(f, PEER_NEW_LEADER, 5, Z(4, 2));
+    leader_sends_type(f, PEER_COMMIT, 5, Z(4, 2));
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 1);
+    fixture_settle(f);
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 2), 1);
+    leader_sends_type(f, PEER_COMMIT, 5, Z(5, 1));
+    fixture_settle(f);
+    cr_assert_eq(f->delivered, 0);
+    leader_sends_type(f, PEER_UP_TO_DATE, 5, Z(4, 2));
+    cr_assert_eq(f->delivered, Z(5, 1));
+    cr_assert_eq(zab_role(f->zab), ZAB_FOLLOWING);
+    cr_assert_geq(zab_marks(f->zab)[ZAB_MARK_SYNC_COMMIT_BEFORE_UP_TO_DATE], 3);
+    cr_assert_geq(zab_marks(f->zab)[ZAB_MARK_SYNC_PROPOSE_BEFORE_UP_TO_DATE],
                   2);
-    pupil_finish(p);
+    fixture_finish(f);
 }
 
 /* ZOOKEEPER-4685: they move the leader's window, and count from the taking-up
  * on; the first that counts is ACK_NEW_LEADER's. */
 Test(zab_follower, acks_leave_before_the_epoch_is_taken_up_too)
 {
-    pupil_init(p, 0);
-    pupil_syncs(p, 5);
-    pupil_propose(p, PEER_PROPOSE, 5, Z(4, 1), 1);
-    pupil_settle(p);
-    cr_assert_eq(pupil_sent(p, PEER_ACK)->zxid, Z(4, 1));
-    pupil_forget(p);
-    pupil_say(p, PEER_NEW_LEADER, 5, Z(4, 1));
-    pupil_propose(p, PEER_PROPOSE, 5, Z(5, 1), 1);
-    pupil_settle(p);
-    cr_assert_eq(pupil_sent(p, PEER_ACK_NEW_LEADER)->zxid, Z(4, 1));
-    cr_assert_eq(pupil_sent(p, PEER_ACK)->zxid, Z(5, 1));
-    cr_assert_eq(pupil_sent_count(p, PEER_ACK), 1);
-    pupil_finish(p);
+    fixture_init_follower(f, 0);
+    run_to_sync(f, 5);
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(4, 1), 1);
+    fixture_settle(f);
+    cr_assert_eq(fixture_message(f, PEER_ACK)->zxid, Z(4, 1));
+    fixture_clear(f);
+    leader_sends_type(f, PEER_NEW_LEADER, 5, Z(4, 1));
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 1);
+    fixture_settle(f);
+    cr_assert_eq(fixture_message(f, PEER_ACK_NEW_LEADER)->zxid, Z(4, 1));
+    cr_assert_eq(fixture_message(f, PEER_ACK)->zxid, Z(5, 1));
+    cr_assert_eq(fixture_sent_count(f, PEER_ACK, 0), 1);
+    fixture_finish(f);
 }
 
 Test(zab_follower, an_observer_delivers_what_it_is_informed_of)
 {
-    pupil_init_observer(p);
-    pupil_follows(p, 5);
-    pupil_propose(p, PEER_INFORM, 5, Z(5, 1), 2);
-    cr_assert_eq(p->delivered, 0);
-    pupil_settle(p);
-    cr_assert_eq(p->delivered, Z(5, 2));
-    cr_assert_eq(pupil_sent(p, PEER_ACK)->zxid, Z(5, 2));
-    cr_assert_eq(zab_marks(p->zab)[ZAB_MARK_OBSERVER_INFORMED], 1);
-    pupil_finish(p);
+    fixture_init_observer(f);
+    run_to_following(f, 5);
+    leader_sends_records(f, PEER_INFORM, 5, Z(5, 1), 2);
+    cr_assert_eq(f->delivered, 0);
+    fixture_settle(f);
+    cr_assert_eq(f->delivered, Z(5, 2));
+    cr_assert_eq(fixture_message(f, PEER_ACK)->zxid, Z(5, 2));
+    cr_assert_eq(zab_marks(f->zab)[ZAB_MARK_OBSERVER_INFORMED], 1);
+    fixture_finish(f);
 }
 
 Test(zab_follower, what_is_logged_and_not_committed_is_not_delivered_at_start)
 {
     begin();
-    pupil_propose(p, PEER_PROPOSE, 5, Z(5, 1), 3);
-    pupil_settle(p);
-    pupil_say(p, PEER_COMMIT, 5, Z(5, 1));
-    pupil_propose(p, PEER_PROPOSE, 5, Z(5, 4), 1);
-    pupil_settle(p);
-    pupil_crash(p);
-    p->delivered = 0;
-    pupil_start(p);
-    cr_assert_eq(p->delivered, Z(5, 1));
-    cr_assert_eq(zab_logged(p->zab), Z(5, 4));
-    pupil_finish(p);
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 3);
+    fixture_settle(f);
+    leader_sends_type(f, PEER_COMMIT, 5, Z(5, 1));
+    leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 4), 1);
+    fixture_settle(f);
+    fixture_crash(f);
+    f->delivered = 0;
+    fixture_start_learner(f);
+    cr_assert_eq(f->delivered, Z(5, 1));
+    cr_assert_eq(zab_logged(f->zab), Z(5, 4));
+    fixture_finish(f);
 }

@@ -3,102 +3,101 @@
 #include <criterion/criterion.h>
 
 #include "tests/support/zab_text.h"
-#include "tests/unit/zab/alone.h"
-#include "tests/unit/zab/pupil.h"
+#include "tests/unit/zab/fixture_learner.h"
 
-static struct pupil p;
+static struct fixture f;
 
 static void learner_says(uint64_t id, enum peer_msg_type type)
 {
     struct peer_msg msg = {.type = type, .epoch = 2};
 
-    pupil_input(&p, &(struct zab_input){.type = ZAB_IN_MESSAGE,
-                                        .link = PEER_LINK_LEARNER,
-                                        .peer_id = id,
-                                        .message = &msg});
+    fixture_input(&f, &(struct zab_input){.type = ZAB_IN_MESSAGE,
+                                          .link = PEER_LINK_LEARNER,
+                                          .peer_id = id,
+                                          .message = &msg});
 }
 
 static void expect_nothing(void)
 {
-    cr_assert_eq(p.effects_count, 0);
-    pupil_forget(&p);
+    cr_assert_eq(f.events_count, 0);
+    fixture_clear(&f);
 }
 
 Test(zab_links, what_comes_over_no_link_is_nothing)
 {
-    pupil_init(&p, 3);
-    pupil_forget(&p);
+    fixture_init_follower(&f, 3);
+    fixture_clear(&f);
     learner_says(2, PEER_FOLLOWER_INFO);
     expect_nothing();
-    pupil_say(&p, PEER_NEW_EPOCH, 9, 0);
+    leader_sends_type(&f, PEER_NEW_EPOCH, 9, 0);
     expect_nothing();
-    pupil_link(&p, PEER_LINK_LEARNER, 2, false);
-    pupil_link(&p, PEER_LINK_LEADER, 2, false);
+    fixture_link(&f, PEER_LINK_LEARNER, 2, false);
+    fixture_link(&f, PEER_LINK_LEADER, 2, false);
     expect_nothing();
-    pupil_finish(&p);
+    fixture_finish(&f);
 }
 
 /* Of a dial that was given up, or never made. */
 Test(zab_links, a_link_to_a_leader_that_is_not_ours_is_none)
 {
-    pupil_init(&p, 3);
-    pupil_forget(&p);
-    pupil_link(&p, PEER_LINK_LEADER, PUPIL_LEADER, true);
-    pupil_say(&p, PEER_NEW_EPOCH, 9, 0);
+    fixture_init_follower(&f, 3);
+    fixture_clear(&f);
+    fixture_link(&f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, true);
+    leader_sends_type(&f, PEER_NEW_EPOCH, 9, 0);
     expect_nothing();
-    pupil_dials(&p);
-    pupil_forget(&p);
-    pupil_link(&p, PEER_LINK_LEADER, 2, true);
+    run_to_connect(&f);
+    fixture_clear(&f);
+    fixture_link(&f, PEER_LINK_LEADER, 2, true);
     expect_nothing();
-    cr_assert(pupil_is(&p, "connecting"));
-    pupil_finish(&p);
+    cr_assert(fixture_in_phase(&f, "connecting"));
+    fixture_finish(&f);
 }
 
 Test(zab_links, a_dial_that_comes_to_nothing_is_the_end_of_the_attempt)
 {
-    pupil_init(&p, 3);
-    pupil_dials(&p);
-    pupil_forget(&p);
-    pupil_link(&p, PEER_LINK_LEADER, 2, false); /* another one's */
-    cr_assert(pupil_is(&p, "connecting"));
-    pupil_link(&p, PEER_LINK_LEADER, PUPIL_LEADER, false);
-    pupil_expect_looking(&p);
-    pupil_finish(&p);
+    fixture_init_follower(&f, 3);
+    run_to_connect(&f);
+    fixture_clear(&f);
+    fixture_link(&f, PEER_LINK_LEADER, 2, false); /* another one's */
+    cr_assert(fixture_in_phase(&f, "connecting"));
+    fixture_link(&f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
+    fixture_expect_looking(&f);
+    fixture_finish(&f);
 }
 
 Test(zab_links, up_again_is_another_link)
 {
-    pupil_init(&p, 3);
-    pupil_follows(&p, 3);
-    cr_assert_eq(zab_role(p.zab), ZAB_FOLLOWING);
-    cr_assert(zab_peer_synced(p.zab, PUPIL_LEADER));
-    pupil_link(&p, PEER_LINK_LEADER, PUPIL_LEADER, true);
-    cr_assert_eq(zab_role(p.zab), ZAB_LOOKING);
-    cr_assert_not(zab_peer_synced(p.zab, PUPIL_LEADER));
-    pupil_expect_looking(&p);
+    fixture_init_follower(&f, 3);
+    run_to_following(&f, 3);
+    cr_assert_eq(zab_role(f.zab), ZAB_FOLLOWING);
+    cr_assert(zab_peer_synced(f.zab, FIXTURE_LEADER_ID));
+    fixture_link(&f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, true);
+    cr_assert_eq(zab_role(f.zab), ZAB_LOOKING);
+    cr_assert_not(zab_peer_synced(f.zab, FIXTURE_LEADER_ID));
+    fixture_expect_looking(&f);
     /* And what is still said on either is nothing. */
-    pupil_forget(&p);
-    pupil_say(&p, PEER_PING, 3, 0);
+    fixture_clear(&f);
+    leader_sends_type(&f, PEER_PING, 3, 0);
     expect_nothing();
-    pupil_finish(&p);
+    fixture_finish(&f);
 }
 
 /* The leader that we are to follow does not follow us. */
 Test(zab_links, who_asks_a_follower_is_let_go)
 {
-    pupil_init(&p, 3);
-    pupil_link(&p, PEER_LINK_LEARNER, 2, true);
+    fixture_init_follower(&f, 3);
+    fixture_link(&f, PEER_LINK_LEARNER, 2, true);
     learner_says(2, PEER_FOLLOWER_INFO); /* kept */
-    cr_assert_null(pupil_wanted(&p, ZAB_DROP_PEER));
-    pupil_dials(&p);
-    cr_assert_str_eq(pupil_wanted(&p, ZAB_DROP_PEER)->why,
+    cr_assert_null(fixture_last(&f, ZAB_DROP_PEER));
+    run_to_connect(&f);
+    cr_assert_str_eq(fixture_last(&f, ZAB_DROP_PEER)->why,
                      "we follow another leader");
-    pupil_forget(&p);
-    pupil_link(&p, PEER_LINK_LEARNER, 2, true);
+    fixture_clear(&f);
+    fixture_link(&f, PEER_LINK_LEARNER, 2, true);
     learner_says(2, PEER_FOLLOWER_INFO);
-    cr_assert_str_eq(pupil_wanted(&p, ZAB_DROP_PEER)->why, "we do not lead");
-    cr_assert(pupil_is(&p, "connecting"));
-    pupil_finish(&p);
+    cr_assert_str_eq(fixture_last(&f, ZAB_DROP_PEER)->why, "we do not lead");
+    cr_assert(fixture_in_phase(&f, "connecting"));
+    fixture_finish(&f);
 }
 
 Test(zab_links, what_only_a_leader_is_told_has_no_place_elsewhere)
@@ -108,17 +107,17 @@ Test(zab_links, what_only_a_leader_is_told_has_no_place_elsewhere)
         PEER_ACK,       PEER_PONG,     PEER_PROPOSE,
     };
 
-    pupil_init(&p, 3);
+    fixture_init_follower(&f, 3);
     for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
-        pupil_link(&p, PEER_LINK_LEARNER, 2, true);
-        pupil_forget(&p);
+        fixture_link(&f, PEER_LINK_LEARNER, 2, true);
+        fixture_clear(&f);
         learner_says(2, types[i]);
-        cr_assert_eq(p.effects_count, 1);
-        cr_assert_eq(pupil_wanted(&p, ZAB_DROP_PEER)->link, PEER_LINK_LEARNER);
+        cr_assert_eq(f.events_count, 1);
+        cr_assert_eq(fixture_last(&f, ZAB_DROP_PEER)->link, PEER_LINK_LEARNER);
         learner_says(2, types[i]); /* its link is gone */
-        cr_assert_eq(p.effects_count, 1);
+        cr_assert_eq(f.events_count, 1);
     }
-    pupil_finish(&p);
+    fixture_finish(&f);
 }
 
 /* What replica/ has to say of a link. */
@@ -126,51 +125,51 @@ Test(zab_links, broken_is_dropped_once)
 {
     struct zab_input input = {.type = ZAB_IN_BROKEN,
                               .link = PEER_LINK_LEADER,
-                              .peer_id = PUPIL_LEADER,
+                              .peer_id = FIXTURE_LEADER_ID,
                               .why = "nonsense"};
 
-    pupil_init(&p, 3);
-    pupil_forget(&p);
-    pupil_input(&p, &input);
+    fixture_init_follower(&f, 3);
+    fixture_clear(&f);
+    fixture_input(&f, &input);
     expect_nothing();
-    pupil_follows(&p, 3);
-    pupil_input(&p, &input);
-    pupil_expect_dropped(&p, "nonsense");
-    pupil_expect_looking(&p);
-    pupil_forget(&p);
-    pupil_input(&p, &input);
+    run_to_following(&f, 3);
+    fixture_input(&f, &input);
+    fixture_expect_dropped(&f, "nonsense");
+    fixture_expect_looking(&f);
+    fixture_clear(&f);
+    fixture_input(&f, &input);
     expect_nothing();
-    pupil_finish(&p);
+    fixture_finish(&f);
 }
 
 /* Time alone is no other state, but for what is waited for. */
 Test(zab_links, the_state_hash_is_of_what_matters)
 {
-    struct alone a, b;
+    struct fixture a, b;
     uint64_t before;
 
-    alone_init(&a);
-    alone_init(&b);
-    alone_serve(&a);
+    fixture_init_standalone(&a);
+    fixture_init_standalone(&b);
+    fixture_serve(&a);
     before = zab_state_hash(a.zab);
-    alone_serve(&b);
+    fixture_serve(&b);
     for (unsigned i = 0; i < 10; i++) {
-        alone_barrier(&b, i + 1); /* done at once */
+        fixture_barrier(&b, i + 1); /* done at once */
     }
     cr_assert_eq(before, zab_state_hash(b.zab));
     for (unsigned i = 0; i < 100; i++) {
-        alone_tick(&a);
-        alone_tick(&b);
+        fixture_tick(&a, 1);
+        fixture_tick(&b, 1);
     }
     cr_assert_eq(zab_state_hash(a.zab), zab_state_hash(b.zab));
-    (void)alone_propose(&a, "x");
+    (void)fixture_propose(&a, 1);
     cr_assert_neq(zab_state_hash(a.zab), zab_state_hash(b.zab));
-    (void)alone_propose(&b, "x");
+    (void)fixture_propose(&b, 1);
     cr_assert_eq(zab_state_hash(a.zab), zab_state_hash(b.zab));
-    alone_store(&a, 1);
+    fixture_write(&a, 1);
     cr_assert_neq(zab_state_hash(a.zab), zab_state_hash(b.zab));
-    alone_store(&b, 1);
+    fixture_write(&b, 1);
     cr_assert_eq(zab_state_hash(a.zab), zab_state_hash(b.zab));
-    alone_finish(&a);
-    alone_finish(&b);
+    fixture_finish(&a);
+    fixture_finish(&b);
 }

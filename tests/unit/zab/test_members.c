@@ -2,39 +2,39 @@
  * .. 3.5, the epoch is 4. */
 #include <criterion/criterion.h>
 
-#include "tests/unit/zab/rig.h"
+#include "tests/unit/zab/fixture_leader.h"
 
-static struct rig rig;
+static struct fixture f;
 
 static void lead(unsigned voters, unsigned observers, uint64_t learners)
 {
-    rig_init(&rig, voters, observers);
-    rig.config.members_change = true;
-    rig_had(&rig, 3, 5);
-    rig_lead(&rig, learners);
+    fixture_init_leader(&f, voters, observers);
+    f.config.members_change = true;
+    fixture_add_epoch(&f, 3, 5);
+    fixture_lead(&f, learners);
 }
 
 static void tear_down(void)
 {
-    rig_finish(&rig);
+    fixture_finish(&f);
 }
 
 TestSuite(zab_members, .fini = tear_down);
 
-/* rig_say() with a record of its own, as rig_ask() says none. */
+/* peer_sends() with a record of its own, as peer_follower_info() says none. */
 static void ask(uint64_t id, uint32_t accepted, uint32_t current, uint64_t data)
 {
-    rig_say(&rig, id,
-            &(struct peer_msg){.type = PEER_FOLLOWER_INFO,
-                               .epoch = accepted,
-                               .zxid = rig.durable.zxid_last,
-                               .follower_info.epoch_current = current,
-                               .follower_info.data = data});
+    peer_sends(&f, id,
+               &(struct peer_msg){.type = PEER_FOLLOWER_INFO,
+                                  .epoch = accepted,
+                                  .zxid = f.durable.zxid_last,
+                                  .follower_info.epoch_current = current,
+                                  .follower_info.data = data});
 }
 
 static void join(uint64_t id)
 {
-    rig_link(&rig, id, true);
+    peer_connect(&f, id, true);
     ask(id, 3, 3, 0);
 }
 
@@ -45,20 +45,20 @@ Test(zab_members, joint_needs_a_quorum_of_each_list)
     zxid_t joint;
 
     lead(3, 2, BIT(2) | BIT(3) | BIT(4) | BIT(5));
-    cr_assert(zab_can_change_members(rig.zab));
-    joint = rig_propose_members(&rig, BIT(1) | BIT(2) | BIT(3),
-                                BIT(1) | BIT(4) | BIT(5), 0);
-    cr_assert_not_null(rig_sent(&rig, PEER_PROPOSE, 4));
-    cr_assert_not(zab_can_change_members(rig.zab));
-    rig_store(&rig);
-    rig_ack(&rig, 4, joint);
-    rig_ack(&rig, 5, joint);
-    cr_assert_lt(zab_committed(rig.zab), joint);
-    cr_assert_not(zab_must_end_change(rig.zab));
-    rig_ack(&rig, 2, joint);
-    cr_assert_eq(zab_committed(rig.zab), joint);
-    cr_assert(zab_must_end_change(rig.zab));
-    cr_assert_not(zab_can_change_members(rig.zab));
+    cr_assert(zab_can_change_members(f.zab));
+    joint = fixture_propose_members(&f, BIT(1) | BIT(2) | BIT(3),
+                                    BIT(1) | BIT(4) | BIT(5), 0);
+    cr_assert_not_null(fixture_sent(&f, PEER_PROPOSE, 4));
+    cr_assert_not(zab_can_change_members(f.zab));
+    fixture_write_all(&f);
+    peer_ack(&f, 4, joint);
+    peer_ack(&f, 5, joint);
+    cr_assert_lt(zab_committed(f.zab), joint);
+    cr_assert_not(zab_must_end_change(f.zab));
+    peer_ack(&f, 2, joint);
+    cr_assert_eq(zab_committed(f.zab), joint);
+    cr_assert(zab_must_end_change(f.zab));
+    cr_assert_not(zab_can_change_members(f.zab));
 }
 
 Test(zab_members, final_counts_the_new_ones_alone)
@@ -66,50 +66,50 @@ Test(zab_members, final_counts_the_new_ones_alone)
     zxid_t zxid;
 
     lead(3, 2, BIT(2) | BIT(3) | BIT(4) | BIT(5));
-    zxid = rig_propose_members(&rig, BIT(1) | BIT(2) | BIT(3),
-                               BIT(1) | BIT(4) | BIT(5), 0);
-    rig_store(&rig);
-    rig_ack(&rig, 2, zxid);
-    rig_ack(&rig, 4, zxid);
-    rig_forget(&rig);
-    zxid = rig_propose_members(&rig, 0, BIT(1) | BIT(4) | BIT(5), 0);
-    rig_store(&rig);
-    cr_assert_null(rig_sent(&rig, PEER_PROPOSE, 2));
-    cr_assert_lt(zab_committed(rig.zab), zxid);
-    rig_ack(&rig, 5, zxid);
-    cr_assert_eq(zab_committed(rig.zab), zxid);
+    zxid = fixture_propose_members(&f, BIT(1) | BIT(2) | BIT(3),
+                                   BIT(1) | BIT(4) | BIT(5), 0);
+    fixture_write_all(&f);
+    peer_ack(&f, 2, zxid);
+    peer_ack(&f, 4, zxid);
+    fixture_clear(&f);
+    zxid = fixture_propose_members(&f, 0, BIT(1) | BIT(4) | BIT(5), 0);
+    fixture_write_all(&f);
+    cr_assert_null(fixture_sent(&f, PEER_PROPOSE, 2));
+    cr_assert_lt(zab_committed(f.zab), zxid);
+    peer_ack(&f, 5, zxid);
+    cr_assert_eq(zab_committed(f.zab), zxid);
     /* A removed member gets the record. */
-    cr_assert_not_null(rig_sent(&rig, PEER_INFORM, 2));
-    cr_assert(zab_can_change_members(rig.zab));
-    cr_assert_not(zab_member_named(rig.zab, 1));
-    cr_assert_eq(zab_members(rig.zab).zxid, zxid);
+    cr_assert_not_null(fixture_sent(&f, PEER_INFORM, 2));
+    cr_assert(zab_can_change_members(f.zab));
+    cr_assert_not(zab_member_named(f.zab, 1));
+    cr_assert_eq(zab_members(f.zab).zxid, zxid);
 }
 
 Test(zab_members, a_leader_without_a_vote_commits_that_and_resigns)
 {
     uint64_t old = BIT(1) | BIT(2) | BIT(3), now = BIT(2) | BIT(3);
-    const struct rig_event *resign;
+    const struct fixture_event *resign;
     zxid_t zxid;
 
     lead(3, 0, BIT(2) | BIT(3));
-    zxid = rig_propose_members(&rig, old, now, 0);
-    rig_store(&rig);
-    rig_ack(&rig, 2, zxid);
-    cr_assert_lt(zab_committed(rig.zab), zxid); /* it is not one of two */
-    rig_ack(&rig, 3, zxid);
-    zxid = rig_propose_members(&rig, 0, now, 0);
-    rig_store(&rig);
-    rig_ack(&rig, 2, zxid);
-    cr_assert_lt(zab_committed(rig.zab), zxid);
-    rig_ack(&rig, 3, zxid);
-    resign = rig_sent(&rig, PEER_RESIGN, 2);
+    zxid = fixture_propose_members(&f, old, now, 0);
+    fixture_write_all(&f);
+    peer_ack(&f, 2, zxid);
+    cr_assert_lt(zab_committed(f.zab), zxid); /* it is not one of two */
+    peer_ack(&f, 3, zxid);
+    zxid = fixture_propose_members(&f, 0, now, 0);
+    fixture_write_all(&f);
+    peer_ack(&f, 2, zxid);
+    cr_assert_lt(zab_committed(f.zab), zxid);
+    peer_ack(&f, 3, zxid);
+    resign = fixture_sent(&f, PEER_RESIGN, 2);
     cr_assert_not_null(resign);
     cr_assert_neq(resign->msg.resign.successor, 0);
-    cr_assert_lt(rig_find_sent(&rig, PEER_COMMIT, 3, 0),
-                 rig_find_sent(&rig, PEER_RESIGN, 3, 0));
-    rig_link(&rig, 2, false);
-    rig_link(&rig, 3, false);
-    cr_assert(rig_is(&rig, "election"));
+    cr_assert_lt(fixture_find_sent(&f, PEER_COMMIT, 3, 0),
+                 fixture_find_sent(&f, PEER_RESIGN, 3, 0));
+    peer_connect(&f, 2, false);
+    peer_connect(&f, 3, false);
+    cr_assert(fixture_in_phase(&f, "election"));
 }
 
 /* A former voter may have promised a later epoch. */
@@ -118,37 +118,37 @@ Test(zab_members, later_promises_of_observers_count)
     zxid_t zxid;
 
     lead(4, 0, BIT(2) | BIT(3));
-    zxid = rig_propose_members(&rig, BIT(1) | BIT(2) | BIT(3) | BIT(4),
-                               BIT(1) | BIT(2) | BIT(3), BIT(4));
-    rig_store(&rig);
-    rig_ack(&rig, 2, zxid);
-    rig_ack(&rig, 3, zxid);
-    rig_link(&rig, 4, true);
+    zxid = fixture_propose_members(&f, BIT(1) | BIT(2) | BIT(3) | BIT(4),
+                                   BIT(1) | BIT(2) | BIT(3), BIT(4));
+    fixture_write_all(&f);
+    peer_ack(&f, 2, zxid);
+    peer_ack(&f, 3, zxid);
+    peer_connect(&f, 4, true);
     ask(4, 9, 3, 0);
-    cr_assert(rig_is(&rig, "discovery"));
-    rig_ask(&rig, 2, 4);
-    cr_assert_eq(rig_sent(&rig, PEER_NEW_EPOCH, 4)->msg.epoch, 10);
+    cr_assert(fixture_in_phase(&f, "discovery"));
+    peer_follower_info(&f, 2, 4);
+    cr_assert_eq(fixture_sent(&f, PEER_NEW_EPOCH, 4)->msg.epoch, 10);
 }
 
 /* {1,2,4} with observer 3 to {2,3,5}: 3 may have acknowledged what 2 committed,
  * and lost it with its disk. */
 Test(zab_members, a_blank_observer_waits_for_a_round)
 {
-    struct rig_history has = {.whole = true};
+    struct learner_history has = {.whole = true};
     uint64_t round;
 
     lead(3, 1, BIT(2));
-    rig_link(&rig, 4, true);
-    rig_ask_recovering(&rig, 4);
-    rig_promise(&rig, 4, &has);
-    rig_reads(&rig);
-    cr_assert_null(rig_sent(&rig, PEER_NEW_LEADER, 4));
-    rig_tick(&rig, 1);
-    round = rig_sent(&rig, PEER_PING, 2)->msg.ping.number;
+    peer_connect(&f, 4, true);
+    peer_follower_info_recovering(&f, 4);
+    peer_ack_epoch(&f, 4, &has);
+    fixture_read_all(&f);
+    cr_assert_null(fixture_sent(&f, PEER_NEW_LEADER, 4));
+    fixture_tick(&f, 1);
+    round = fixture_sent(&f, PEER_PING, 2)->msg.ping.number;
     cr_assert_neq(round, 0);
-    rig_pong(&rig, 2, round);
-    rig_reads(&rig);
-    cr_assert_not_null(rig_sent(&rig, PEER_NEW_LEADER, 4));
+    peer_pong(&f, 2, round);
+    fixture_read_all(&f);
+    cr_assert_not_null(fixture_sent(&f, PEER_NEW_LEADER, 4));
 }
 
 Test(zab_members, another_machine_under_a_members_number_has_no_vote)
@@ -164,108 +164,108 @@ Test(zab_members, another_machine_under_a_members_number_has_no_vote)
     members_encode(&members, &bytes);
     found.payload = blob_copy(buf_bytes(&bytes));
     buf_finish(&bytes);
-    rig_init(&rig, 3, 0);
-    rig_had(&rig, 3, 5);
-    rig.durable.members = &found;
-    rig.durable.members_count = 1;
-    rig_lead(&rig, BIT(3));
+    fixture_init_leader(&f, 3, 0);
+    fixture_add_epoch(&f, 3, 5);
+    f.durable.members = &found;
+    f.durable.members_count = 1;
+    fixture_lead(&f, BIT(3));
     blob_unref(found.payload);
-    rig_link(&rig, 2, true);
+    peer_connect(&f, 2, true);
     ask(2, 3, 3, 21);
-    cr_assert_not(zab_member_votes(rig.zab, 1));
-    zxid = rig_propose(&rig, 10);
-    rig_store(&rig);
-    cr_assert_null(rig_sent(&rig, PEER_PROPOSE, 2));
-    rig_link(&rig, 2, false);
-    rig_link(&rig, 2, true);
+    cr_assert_not(zab_member_votes(f.zab, 1));
+    zxid = fixture_propose(&f, 10);
+    fixture_write_all(&f);
+    cr_assert_null(fixture_sent(&f, PEER_PROPOSE, 2));
+    peer_connect(&f, 2, false);
+    peer_connect(&f, 2, true);
     ask(2, 3, 3, 22);
-    cr_assert(zab_member_votes(rig.zab, 1));
-    cr_assert_lt(zab_committed(rig.zab), zxid);
+    cr_assert(zab_member_votes(f.zab, 1));
+    cr_assert_lt(zab_committed(f.zab), zxid);
 }
 
 Test(zab_members, a_guest_gets_a_slot_and_leaves_it)
 {
     lead(3, 0, BIT(2));
-    cr_assert_eq(zab_member_index(rig.zab, 9), SIZE_MAX);
+    cr_assert_eq(zab_member_index(f.zab, 9), SIZE_MAX);
     join(9);
-    cr_assert_eq(zab_member_index(rig.zab, 9), 3);
-    cr_assert_not(zab_member_named(rig.zab, 3));
-    cr_assert_neq(rig_find(&rig, ZAB_MEMBERS, 0), SIZE_MAX);
-    rig_link(&rig, 9, false);
-    rig_tick(&rig, 1);
-    cr_assert_eq(zab_slots_count(rig.zab), 3);
+    cr_assert_eq(zab_member_index(f.zab, 9), 3);
+    cr_assert_not(zab_member_named(f.zab, 3));
+    cr_assert_neq(fixture_find(&f, ZAB_MEMBERS, 0), SIZE_MAX);
+    peer_connect(&f, 9, false);
+    fixture_tick(&f, 1);
+    cr_assert_eq(zab_slots_count(f.zab), 3);
 }
 
 Test(zab_members, are_counted_by_the_log_at_a_start)
 {
     struct store_members found = {.zxid = Z(3, 4),
-                                  .payload = rig_members(0, BIT(1), 0)};
+                                  .payload = fixture_members(0, BIT(1), 0)};
 
-    rig_init(&rig, 3, 0);
-    rig_had(&rig, 3, 5);
-    rig.durable.members = &found;
-    rig.durable.members_count = 1;
-    rig.zab = zab_create(&rig.config, &rig.durable);
+    fixture_init_leader(&f, 3, 0);
+    fixture_add_epoch(&f, 3, 5);
+    f.durable.members = &found;
+    f.durable.members_count = 1;
+    f.zab = zab_create(&f.config, &f.durable);
     blob_unref(found.payload);
-    cr_assert(zab_is_quorum(rig.zab, 1));
-    cr_assert_eq(zab_members(rig.zab).zxid, Z(3, 4));
+    cr_assert(zab_is_quorum(f.zab, 1));
+    cr_assert_eq(zab_members(f.zab).zxid, Z(3, 4));
 }
 
 Test(zab_members, of_a_record_never_found_an_ensemble)
 {
-    rig_init(&rig, 1, 0);
-    rig.config.members_of_record = rig.config.joins = true;
-    rig.zab = zab_create(&rig.config, &rig.durable);
-    rig_tick(&rig, 1);
-    rig_reads(&rig);
-    rig_tick(&rig, 100);
-    cr_assert(rig_is(&rig, "election"));
+    fixture_init_leader(&f, 1, 0);
+    f.config.members_of_record = f.config.joins = true;
+    f.zab = zab_create(&f.config, &f.durable);
+    fixture_tick(&f, 1);
+    fixture_read_all(&f);
+    fixture_tick(&f, 100);
+    cr_assert(fixture_in_phase(&f, "election"));
 }
 
 /* Two new machines whose files name three of five members must not lead. */
 Test(zab_members, a_joining_server_never_leads_by_its_own_list)
 {
-    rig_init(&rig, 3, 0);
-    rig_had(&rig, 3, 5);
-    rig.config.members_of_record = rig.config.joins = true;
-    rig_start(&rig);
-    rig_all_vote(&rig);
-    cr_assert(rig_is(&rig, "election"));
+    fixture_init_leader(&f, 3, 0);
+    fixture_add_epoch(&f, 3, 5);
+    f.config.members_of_record = f.config.joins = true;
+    fixture_start_leader(&f);
+    fixture_vote_all(&f);
+    cr_assert(fixture_in_phase(&f, "election"));
 }
 
 /* Its files name itself alone. It has copied from the others, and no record of
  * members yet. */
 Test(zab_members, who_joins_never_leads_by_its_own_vote)
 {
-    rig_init(&rig, 1, 0);
-    rig_had(&rig, 3, 5);
-    rig.config.members_of_record = rig.config.joins = true;
-    rig_start(&rig);
-    rig_tick(&rig, 100);
-    cr_assert(rig_is(&rig, "election"));
+    fixture_init_leader(&f, 1, 0);
+    fixture_add_epoch(&f, 3, 5);
+    f.config.members_of_record = f.config.joins = true;
+    fixture_start_leader(&f);
+    fixture_tick(&f, 100);
+    cr_assert(fixture_in_phase(&f, "election"));
 }
 
 Test(zab_members, a_standalone_server_leads_whatever_its_files_say)
 {
-    rig_init(&rig, 1, 0);
-    rig_had(&rig, 3, 5);
-    rig.config.members_of_record = rig.config.joins = true;
-    rig.config.standalone = true;
-    rig_start(&rig);
-    cr_assert(rig_is(&rig, "discovery"));
+    fixture_init_leader(&f, 1, 0);
+    fixture_add_epoch(&f, 3, 5);
+    f.config.members_of_record = f.config.joins = true;
+    f.config.standalone = true;
+    fixture_start_leader(&f);
+    cr_assert(fixture_in_phase(&f, "discovery"));
 }
 
 /* Its files are older than the first record, and of its copy it has the
  * beginning. */
 Test(zab_members, who_copied_from_others_founds_no_ensemble)
 {
-    rig_init(&rig, 1, 0);
-    rig.durable.epoch_accepted = 4;
-    rig.zab = zab_create(&rig.config, &rig.durable);
-    rig_tick(&rig, 1);
-    rig_reads(&rig);
-    rig_tick(&rig, 100);
-    cr_assert(rig_is(&rig, "election"));
+    fixture_init_leader(&f, 1, 0);
+    f.durable.epoch_accepted = 4;
+    f.zab = zab_create(&f.config, &f.durable);
+    fixture_tick(&f, 1);
+    fixture_read_all(&f);
+    fixture_tick(&f, 100);
+    cr_assert(fixture_in_phase(&f, "election"));
 }
 
 Test(zab_members, one_of_two_goes_on_if_the_oracle_says_so)
@@ -273,17 +273,17 @@ Test(zab_members, one_of_two_goes_on_if_the_oracle_says_so)
     zxid_t zxid;
 
     lead(2, 0, BIT(2));
-    rig_link(&rig, 2, false);
-    zxid = rig_propose(&rig, 10);
-    rig_store(&rig);
-    cr_assert_lt(zab_committed(rig.zab), zxid);
-    rig_oracle(&rig, true);
-    rig_tick(&rig, 100);
-    cr_assert_eq(zab_committed(rig.zab), zxid);
-    cr_assert(rig_is(&rig, "leading"));
+    peer_connect(&f, 2, false);
+    zxid = fixture_propose(&f, 10);
+    fixture_write_all(&f);
+    cr_assert_lt(zab_committed(f.zab), zxid);
+    fixture_oracle(&f, true);
+    fixture_tick(&f, 100);
+    cr_assert_eq(zab_committed(f.zab), zxid);
+    cr_assert(fixture_in_phase(&f, "leading"));
     /* Its votes are needed again. */
-    rig_join(&rig, 2);
-    zxid = rig_propose(&rig, 10);
-    rig_store(&rig);
-    cr_assert_lt(zab_committed(rig.zab), zxid);
+    fixture_join(&f, 2);
+    zxid = fixture_propose(&f, 10);
+    fixture_write_all(&f);
+    cr_assert_lt(zab_committed(f.zab), zxid);
 }

@@ -2,93 +2,93 @@
  * committed, and counts in no quorum. */
 #include <criterion/criterion.h>
 
-#include "tests/unit/zab/rig.h"
+#include "tests/unit/zab/fixture_leader.h"
 
-static void init(struct rig *rig)
+static void init(struct fixture *f)
 {
-    rig_init(rig, 3, 1);
-    rig_had(rig, 2, 3);
-    rig_had(rig, 3, 5);
+    fixture_init_leader(f, 3, 1);
+    fixture_add_epoch(f, 2, 3);
+    fixture_add_epoch(f, 3, 5);
 }
 
 Test(zab_sync_observer, an_observer_is_sent_what_is_committed)
 {
-    struct rig rig;
+    struct fixture f;
 
-    init(&rig);
-    rig_lead(&rig, BIT(2));
-    rig_propose(&rig, 10);
-    rig_propose(&rig, 10);
-    rig_store(&rig);
-    rig_ack(&rig, 2, Z(4, 1));
-    rig_forget(&rig);
-    rig_join(&rig, 4);
-    cr_assert_eq(rig_sent(&rig, PEER_PROPOSE, 4)->msg.zxid, Z(4, 1));
-    cr_assert_eq(rig_sent(&rig, PEER_NEW_LEADER, 4)->msg.zxid, Z(4, 1));
-    cr_assert_eq(rig_sent(&rig, PEER_UP_TO_DATE, 4)->msg.zxid, Z(4, 1));
-    rig_ack(&rig, 2, Z(4, 2));
-    cr_assert_eq(rig_sent(&rig, PEER_INFORM, 4)->msg.zxid, Z(4, 2));
-    cr_assert_null(rig_sent(&rig, PEER_COMMIT, 4));
-    cr_assert_null(rig_sent(&rig, PEER_INFORM, 2));
-    rig_finish(&rig);
+    init(&f);
+    fixture_lead(&f, BIT(2));
+    fixture_propose(&f, 10);
+    fixture_propose(&f, 10);
+    fixture_write_all(&f);
+    peer_ack(&f, 2, Z(4, 1));
+    fixture_clear(&f);
+    fixture_join(&f, 4);
+    cr_assert_eq(fixture_sent(&f, PEER_PROPOSE, 4)->msg.zxid, Z(4, 1));
+    cr_assert_eq(fixture_sent(&f, PEER_NEW_LEADER, 4)->msg.zxid, Z(4, 1));
+    cr_assert_eq(fixture_sent(&f, PEER_UP_TO_DATE, 4)->msg.zxid, Z(4, 1));
+    peer_ack(&f, 2, Z(4, 2));
+    cr_assert_eq(fixture_sent(&f, PEER_INFORM, 4)->msg.zxid, Z(4, 2));
+    cr_assert_null(fixture_sent(&f, PEER_COMMIT, 4));
+    cr_assert_null(fixture_sent(&f, PEER_INFORM, 2));
+    fixture_finish(&f);
 }
 
 /* It would serve without what moved a session that it still has. */
 Test(zab_sync_observer, an_observer_serves_with_the_whole_initial_history)
 {
-    struct rig rig;
-    struct rig_history same;
-    const struct rig_history less = {.counted = true,
-                                     .whole = true,
-                                     .last = Z(2, 3),
-                                     .epoch_current = 2,
-                                     .ends = {Z(2, 3)},
-                                     .ends_count = 1};
+    struct fixture f;
+    struct learner_history same;
+    const struct learner_history less = {.counted = true,
+                                         .whole = true,
+                                         .last = Z(2, 3),
+                                         .epoch_current = 2,
+                                         .ends = {Z(2, 3)},
+                                         .ends_count = 1};
 
-    init(&rig);
-    rig_elect(&rig);
-    same = rig_same(&rig);
+    init(&f);
+    fixture_elect(&f);
+    same = fixture_history(&f);
     for (uint64_t id = 2; id <= 4; id += 2) {
-        rig_link(&rig, id, true);
-        rig_ask(&rig, id, 3);
+        peer_connect(&f, id, true);
+        peer_follower_info(&f, id, 3);
     }
-    rig_store(&rig);
-    rig_promise(&rig, 2, &same);
-    rig_promise(&rig, 4, &less); /* the rest may not be committed */
-    rig_store(&rig);
-    rig_reads(&rig);
-    cr_assert_not_null(rig_sent(&rig, PEER_NEW_LEADER, 2));
-    cr_assert_null(rig_sent(&rig, PEER_NEW_LEADER, 4));
-    rig_take_up(&rig, 2, Z(3, 5));
-    rig_reads(&rig);
-    cr_assert(rig_is(&rig, "leading"));
-    cr_assert_not_null(rig_sent(&rig, PEER_NEW_LEADER, 4));
-    cr_assert_eq(rig_sent(&rig, PEER_NEW_LEADER, 4)->msg.zxid, Z(3, 5));
-    rig_finish(&rig);
+    fixture_write_all(&f);
+    peer_ack_epoch(&f, 2, &same);
+    peer_ack_epoch(&f, 4, &less); /* the rest may not be committed */
+    fixture_write_all(&f);
+    fixture_read_all(&f);
+    cr_assert_not_null(fixture_sent(&f, PEER_NEW_LEADER, 2));
+    cr_assert_null(fixture_sent(&f, PEER_NEW_LEADER, 4));
+    peer_ack_new_leader(&f, 2, Z(3, 5));
+    fixture_read_all(&f);
+    cr_assert(fixture_in_phase(&f, "leading"));
+    cr_assert_not_null(fixture_sent(&f, PEER_NEW_LEADER, 4));
+    cr_assert_eq(fixture_sent(&f, PEER_NEW_LEADER, 4)->msg.zxid, Z(3, 5));
+    fixture_finish(&f);
 }
 
 /* Between NEW_LEADER and UP_TO_DATE more is committed. */
 Test(zab_sync_observer, an_observer_misses_nothing_while_it_takes_up)
 {
-    struct rig rig;
-    struct rig_history has;
+    struct fixture f;
+    struct learner_history has;
     size_t up, inform;
 
-    init(&rig);
-    rig_lead(&rig, BIT(2));
-    has = rig_same(&rig);
-    rig_link(&rig, 4, true);
-    rig_ask(&rig, 4, 3);
-    rig_promise(&rig, 4, &has);
-    cr_assert_eq(rig_sent(&rig, PEER_NEW_LEADER, 4)->msg.zxid, Z(3, 5));
-    rig_propose(&rig, 10);
-    rig_store(&rig);
-    rig_ack(&rig, 2, Z(4, 1));
-    rig_take_up(&rig, 4, Z(3, 5));
-    up = rig_find_sent(&rig, PEER_UP_TO_DATE, 4, 0);
-    inform = rig_find_sent(&rig, PEER_INFORM, 4, 0);
-    cr_assert_eq(rig.events[up].msg.zxid, Z(3, 5));
-    cr_assert_eq(rig.events[inform].msg.zxid, Z(4, 1));
+    init(&f);
+    fixture_lead(&f, BIT(2));
+    has = fixture_history(&f);
+    peer_connect(&f, 4, true);
+    peer_follower_info(&f, 4, 3);
+    peer_ack_epoch(&f, 4, &has);
+    cr_assert_eq(fixture_sent(&f, PEER_NEW_LEADER, 4)->msg.zxid, Z(3, 5));
+    fixture_propose(&f, 10);
+    fixture_write_all(&f);
+    peer_ack(&f, 2, Z(4, 1));
+    peer_ack_new_leader(&f, 4, Z(3, 5));
+    up = fixture_find_sent(&f, PEER_UP_TO_DATE, 4, 0);
+    inform = fixture_find_sent(&f, PEER_INFORM, 4, 0);
+    cr_assert_eq(f.events[up].msg.zxid, Z(3, 5));
+    cr_assert_eq(f.events[inform].msg.zxid, Z(4, 1));
     cr_assert_lt(up, inform);
-    rig_finish(&rig);
+    fixture_finish(&f);
 }

@@ -1,236 +1,236 @@
 /* Tests of zab in an ensemble of one. */
 #include <criterion/criterion.h>
 
-#include "tests/unit/zab/alone.h"
+#include "tests/unit/zab/fixture.h"
 
 Test(zab_zab, golden_trace_of_a_first_start)
 {
-    struct alone alone;
+    struct fixture f;
 
-    alone_init(&alone);
-    alone_start(&alone);
-    alone_tick(&alone);
-    alone_settle(&alone);
-    alone_expect(&alone, "> tick\n"
-                         "tree begin\n"
-                         "store read-snap seq=1 reader=1\n"
-                         "store read-snap seq=2 reader=1\n"
-                         "> read-snap seq=1 reader=1 "
-                         "err=\"not found\"\n"
-                         "store read-close seq=3 reader=1\n"
-                         "tree end 0.0\n"
-                         "store epochs seq=4 accepted=1 current=1\n"
-                         "> stored 4\n"
-                         "store epochs seq=5 accepted=1 current=1\n"
-                         "> stored 5\n"
-                         "role: a quorum has made the epoch current\n"
-                         "> read-snap seq=2 reader=1 "
-                         "err=\"not found\"\n");
-    alone_propose(&alone, "a");
-    alone_propose(&alone, "bb");
-    alone_barrier(&alone, 7);
-    alone_propose(&alone, "ccc");
-    alone_store(&alone, 3);
-    alone_expect(&alone, "> propose bytes=1\n"
-                         "store append seq=6 1.1 committed=0.0 bytes=1\n"
-                         "> propose bytes=2\n"
-                         "store append seq=7 1.2 committed=0.0 bytes=2\n"
-                         "> barrier 7\n"
-                         "> propose bytes=3\n"
-                         "store append seq=8 1.3 committed=0.0 bytes=3\n"
-                         "> stored 8\n"
-                         "deliver 1.1 bytes=1\n"
-                         "deliver 1.2 bytes=2\n"
-                         "barrier done 7\n"
-                         "deliver 1.3 bytes=3\n");
-    alone_finish(&alone);
+    fixture_init_standalone(&f);
+    fixture_create(&f);
+    fixture_tick(&f, 1);
+    fixture_settle(&f);
+    fixture_expect_trace(&f, "> tick\n"
+                             "tree begin\n"
+                             "store read-snap seq=1 reader=1\n"
+                             "store read-snap seq=2 reader=1\n"
+                             "> read-snap seq=1 reader=1 "
+                             "err=\"not found\"\n"
+                             "store read-close seq=3 reader=1\n"
+                             "tree end 0.0\n"
+                             "store epochs seq=4 accepted=1 current=1\n"
+                             "> stored 4\n"
+                             "store epochs seq=5 accepted=1 current=1\n"
+                             "> stored 5\n"
+                             "role: a quorum has made the epoch current\n"
+                             "> read-snap seq=2 reader=1 "
+                             "err=\"not found\"\n");
+    fixture_propose(&f, 1);
+    fixture_propose(&f, 2);
+    fixture_barrier(&f, 7);
+    fixture_propose(&f, 3);
+    fixture_write(&f, 3);
+    fixture_expect_trace(&f, "> propose bytes=1\n"
+                             "store append seq=6 1.1 committed=0.0 bytes=1\n"
+                             "> propose bytes=2\n"
+                             "store append seq=7 1.2 committed=0.0 bytes=2\n"
+                             "> barrier 7\n"
+                             "> propose bytes=3\n"
+                             "store append seq=8 1.3 committed=0.0 bytes=3\n"
+                             "> stored 8\n"
+                             "deliver 1.1 bytes=1\n"
+                             "deliver 1.2 bytes=2\n"
+                             "barrier done 7\n"
+                             "deliver 1.3 bytes=3\n");
+    fixture_finish(&f);
 }
 
 Test(zab_zab, leads_only_when_its_epoch_is_durable)
 {
-    struct alone alone;
+    struct fixture f;
 
-    alone_init(&alone);
-    alone_start(&alone);
-    cr_assert_eq(zab_role(alone.zab), ZAB_LOOKING);
-    cr_assert_eq(zab_leader_id(alone.zab), 0);
-    alone_tick(&alone);
-    while (alone.reads_count > 0) {
-        alone_read(&alone);
+    fixture_init_standalone(&f);
+    fixture_create(&f);
+    cr_assert_eq(zab_role(f.zab), ZAB_LOOKING);
+    cr_assert_eq(zab_leader_id(f.zab), 0);
+    fixture_tick(&f, 1);
+    while (fixture_pending_reads(&f) > 0) {
+        fixture_read(&f);
     }
     for (unsigned i = 0; i < 2; i++) {
-        cr_assert_eq(zab_role(alone.zab), ZAB_LOOKING);
-        cr_assert_not(zab_can_propose(alone.zab));
-        cr_assert_eq(alone.writes_count, 1);
-        cr_assert_eq(alone.writes[0].type, STORE_EPOCHS);
-        cr_assert_eq(alone.writes[0].cluster_id[0], 0xab);
-        alone_store(&alone, 1);
+        cr_assert_eq(zab_role(f.zab), ZAB_LOOKING);
+        cr_assert_not(zab_can_propose(f.zab));
+        cr_assert_eq(fixture_pending_writes(&f), 1);
+        cr_assert_eq(fixture_next_write(&f)->type, STORE_EPOCHS);
+        cr_assert_eq(fixture_next_write(&f)->cluster_id[0], 0xab);
+        fixture_write(&f, 1);
     }
-    cr_assert_eq(zab_role(alone.zab), ZAB_LEADING);
-    cr_assert_eq(zab_leader_id(alone.zab), 1);
-    cr_assert_eq(zab_epoch(alone.zab), 1);
-    cr_assert_eq(alone.epoch_current, 1);
-    cr_assert_eq(alone.roles, 1);
-    cr_assert(zab_can_propose(alone.zab));
-    cr_assert_eq(zab_next_zxid(alone.zab), zxid_make(1, 1));
-    alone_finish(&alone);
+    cr_assert_eq(zab_role(f.zab), ZAB_LEADING);
+    cr_assert_eq(zab_leader_id(f.zab), 1);
+    cr_assert_eq(zab_epoch(f.zab), 1);
+    cr_assert_eq(disk_model_durable(f.disk)->epoch_current, 1);
+    cr_assert_eq(fixture_count(&f, ZAB_ROLE), 1);
+    cr_assert(zab_can_propose(f.zab));
+    cr_assert_eq(zab_next_zxid(f.zab), zxid_make(1, 1));
+    fixture_finish(&f);
 }
 
 /* Further ticks while the disk is slow ask for nothing twice. */
 Test(zab_zab, ticks_change_nothing_while_it_waits)
 {
-    struct alone alone;
+    struct fixture f;
 
-    alone_init(&alone);
-    alone_start(&alone);
-    alone_tick(&alone);
-    buf_clear(&alone.trace);
-    alone_tick(&alone);
-    alone_expect(&alone, "> tick\n");
-    alone_settle(&alone);
-    buf_clear(&alone.trace);
-    alone_tick(&alone);
-    alone_expect(&alone, "> tick\n");
-    alone_finish(&alone);
+    fixture_init_standalone(&f);
+    fixture_create(&f);
+    fixture_tick(&f, 1);
+    buf_clear(&f.trace);
+    fixture_tick(&f, 1);
+    fixture_expect_trace(&f, "> tick\n");
+    fixture_settle(&f);
+    buf_clear(&f.trace);
+    fixture_tick(&f, 1);
+    fixture_expect_trace(&f, "> tick\n");
+    fixture_finish(&f);
 }
 
 Test(zab_zab, a_crash_loses_only_what_was_not_stored)
 {
-    struct alone alone;
+    struct fixture f;
 
-    alone_init(&alone);
-    alone_serve(&alone);
+    fixture_init_standalone(&f);
+    fixture_serve(&f);
     for (unsigned i = 0; i < 5; i++) {
-        (void)alone_propose(&alone, "x");
+        (void)fixture_propose(&f, 1);
     }
-    alone_store(&alone, 3);
-    cr_assert_eq(alone.events_count, 3);
-    alone_crash(&alone);
-    alone_serve(&alone);
-    cr_assert_eq(alone.delivered, zxid_make(1, 3));
-    cr_assert_eq(alone.events_count, 3);
-    cr_assert_eq(zab_next_zxid(alone.zab), zxid_make(2, 1));
-    (void)alone_propose(&alone, "y");
-    alone_settle(&alone);
-    cr_assert_eq(alone.delivered, zxid_make(2, 1));
-    alone_finish(&alone);
+    fixture_write(&f, 3);
+    cr_assert_eq(fixture_completions(&f), 3);
+    fixture_crash(&f);
+    fixture_serve(&f);
+    cr_assert_eq(f.delivered, zxid_make(1, 3));
+    cr_assert_eq(fixture_completions(&f), 3);
+    cr_assert_eq(zab_next_zxid(f.zab), zxid_make(2, 1));
+    (void)fixture_propose(&f, 1);
+    fixture_settle(&f);
+    cr_assert_eq(f.delivered, zxid_make(2, 1));
+    fixture_finish(&f);
 }
 
 /* A start that crashes anywhere never uses an epoch again that was promised,
  * and keeps the cluster id. */
 Test(zab_zab, the_epoch_rises_at_every_start)
 {
-    struct alone alone;
+    struct fixture f;
     uint32_t before = 0;
 
-    alone_init(&alone);
+    fixture_init_standalone(&f);
     for (unsigned i = 0; i < 12; i++) {
-        alone_start(&alone);
-        alone_tick(&alone);
-        while (alone.reads_count > 0) {
-            alone_read(&alone);
+        fixture_create(&f);
+        fixture_tick(&f, 1);
+        while (fixture_pending_reads(&f) > 0) {
+            fixture_read(&f);
         }
         for (unsigned stores = 0; stores < i % 3; stores++) {
-            alone_store(&alone, 1);
+            fixture_write(&f, 1);
         }
-        if (zab_role(alone.zab) == ZAB_LEADING) {
-            cr_assert(zab_epoch(alone.zab) > before);
-            before = zab_epoch(alone.zab);
-            alone_settle(&alone);
-            (void)alone_propose(&alone, "x");
-            alone_settle(&alone);
+        if (zab_role(f.zab) == ZAB_LEADING) {
+            cr_assert(zab_epoch(f.zab) > before);
+            before = zab_epoch(f.zab);
+            fixture_settle(&f);
+            (void)fixture_propose(&f, 1);
+            fixture_settle(&f);
         }
-        alone_crash(&alone);
-        alone.config.entropy[0]++;
+        fixture_crash(&f);
+        f.config.entropy[0]++;
     }
     cr_assert_eq(before, 8);
     /* The first promise made it; later starts keep it. */
-    cr_assert_eq(alone.cluster_id[0], 0xac);
-    alone_finish(&alone);
+    cr_assert_eq(disk_model_durable(f.disk)->cluster_id[0], 0xac);
+    fixture_finish(&f);
 }
 
 Test(zab_zab, the_window_stops_proposals_until_something_is_delivered)
 {
-    struct alone alone;
+    struct fixture f;
 
-    alone_init(&alone);
-    alone_serve(&alone);
+    fixture_init_standalone(&f);
+    fixture_serve(&f);
     for (unsigned i = 0; i < 8; i++) {
-        cr_assert(zab_can_propose(alone.zab));
-        cr_assert_not(zab_window_full(alone.zab));
-        (void)alone_propose(&alone, "x");
+        cr_assert(zab_can_propose(f.zab));
+        cr_assert_not(zab_window_full(f.zab));
+        (void)fixture_propose(&f, 1);
     }
-    cr_assert(zab_window_full(alone.zab));
-    cr_assert_not(zab_can_propose(alone.zab));
-    alone_barrier(&alone, 1); /* takes no room */
-    alone_store(&alone, 1);
-    cr_assert(zab_can_propose(alone.zab));
-    (void)alone_propose(&alone, "x");
-    cr_assert_not(zab_can_propose(alone.zab));
-    alone_settle(&alone);
-    cr_assert_eq(alone.delivered, zxid_make(1, 9));
-    alone_finish(&alone);
+    cr_assert(zab_window_full(f.zab));
+    cr_assert_not(zab_can_propose(f.zab));
+    fixture_barrier(&f, 1); /* takes no room */
+    fixture_write(&f, 1);
+    cr_assert(zab_can_propose(f.zab));
+    (void)fixture_propose(&f, 1);
+    cr_assert_not(zab_can_propose(f.zab));
+    fixture_settle(&f);
+    cr_assert_eq(f.delivered, zxid_make(1, 9));
+    fixture_finish(&f);
 }
 
 /* One number acknowledges all before it; an old one again says nothing new. */
 Test(zab_zab, stored_is_cumulative)
 {
-    struct alone alone;
+    struct fixture f;
 
-    alone_init(&alone);
-    alone_serve(&alone);
-    (void)alone_propose(&alone, "a");
-    (void)alone_propose(&alone, "b");
-    (void)alone_propose(&alone, "c");
-    alone_store(&alone, 2);
-    cr_assert_eq(zab_committed(alone.zab), zxid_make(1, 2));
-    cr_assert_eq(alone.events_count, 2);
-    alone_store(&alone, 1);
-    cr_assert_eq(alone.events_count, 3);
-    alone_finish(&alone);
+    fixture_init_standalone(&f);
+    fixture_serve(&f);
+    (void)fixture_propose(&f, 1);
+    (void)fixture_propose(&f, 1);
+    (void)fixture_propose(&f, 1);
+    fixture_write(&f, 2);
+    cr_assert_eq(zab_committed(f.zab), zxid_make(1, 2));
+    cr_assert_eq(fixture_completions(&f), 2);
+    fixture_write(&f, 1);
+    cr_assert_eq(fixture_completions(&f), 3);
+    fixture_finish(&f);
 }
 
 Test(zab_zab, the_epoch_changes_in_place_near_the_counters_end)
 {
-    struct alone alone;
+    struct fixture f;
 
-    alone_init(&alone);
-    alone.config.counter_max = 3;
-    alone_serve(&alone);
-    (void)alone_propose(&alone, "a");
-    (void)alone_propose(&alone, "b");
-    cr_assert(zab_can_propose(alone.zab));
-    (void)alone_propose(&alone, "c");
-    cr_assert_not(zab_can_propose(alone.zab));
-    cr_assert_not(zab_window_full(alone.zab));
-    alone_barrier(&alone, 1);
-    buf_clear(&alone.trace);
-    alone_store(&alone, 2);
-    alone_store(&alone, 1);
-    alone_barrier(&alone, 2);
-    alone_store(&alone, 1);
-    cr_assert_eq(zab_role(alone.zab), ZAB_LEADING);
-    cr_assert_not(zab_can_propose(alone.zab));
-    alone_store(&alone, 1);
-    alone_expect(&alone, "> stored 7\n"
-                         "deliver 1.1 bytes=1\n"
-                         "deliver 1.2 bytes=1\n"
-                         "> stored 8\n"
-                         "deliver 1.3 bytes=1\n"
-                         "barrier done 1\n"
-                         "store epochs seq=9 accepted=2 current=1\n"
-                         "> barrier 2\n"
-                         "barrier done 2\n"
-                         "> stored 9\n"
-                         "store epochs seq=10 accepted=2 current=2\n"
-                         "> stored 10\n"
-                         "role: a quorum has made the epoch current\n");
-    cr_assert(zab_can_propose(alone.zab));
-    cr_assert_eq(alone_propose(&alone, "d"), zxid_make(2, 1));
-    alone_settle(&alone);
-    alone_crash(&alone);
-    alone_serve(&alone); /* the log over both epochs has no gap */
-    cr_assert_eq(alone.delivered, zxid_make(2, 1));
-    cr_assert_eq(zab_epoch(alone.zab), 3);
-    alone_finish(&alone);
+    fixture_init_standalone(&f);
+    f.config.counter_max = 3;
+    fixture_serve(&f);
+    (void)fixture_propose(&f, 1);
+    (void)fixture_propose(&f, 1);
+    cr_assert(zab_can_propose(f.zab));
+    (void)fixture_propose(&f, 1);
+    cr_assert_not(zab_can_propose(f.zab));
+    cr_assert_not(zab_window_full(f.zab));
+    fixture_barrier(&f, 1);
+    buf_clear(&f.trace);
+    fixture_write(&f, 2);
+    fixture_write(&f, 1);
+    fixture_barrier(&f, 2);
+    fixture_write(&f, 1);
+    cr_assert_eq(zab_role(f.zab), ZAB_LEADING);
+    cr_assert_not(zab_can_propose(f.zab));
+    fixture_write(&f, 1);
+    fixture_expect_trace(&f, "> stored 7\n"
+                             "deliver 1.1 bytes=1\n"
+                             "deliver 1.2 bytes=1\n"
+                             "> stored 8\n"
+                             "deliver 1.3 bytes=1\n"
+                             "barrier done 1\n"
+                             "store epochs seq=9 accepted=2 current=1\n"
+                             "> barrier 2\n"
+                             "barrier done 2\n"
+                             "> stored 9\n"
+                             "store epochs seq=10 accepted=2 current=2\n"
+                             "> stored 10\n"
+                             "role: a quorum has made the epoch current\n");
+    cr_assert(zab_can_propose(f.zab));
+    cr_assert_eq(fixture_propose(&f, 1), zxid_make(2, 1));
+    fixture_settle(&f);
+    fixture_crash(&f);
+    fixture_serve(&f); /* the log over both epochs has no gap */
+    cr_assert_eq(f.delivered, zxid_make(2, 1));
+    cr_assert_eq(zab_epoch(f.zab), 3);
+    fixture_finish(&f);
 }
