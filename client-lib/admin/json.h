@@ -33,8 +33,8 @@ int status_of(int code); /* Returns the HTTP status for a client error code. */
 struct cJSON;
 const struct cJSON *json_get(const struct cJSON *object, const char *key);
 const char *json_get_text(const struct cJSON *object, const char *key);
-/* Returns the value of a numeric field, or otherwise if the field is missing or
- * is not a number. */
+/* Returns the value of a numeric field. If the field is missing or is not a
+ * number, returns the last argument. */
 double json_get_number(const struct cJSON *object, const char *key,
                        double otherwise);
 

@@ -26,7 +26,8 @@ cJSON *input_parse(struct call *call);
 bool input_check(cJSON *object, const char *needs, const char *may,
                  struct buf *why);
 /* The following functions read a field of an object that passed input_check().
- * If the key is absent, they return NULL, false or otherwise. */
+ * If the key is absent, they return NULL or false, and input_number() returns
+ * its last argument. */
 struct slice input_bytes(const cJSON *object, const char *key);
 const char *input_text(const cJSON *object, const char *key);
 bool input_bool(const cJSON *object, const char *key);

@@ -52,7 +52,8 @@ static void hold(const struct subtree *job)
               job->walk.queue.capacity + job->to_delete.capacity);
 }
 
-/* Frees the stored paths at once, because outstanding replies may be slow. */
+/* Stops the traversal or deletion. The stored paths are freed immediately,
+ * because outstanding replies may take a long time to arrive. */
 static void stop(struct subtree *job)
 {
     walk_stop(&job->walk);
@@ -266,7 +267,9 @@ static void on_failure(void *arg, int code, const char *path, bool listing)
     if (skips && listing) {
         job->totals.unreadable++;
     } else if (skips && job->walk.found) {
-        job->totals.visited++; /* Its listing counts it as unreadable. */
+        /* Listing the children will fail too, which counts the znode as
+         * unreadable. */
+        job->totals.visited++;
     } else {
         fail(job, code, path);
     }

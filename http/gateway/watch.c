@@ -122,8 +122,8 @@ static void on_release(void *arg)
     struct watch_stream *stream = arg;
 
     stream->watches--;
-    /* All watches were released, which means that the session's client is
-     * closing. */
+    /* The library releases all watches when the session's client closes.
+     * Complete the response if it is still open. */
     if (stream->watches == 0) {
         end(stream);
     }

@@ -21,8 +21,8 @@ enum mail_type {
     MAIL_MEMBER,
     MAIL_SHARE, /* A partition assignment changed; see code and number. */
     MAIL_ITEM,  /* A queue item arrived; see code and pointer. */
-    /* Reports a lock's holder in text and the path of its znode in data. NULL
-     * means that the holder has changed. */
+    /* Reports a lock's holder in text and the path of its znode in data. If
+     * both are NULL, the holder has changed and must be looked up again. */
     MAIL_HOLDER
 };
 

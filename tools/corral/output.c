@@ -387,9 +387,8 @@ static void write_escaped(struct slice text, enum cli_escape how)
     buf_finish(&out);
 }
 
-/* Prints escaped text in the given color. If stdout is not a terminal, less is
- * escaped, so that programs receive names unchanged unless they contain control
- * characters. */
+/* Prints escaped text in the given color. If stdout is not a terminal, fewer
+ * characters are escaped, so that programs receive ordinary names unchanged. */
 static void put(const struct cli *cli, enum cli_color color, struct slice text)
 {
     static const char *const codes[] = {"", "2", "32", "31", "33", "34"};

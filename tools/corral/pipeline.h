@@ -1,6 +1,8 @@
 /* Pipelines requests while limiting how many are outstanding. The main thread
  * sends the requests, and callbacks on the client's thread record the replies.
- * Subtree traversals and recursive changes are built on this module. */
+ * Imports and recursive changes work this way. A subtree traversal sends its
+ * requests from the client's thread instead, and uses the pipeline only for
+ * progress, errors and signals. */
 #ifndef CORRAL_TOOLS_CORRAL_PIPELINE_H
 #define CORRAL_TOOLS_CORRAL_PIPELINE_H
 

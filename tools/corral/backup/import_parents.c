@@ -53,10 +53,10 @@ static bool permits_create(const struct import *import, const char *path,
     char *child = beside(path, "/" TRIED_NAME "/" TRIED_NAME);
     struct corral_result *result = NULL;
     const struct corral_op ops[] = {
-        /* A check operation requires the read permission. */
         {.type = CORRAL_OP_CREATE, .path = node, .create.acl = acl},
         {.type = CORRAL_OP_CREATE, .path = child},
         {.type = CORRAL_OP_DELETE, .path = child, .version = -1},
+        /* A check operation requires the read permission. */
         {.type = CORRAL_OP_CHECK, .path = node, .version = -1},
         {.type = CORRAL_OP_DELETE, .path = node, .version = 7},
     };

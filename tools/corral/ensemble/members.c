@@ -496,7 +496,8 @@ static int run_remove(struct cli *cli, const struct cli_args *args)
                          server_number(ids[i]));
         }
         if (status == CLI_OK) {
-            /* The reply to an earlier attempt may be lost. */
+            /* If the server is absent after a retry, an earlier attempt may
+             * have removed it and only the reply was lost. */
             print_done(&change, ids[i],
                        done || !change.absent ? "is removed: switch it off"
                        : change.again ? "is no member any more: switch it off"

@@ -142,8 +142,8 @@ static struct corral_page ask_others(struct cli *cli,
     char first[300];
 
     corral_server(history->client, first, sizeof(first));
-    /* This cannot fail on invalid options, because the client has already
-     * connected with them. */
+    /* The result can be ignored, because the call fails only for invalid
+     * connection options, and the client has already connected with them. */
     (void)cli_servers_ask(cli, &servers);
     for (size_t i = 0; i < servers.count - servers.newcomers; i++) {
         const struct server *server = &servers.items[i];

@@ -281,8 +281,9 @@ struct ensemble {
     uint32_t attempt;
 };
 
-/* Tells the following servers to join the ensemble. If most is true, a majority
- * has joined, so late servers and those of other attempts may join too. */
+/* Tells the servers that still follow ZooKeeper to join the ensemble. If the
+ * last argument is true, a majority has already joined, so late servers and
+ * servers in other attempts may join too. */
 static void order_join(struct move *move, const struct ensemble *ensemble,
                        bool anew, bool most)
 {
@@ -475,8 +476,9 @@ static int resume_move(struct move *move, const struct move_server *joined)
     return take_over(move, &ensemble, false);
 }
 
-/* Sets move->attempt to the attempt that a quorum of the following servers is
- * in. Returns false if there is none, which happens after a partial "abort". */
+/* Sets move->attempt to the attempt in which a quorum of servers follows
+ * ZooKeeper. Returns false if there is no such attempt, which happens after a
+ * partial "abort". */
 static bool find_attempt(struct move *move)
 {
     for (size_t i = 0; i < move->servers_count; i++) {
