@@ -9,7 +9,7 @@
 
 struct config;
 
-/* Start and stop the archive thread. Both functions do nothing unless
+/* These functions start and stop the archive thread. They do nothing unless
  * archiveDir is set. config must remain valid until archive_stop(). */
 void archive_start(const struct config *config);
 void archive_stop(void);

@@ -12,7 +12,7 @@ struct config_tls;
 struct reading;
 struct tls_context;
 
-/* Starts loading the certificates. If dials is true, a context for outgoing
+/* Starts loading the certificates. If `dials` is true, a context for outgoing
  * connections is created too. config must remain valid until
  * certificates_end(). */
 struct reading *certificates_begin(const struct config_tls *config, bool dials);

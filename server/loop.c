@@ -411,7 +411,7 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
     loop->sleep.tick_due_ms = clock_monotonic_ms() + TICK_MS;
     loop->sleep.suspended_ms = clock_boot_ms() - clock_monotonic_ms();
     net_peer_serve(loop->peers);
-    /* accept clients now, as forming a quorum may be slow */
+    /* Accept clients now, because forming a quorum may take a long time. */
     if (loop->peers != NULL) {
         net_client_serve(loop->clients);
     }

@@ -31,7 +31,7 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg);
 /* Returns true if the caller must create a new loop after loop_run(), because
  * the server has migrated from ZooKeeper and now joins its own ensemble. */
 bool loop_restarts(const struct loop *loop);
-/* Serves a connected socket as a client with the address from, and takes
+/* Serves a connected socket as a client whose address is `from`, and takes
  * ownership of fd. certificate is the client's X.509 identity, or NULL. */
 void loop_adopt_client(struct loop *loop, int fd,
                        const struct sockaddr_storage *from,

@@ -66,8 +66,9 @@ int loop_migrate_order(struct loop *loop, struct slice order,
  * loop. The server then either joins its own ensemble or follows ZooKeeper. */
 void loop_join_cluster(struct loop *loop, const uint8_t *id);
 
-/* Return the number of bytes that the replica holds for all clients and for one
- * client, respectively. Disconnecting the clients frees this memory. */
+/* These functions return the number of bytes that the replica holds for all
+ * clients and for one client, respectively. Disconnecting the clients frees
+ * this memory. */
 size_t loop_clients_held(const struct loop *loop);
 size_t loop_client_held(const struct loop *loop, uint64_t conn_id);
 

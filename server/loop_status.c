@@ -63,7 +63,7 @@ bool loop_has_migrated(const struct loop *loop)
 {
     uint8_t id[PEER_CLUSTER_ID_SIZE];
 
-    /* the id is set even during recovery */
+    /* Ignore the result, because the id is filled in even during recovery. */
     (void)inspect_cluster_id(loop->replica, id);
     return cluster_has_joined(id);
 }

@@ -136,7 +136,7 @@ static void link_up(const struct table *table, struct net_peer *peers)
     net_peer_members(peers, members, table->count);
 }
 
-/* Reads the replica's members and applies them to peers and config. begins is
+/* Reads the replica's members and applies them to peers and config. `begins` is
  * true at startup, when config still holds the contents of its files. */
 static void read_table(const struct replica *replica, struct config *config,
                        struct net_peer *peers, bool begins)

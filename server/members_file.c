@@ -70,7 +70,7 @@ static int write_all(int fd, const struct buf *bytes)
     return fsync(fd) == 0 ? 0 : errno;
 }
 
-/* Atomically replaces the file at path, copying the owner and mode from like.
+/* Atomically replaces the file at path, copying the owner and mode from `like`.
  * Returns 0 or an errno value. */
 static int replace(const char *path, const struct buf *bytes,
                    const struct stat *like)
@@ -258,7 +258,7 @@ static void submit(struct members_file *file, struct job *job)
     (void)pthread_mutex_unlock(&file->mutex);
     if (idle) {
         if (file->started) {
-            /* the previous thread is done */
+            /* The previous thread has finished, so this join does not block. */
             (void)pthread_join(file->thread, NULL);
         }
         file->started = true;

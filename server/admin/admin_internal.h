@@ -121,8 +121,8 @@ struct admin_job {
     size_t bucket, row; /* position in table of the next row to print */
 };
 
-/* Freeze and unfreeze the replica for a dump. Client requests wait from
- * admin_hold() until admin_release() or the end of the job. */
+/* These functions freeze and unfreeze the replica for a dump. Client requests
+ * wait from admin_hold() until admin_release() or the end of the job. */
 void admin_hold(struct admin_job *job);
 void admin_release(struct admin_job *job);
 /* Counts one item, and returns true if the slice has used up its time. The
@@ -140,8 +140,8 @@ double admin_rounded(double value);
 void admin_look(const struct admin_job *job, struct inspect_server *server);
 const char *admin_mode(const struct inspect_server *server);
 
-/* Look up a command by four-letter name, HTTP name or page path. They return
- * NULL if it is unknown. */
+/* These functions look up a command by four-letter name, HTTP name or page
+ * path. They return NULL if it is unknown. */
 const struct admin_command *admin_find_word(const char *word);
 const struct admin_command *admin_find_command(const char *name);
 const struct admin_command *admin_find_page(const char *path);

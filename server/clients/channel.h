@@ -35,8 +35,8 @@ enum message_type {
     /* After the next write, reply with CONN_OUTPUT_FULL or
      * CONN_OUTPUT_DRAINED. */
     SOCKET_REPORT,
-    SOCKET_FINISH, /* close after sending all output; uses why */
-    SOCKET_BREAK,  /* close immediately; uses why */
+    SOCKET_FINISH, /* close after sending all output; `why` is the reason */
+    SOCKET_BREAK,  /* close immediately; `why` is the reason */
     SOCKET_FREE,   /* free the socket, which is no longer referenced */
     /* Messages to the client_conn. */
     /* The connection is ready, and bytes holds the client's certificate

@@ -105,7 +105,7 @@ struct client_socket {
      * never dereferenced here. */
     struct client_conn *conn;
     struct net_from from;        /* valid until CONN_CLOSED is sent */
-    struct tls_context *context; /* TLS context for the handshake */
+    struct tls_context *context; /* used only until the TLS handshake starts */
     /* stream.tls is NULL until the client starts a handshake. stream.fd is -1
      * while a closed socket waits for SOCKET_FREE. */
     struct stream stream;

@@ -66,8 +66,8 @@ void net_client_work(struct net_client *net);
 void net_client_address(const struct net_client *net, uint64_t conn_id,
                         char *text, size_t size);
 
-/* Return the number of client threads and each thread's progress counter, for
- * the watchdog. */
+/* These functions return the number of client threads and each thread's
+ * progress counter, for the watchdog. */
 size_t net_client_threads(const struct net_client *net);
 const struct thread_pulse *net_client_pulse(const struct net_client *net,
                                             size_t thread);

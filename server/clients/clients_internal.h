@@ -201,8 +201,8 @@ void client_conns_excuse(struct net_client *net,
 
 /* io_threads.c */
 /* Creates the io_thread for the loop and starts the client threads. If secure
- * is true, also starts one TLS handshake thread per client thread, and at least
- * one. */
+ * is true, also starts as many TLS handshake threads as client threads, but at
+ * least one. */
 void io_threads_open(struct net_client *net, bool secure);
 /* Stops and joins the threads. Afterwards, the loop may access all sockets. */
 void io_threads_stop(struct net_client *net);

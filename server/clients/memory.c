@@ -81,7 +81,7 @@ static bool may_close(const struct client_conn *conn)
 }
 
 /* Returns the highest size class such that closing it and all higher classes
- * frees at least wanted bytes. */
+ * frees at least `wanted` bytes. */
 static unsigned find_class(const struct net_client *net, size_t wanted,
                            int64_t now_ms)
 {

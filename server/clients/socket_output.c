@@ -241,7 +241,7 @@ void client_socket_queue(struct client_socket *sock, struct slice packet)
     }
     sockets->items[sockets->items_count++] =
         (struct client_socket_item){packet, 0};
-    /* the index plus 1, because 0 means no item */
+    /* Store the index plus 1, because 0 means no item. */
     item = (uint32_t)sockets->items_count;
     if (sock->output.first_item == 0) {
         sock->output.first_item = item;

@@ -104,7 +104,7 @@ static void derive(struct config *config)
     }
     config->session_timeout_ms_min = (int32_t)min;
     config->session_timeout_ms_max = (int32_t)max;
-    /* any data that can be written must fit into a reply */
+    /* Make replies large enough to return any data that can be written. */
     if (config->reply_size_max == 0) {
         config->reply_size_max = config->frame_size_max + REPLY_SPARE;
         if (config->reply_size_max < REPLY_SIZE_LEAST) {
@@ -515,7 +515,8 @@ int config_read(struct config *config, const char *file, const char *data_dir)
                                    .data_dir = data_dir,
                                    .files = true};
     struct buf bytes = {0};
-    char *name = mem_copy_text(file); /* parsing may free file */
+    /* `file` may point into config, which parsing frees. */
+    char *name = mem_copy_text(file);
 
     if (text_file_bytes(file, CONFIG_FILE_MAX, &bytes) != 0) {
         (void)fprintf(stderr, "corrald: %s: %s\n", file, errno_text(errno));

@@ -84,7 +84,8 @@ struct config {
     uint32_t peer_version_max;      /* peerProtocolVersion */
     /* epochCounterMax; 0 uses almost the full zxid counter range */
     uint32_t counter_max;
-    int32_t listen_backlog;                    /* -1 uses the system default */
+    /* listen() backlog; if not positive, 4096, capped by net.core.somaxconn */
+    int32_t listen_backlog;
     uint32_t conns_per_address_max, conns_max; /* 0 means no limit */
     uint32_t handshake_timeout_ms;             /* nio.sessionlessCnxnTimeout */
     uint32_t frame_size_max;                   /* jute.maxbuffer */
@@ -195,12 +196,12 @@ int config_parse(struct config *config, const char *name, const char *text,
 /* Appends the effective settings in zoo.cfg format. For a secret, shows only
  * whether it is set. */
 void config_print(const struct config *config, struct buf *out);
-/* name must not have the "zookeeper." prefix */
+/* Returns true if `name`, without the "zookeeper." prefix, is a known key. */
 bool config_has_key(const char *name);
 /* Returns true if the setting weakens security or durability. Such a setting
  * must not be applied when it is spelled in a way that ZooKeeper ignores. */
 bool config_setting_is_unsafe(const char *key, const char *value);
-/* Returns the key that matches letters when case and punctuation are ignored,
+/* Returns the key that matches `letters` when case and punctuation are ignored,
  * or NULL. For example, SSL_KEYSTORE_LOCATION matches ssl.keyStore.location. */
 const char *config_key_of_letters(const char *letters);
 bool config_word_allowed(const struct config *config, const char *word);
@@ -237,9 +238,9 @@ bool config_is_fed(const struct config *config);
  * Appends nothing for a standalone server. */
 void config_members_text(const struct config *config, struct buf *out);
 /* Appends a copy of the zoo.cfg text in which a reference to the
- * dynamicConfigFile replaces the server lines. own is this server's line in the
- * dynamic file. If all is true, adds quorumListenOnAllIPs=true, because that
- * line no longer has a wildcard host. */
+ * dynamicConfigFile replaces the server lines. `own` is this server's line in
+ * the dynamic file. If `all` is true, adds quorumListenOnAllIPs=true, because
+ * that line no longer has a wildcard host. */
 void config_edit_members(struct slice text, const char *dynamic,
                          const struct server_line *own, bool all,
                          struct buf *out);

@@ -122,7 +122,7 @@ size_t config_line(const struct config_parser *parser, const char *key);
 /* The size of the buffer for config_shown(). */
 #define CONFIG_SHOWN_SIZE 80
 /* Prepares untrusted text for an error message by truncating it and replacing
- * unprintable characters. Returns shown. */
+ * unprintable characters. Returns the buffer `shown`. */
 const char *config_shown(const char *text, char shown[CONFIG_SHOWN_SIZE]);
 
 /* Adds a file's settings to parser->entries and marks duplicate keys. Returns
@@ -148,7 +148,8 @@ void config_drop_unsafe_prefixed(struct config_parser *parser, size_t from);
  * quotes or a trailing comment. Returns a hint of the form ": HINT" to append
  * to an error message, or "". */
 const char *config_find_typo(const char *value);
-/* Works like config_find_typo(), but for an unknown key. */
+/* Returns a hint of the form ": HINT" about a likely mistake in an unknown key,
+ * or "". */
 const char *config_key_typo(const char *key);
 bool config_has_invisible(const char *text);
 /* Returns true if text contains a control character, which no value may
@@ -196,8 +197,8 @@ void config_server_report(struct config_parser *parser, bool error,
  * N. server.0 comes first, although its internal id is the highest. */
 const struct server_line *config_server_shown(const struct config *config,
                                               size_t index);
-/* Appends a server line in zoo.cfg format, without a newline. The string any is
- * printed in place of a missing client address. */
+/* Appends a server line in zoo.cfg format, without a newline. The argument
+ * `any` is printed in place of a missing client address. */
 void config_server_print(const struct server_line *line, const char *any,
                          struct buf *out);
 

@@ -56,7 +56,8 @@ static bool is_dropped(struct slice line, const struct server_line *own,
     }
     if (own->client_host != NULL && !config_is_any(own->client_host) &&
         has_key(line, "clientPortAddress")) {
-        return true; /* it could conflict with the server line */
+        /* clientPortAddress could conflict with the server line. */
+        return true;
     }
     return is_other_port(line, own->client_port);
 }

@@ -69,7 +69,7 @@ static void read_dynamic(struct config_parser *parser, const char *path)
         config_problem(parser, 0, "%s%s", errno_text(errno),
                        config_find_typo(path));
     } else {
-        /* it reports its own errors */
+        /* Ignore the result, because any error has been reported. */
         (void)config_entries_add(parser, buf_bytes(&bytes));
         check_dynamic(parser, from);
     }
@@ -121,7 +121,7 @@ static bool take_kept(struct config_parser *parser, const char *dynamic)
     }
     parser->config->members_zxid = version;
     parser->name = CONFIG_KEPT_MEMBERS;
-    /* it reports its own errors */
+    /* Ignore the result, because any error has been reported. */
     (void)config_entries_add(parser, buf_bytes(&bytes));
     for (size_t i = from; i < parser->entries_count; i++) {
         parser->entries[i].overridden |= !is_member_key(parser->entries[i].key);

@@ -28,8 +28,8 @@
     {                                                                \
         .name = (text), .type = (kind), FIELD(field), .secret = true \
     }
-/* Defines a yes/no key. off is the default, and only the opposite word changes
- * it. */
+/* Defines a yes/no key. The argument `off` is the default ("yes" or "no"), and
+ * only the opposite word changes the setting. */
 #define YES_NO(text, field, off)                                               \
     {                                                                          \
         .name = (text), .type = CONFIG_YES_NO, FIELD(field), .harmless = (off) \
@@ -45,21 +45,21 @@
         .name = (text), .class = CONFIG_IGNORED, .type = CONFIG_INT, \
         .min = (least), .max = (most)                                \
     }
-/* Defines a key that is not implemented yet. Any value other than off causes a
- * warning. */
+/* Defines a key that is not implemented yet. Any value other than the argument
+ * `off` causes a warning. */
 #define NOT_YET(text, kind, off)                                            \
     {                                                                       \
         .name = (text), .class = CONFIG_NOT_YET, .type = (kind), .min = -1, \
         .max = INT64_MAX, .harmless = (off)                                 \
     }
-/* Works like NOT_YET, and adds the advice in why to the warning. */
+/* Works like NOT_YET, and adds the advice in `why` to the warning. */
 #define NOT_YET_BUT(text, kind, off, why)                                   \
     {                                                                       \
         .name = (text), .class = CONFIG_NOT_YET, .type = (kind), .min = -1, \
         .max = INT64_MAX, .harmless = (off), .instead = ": " why            \
     }
 /* Defines an unsupported key that affects security, durability or quorums. Any
- * value other than off prevents startup. */
+ * value other than the argument `off` prevents startup. */
 #define REFUSED(text, kind, off)                                            \
     {                                                                       \
         .name = (text), .class = CONFIG_REFUSED, .type = (kind), .min = -1, \

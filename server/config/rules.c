@@ -25,7 +25,7 @@ struct name_rules {
 
 /* ---- parsing rules ---- */
 
-/* Consumes the input up to and including the character end. Returns a copy of
+/* Consumes the input up to and including the character `end`. Returns a copy of
  * the text before that character, or NULL if it is missing. The caller must
  * free the result. */
 static char *take_until(const char **rest, char end)
@@ -213,7 +213,8 @@ static void replace(const struct name_rule *rule, const char *text,
         append_replacement(rule->to, text, groups, out);
         text += groups[0].rm_eo;
         if (groups[0].rm_eo == groups[0].rm_so && *text != '\0') {
-            /* advance past an empty match */
+            /* Advance by one character after an empty match, to avoid an
+             * endless loop. */
             buf_append(out, slice_make(text++, 1));
         }
         flags = REG_NOTBOL;

@@ -10,9 +10,8 @@
 
 #define SHA1_BASE64_LEN 28
 
-/* Returns true if text contains any string in the NULL-terminated list
- * parts. */
-
+/* Returns true if text contains any of the strings in `parts`, which is a
+ * NULL-terminated array. */
 static bool has_one_of(const char *text, const char *const *parts)
 {
     for (; *parts != NULL; parts++) {

@@ -11,7 +11,7 @@
 
 enum { READ_SIZE = 1024 * 1024, ARENA_CHUNK = 65536, BUCKET_MS = 2000 };
 #define UNUSED_MAX \
-    (UINT64_C(1) << 20) /* largest store that may have no znodes */
+    (UINT64_C(1) << 20) /* a larger store is assumed to contain znodes */
 
 struct reading {
     struct store *store;

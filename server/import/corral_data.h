@@ -13,7 +13,8 @@ struct store;
  * must release loaded with load_finish(). */
 int load_corral_data(const struct import_place *place, struct loaded *loaded,
                      char text[APACHE_TEXT_SIZE]);
-/* Returns true if the open store contains any user-created znode. No other
+/* Returns true if the open store contains any user-created znode. A store that
+ * is unreadable or larger than 1 MB is assumed to contain one. No other
  * operation may run on the store during the call. */
 bool corral_data_is_used(struct store *store, const char *data_dir);
 

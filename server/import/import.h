@@ -45,8 +45,8 @@ struct export_options {
 
 /* Runs the export and returns the process's exit status. */
 int export_run(const struct export_options *options);
-/* Prints before, followed by the time in UTC. Prints nothing if time_ms is 0,
- * which means that the time is unknown. */
+/* Prints the text `before`, followed by the time in UTC. Prints nothing if
+ * time_ms is 0, which means that the time is unknown. */
 void import_print_time(const char *before, int64_t time_ms);
 /* Returns true if data_dir has no data because an import was interrupted. */
 bool import_was_interrupted(const char *data_dir);

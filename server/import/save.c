@@ -131,10 +131,10 @@ static void put_marker(struct saving *saving)
 {
     const struct loaded *loaded = saving->loaded;
     const struct marker_record marker = {
-        /* tree_count() includes the root twice */
         .zxid = saving->options->zxid,
         .tree_digest = tree_digest(loaded->tree),
         .session_digest = session_digest(loaded->sessions),
+        /* Subtract 1, because tree_count() counts the root twice. */
         .znode_count = tree_count(loaded->tree) - 1,
         .session_count = session_count(loaded->sessions),
     };
@@ -248,7 +248,7 @@ static int go_live(struct saving *saving)
             err = sync_dir(saving, data_dir);
         }
     }
-    /* roll back, state files first */
+    /* After an error, remove the moved files, starting with the state files. */
     for (size_t i = 3; i > 0 && err != 0; i--) {
         char *path = text_printf("%s/%s", data_dir, names[i - 1]);
 
@@ -280,7 +280,8 @@ static int check_foreign(struct saving *saving)
     return found ? ERR_IO : 0;
 }
 
-/* text is not const, because fail() writes to it. */
+/* The parameter `text` cannot be const, because errors are written to it
+ * through the saving state. */
 int save(const struct loaded *loaded, const struct save_options *options,
          /* NOLINTNEXTLINE(readability-non-const-parameter) */
          char text[APACHE_TEXT_SIZE])

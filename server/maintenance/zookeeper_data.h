@@ -8,15 +8,17 @@
 
 struct buf;
 
-/* Returns true if the directories hold such files, and appends to what a
- * message that names one file and the remedy. The directories may be identical
- * and need not exist. This function blocks. */
+/* Returns true if the directories hold ZooKeeper's files or an interrupted
+ * import, but no Corral data. In that case, appends to `what` a message that
+ * names one file and the remedy. The directories may be identical and need not
+ * exist. This function blocks. */
 bool zookeeper_data_find(const char *data_dir, const char *log_dir,
                          struct buf *what);
 /* Marks ZooKeeper's files in data_dir as obsolete until ZooKeeper modifies
  * them. A server that has lost its data must resynchronize from the other
- * servers. If it imported the old files instead, it would vote as if it had
- * kept its promises. Returns ERR_IO with errno set on failure. */
+ * servers. If it imported the old files instead, it would vote as if it still
+ * had the epochs and transactions that it acknowledged. Returns ERR_IO with
+ * errno set on failure. */
 int zookeeper_data_give_up(const char *data_dir);
 
 /* Works like zookeeper_data_find(), but returns true only if Corral has never
@@ -25,7 +27,7 @@ int zookeeper_data_give_up(const char *data_dir);
 bool zookeeper_data_is_new(const char *data_dir, const char *log_dir);
 /* Returns true if ZooKeeper has run in the directories more recently than
  * Corral, for example after a temporary rollback. Each then has changes that
- * the other lacks. Appends a message with the remedy to what. */
+ * the other lacks. Appends a message with the remedy to `what`. */
 bool zookeeper_data_is_newer(const char *data_dir, const char *log_dir,
                              struct buf *what);
 /* Returns false if no client ever connected to the ZooKeeper server that used

@@ -34,8 +34,9 @@ void cluster_put_follower(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE]);
 /* Turns a random id into the id of a joined ensemble of the given attempt,
  * unless it already is a joined id. */
 void cluster_mark(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE]);
-/* Returns true if a server whose cluster id is own may join the ensemble id.
- * most is true if a majority has already joined that ensemble. */
+/* Returns true if a server whose cluster id is `own` may join the ensemble
+ * whose cluster id is `id`. `most` is true if a majority has already joined
+ * that ensemble. */
 bool cluster_may_join(const uint8_t own[PEER_CLUSTER_ID_SIZE],
                       const uint8_t id[PEER_CLUSTER_ID_SIZE], bool most);
 

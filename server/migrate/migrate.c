@@ -242,8 +242,8 @@ void migrate_copy_anew(struct migrate *migrate)
 static bool take(struct migrate *migrate, const struct source_event *event)
 {
     if (migrate->stage == MIGRATE_LEAVING && event->type != SOURCE_LOST) {
-        /* Discard the event, unless there is no leader, in which case
-         * drop_rest() does so. */
+        /* Discard events from the abandoned leader. If there was no real
+         * leader, leave the event queued for drop_rest() to discard. */
         return migrate->server_id != 0;
     }
     switch (event->type) {

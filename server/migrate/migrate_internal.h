@@ -71,8 +71,9 @@ struct migrate {
 
 /* ---- migrate.c */
 
-/* Passes the final transactions to the replica after ZooKeeper has stopped. The
- * first one directly follows the zxid from. Takes ownership of the events. */
+/* Passes the final transactions to the replica after ZooKeeper has stopped.
+ * `from` is the zxid that precedes the first transaction. Takes ownership of
+ * the events. */
 void migrate_take_rest(struct migrate *migrate, uint32_t epoch, zxid_t from,
                        struct ring *events);
 /* Makes the replica discard its data and resynchronize from a snapshot. */

@@ -46,8 +46,8 @@ static void read_server(const struct migrate *migrate,
     inspect_server(view.replica, server);
 }
 
-/* Converts the transactions after last into events. All of them are validated
- * before any is passed to the replica. */
+/* Converts the transactions after the zxid `last` into events. All of them are
+ * validated before any is passed to the replica. */
 static int read_txns(struct slice bytes, zxid_t last, struct ring *events,
                      char why[LOOP_WHY_SIZE])
 {

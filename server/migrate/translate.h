@@ -17,8 +17,8 @@ int translate_txn(struct slice bytes, struct arena *arena,
 void translate_node(struct znode_record *node);
 /* Builds the SOURCE_TXN event for txn. The event owns its payload. */
 void translate_event(const struct apache_txn *txn, struct source_event *event);
-/* Returns true if zxid directly follows last. The successor of (e, n) is (e, n
- * + 1), or (e', 1) for a later epoch e'. */
+/* Returns true if zxid directly follows `last`: either the counter is one
+ * higher in the same epoch, or it is 1 in a later epoch. */
 bool translate_follows(zxid_t last, zxid_t zxid);
 
 #endif

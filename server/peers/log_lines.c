@@ -15,8 +15,8 @@
 #define ANOTHER_EVERY_MS 200
 /* Delay before a peer_flaps event reports the number of suppressed lines. */
 #define HELD_MS 1000
-#define AGAIN_MS 30000 /* interval between log lines for a repeating refusal \
-                        */
+/* Interval between log lines for a repeating refusal. */
+#define AGAIN_MS 30000
 /* Refusals count as repetitions only if they are less than this far apart. */
 #define GOES_ON_MS 10000
 

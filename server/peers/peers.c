@@ -333,8 +333,8 @@ static uint64_t append_message(struct net_peer *net, enum peer_link link,
     return peers;
 }
 
-/* Returns the subset of peers whose link is up, and schedules those links for
- * the next flush. */
+/* Returns the subset of the bitmask `peers` whose link is up, and schedules
+ * those links for the next flush. */
 static uint64_t reached(struct net_peer *net, enum peer_link link,
                         uint64_t peers)
 {

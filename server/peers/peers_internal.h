@@ -332,7 +332,8 @@ size_t peer_table_guest(struct net_peer *net, uint64_t id);
 bool peer_may_be_guest(const struct net_peer *net, const struct hello *ours,
                        const struct hello *hello);
 /* Records the address that a non-member advertised in its hello, because that
- * server may become our leader. from is the address it connected from. */
+ * server may become our leader. `from` is the source address of its
+ * connection. */
 void peer_table_locate(struct net_peer *net, size_t member,
                        struct slice address,
                        const struct sockaddr_storage *from);
@@ -390,8 +391,8 @@ const char *peer_link_name(enum peer_link link);
 void peer_log(struct peer_conn *conn, const char *event, const char *why);
 void peer_log_sweep(struct peer_member *member);
 /* Logs a peer_refused event, unless the same refusal was logged recently. conn
- * is NULL and id is 0 if unknown. about is the data received from the peer, and
- * about.ptr may be NULL. */
+ * is NULL and id is 0 if unknown. `about` is the data received from the peer,
+ * and about.ptr may be NULL. */
 void peer_log_refused(const struct peer_conn *conn, uint64_t id,
                       const char *why, struct slice about);
 void peer_address_text(const struct sockaddr_storage *at,
@@ -401,8 +402,9 @@ void peer_address_text(const struct sockaddr_storage *at,
 /* Sends the first hello on an outgoing connection. */
 void peer_hello_send(struct peer_conn *conn);
 void peer_hello_read(struct peer_conn *conn);
-/* Reply to a hello. Agreeing moves the connection to PEER_AGREED, and refusing
- * closes it. why must be a static string. */
+/* peer_hello_agree() accepts the peer's hello and moves the connection to
+ * PEER_AGREED. peer_hello_refuse() rejects the hello and closes the connection.
+ * `why` must be a static string. */
 void peer_hello_agree(struct peer_conn *conn);
 void peer_hello_refuse(struct peer_conn *conn, const char *why);
 
@@ -477,8 +479,8 @@ void peer_accept_serve(struct net_peer *net);
 void peer_name_init(struct peer_name *name, const char *host);
 void peer_name_finish(struct peer_name *name);
 /* Starts resolving the member's host name, unless a lookup is in progress or
- * succeeded within the last second. peer_dial_named() is called with the
- * result. */
+ * the name has addresses and was looked up within the last second.
+ * peer_dial_named() is called with the result. */
 void peer_name_ask(struct net_peer *net, size_t member);
 /* Blocks for a short time until the member's host name has an address. */
 void peer_name_wait(struct net_peer *net, size_t member);
@@ -494,8 +496,8 @@ struct sockaddr_storage peer_name_address(const struct peer_name *name,
                                           size_t i, uint16_t port);
 /* Returns true if a lookup is in progress. */
 bool peer_name_is_asked(const struct peer_name *name);
-/* Returns true if the name resolves only to local addresses, and false if it
- * has others or is not resolved yet. */
+/* Returns true if the name resolves only to loopback or wildcard addresses, and
+ * false if it has other addresses or is not resolved yet. */
 bool peer_name_is_local(const struct peer_name *name);
 /* Resolves the members that have no address yet, so that a future leader's
  * address is known before it is elected. */

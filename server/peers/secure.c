@@ -32,8 +32,8 @@
 
 /* ---- Handshake rate limits ---- */
 
-/* Charges one handshake to a rate limiter that allows bursts of at_once.
- * Returns false if the allowance is exhausted. */
+/* Charges one handshake to a rate limiter that allows bursts of `at_once`
+ * handshakes. Returns false if the allowance is exhausted. */
 static bool pay(int64_t *paid_ms, int64_t now_ms, int at_once)
 {
     if (*paid_ms < now_ms) {

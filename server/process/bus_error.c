@@ -114,7 +114,8 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
     (void)context;
     if (info->si_code <= 0 ||
         !find_file((uint64_t)(uintptr_t)info->si_addr, &mapping)) {
-        /* sent by another process, or caused by a bug */
+        /* The signal was sent by another process or caused by a bug, so take
+         * the default action. */
         (void)signal(number, SIG_DFL);
         (void)raise(number);
         return;

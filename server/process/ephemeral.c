@@ -148,7 +148,7 @@ void ephemeral_configure(struct config *config)
 {
     config->force_sync = false;
     config->admin.enabled = false;
-    /* lets tests expire sessions quickly */
+    /* Allow short timeouts, so that tests can expire sessions quickly. */
     config->session_timeout_ms_min = 100;
     if (config->history_bytes > HISTORY_BYTES) {
         config->history_bytes = HISTORY_BYTES;

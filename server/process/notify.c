@@ -164,7 +164,7 @@ void notify_watch(int64_t period_ms)
 void notify_alive(void)
 {
     if (manager.watchdog_us != 0) {
-        /* a lost message is harmless, as another follows soon */
+        /* A lost message is harmless, because another follows soon. */
         (void)send_now("WATCHDOG=1");
     }
 }

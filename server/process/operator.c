@@ -26,7 +26,7 @@ static int write_file(const char *path, const struct buf *line)
     }
     if (fd >= 0) {
         owner_inherit(path);
-        /* no sync is needed, as every start rewrites the file */
+        /* No sync is needed, because every start rewrites the file. */
         (void)close(fd);
     }
     return err;

@@ -29,7 +29,7 @@ void service_status_update(struct service_status *known,
                            const struct replica *replica,
                            const struct net_peer *peers, bool migrates,
                            int64_t now_ms);
-/* Report the start and the end of a reload, respectively. */
+/* These functions report the start and the end of a configuration reload. */
 void service_status_reloading(const struct service_status *known);
 void service_status_reloaded(const struct service_status *known);
 

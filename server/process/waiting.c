@@ -13,7 +13,7 @@
 #include "server/peers/peers.h"
 #include "server/view.h"
 
-/* delay before the first message; exceeds a normal election */
+/* The delay before the first log message. A normal election takes less time. */
 #define FIRST_MS 1000
 #define AGAIN_MS 10000
 #define CHANGED_MS 3000 /* delay before a changed reason is logged */

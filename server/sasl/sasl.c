@@ -137,7 +137,8 @@ static void answer(struct sasl *sasl, const struct question *question)
     struct client *client = client_of(sasl, question->conn_id);
     struct reply *reply;
 
-    /* This also removes an entry that was only just created above. */
+    /* Discard the exchange of a closed connection. If the connection had none,
+     * this removes the entry that the lookup above has just created. */
     if (question->kind == GONE) {
         forget(sasl, client);
         return;

@@ -70,7 +70,7 @@ static int open_stream(struct apache_file *file, char text[APACHE_TEXT_SIZE])
         if (file->gzip == NULL) {
             return fail(file, text);
         }
-        /* on failure, zlib uses a smaller buffer */
+        /* If this call fails, zlib uses a smaller buffer. */
         (void)gzbuffer(file->gzip, PIECE_SIZE);
     }
     return 0;
@@ -134,7 +134,7 @@ static int read_gzip(struct apache_file *file, char text[APACHE_TEXT_SIZE])
     got = gzread(file->gzip, buf_extend(&file->piece, PIECE_SIZE), PIECE_SIZE);
     file->piece.len = got > 0 ? (size_t)got : 0;
     file->at = (uint64_t)gzoffset(file->gzip);
-    /* a short read may mean that the file is truncated */
+    /* A short read may mean that the file is truncated. */
     if (got < PIECE_SIZE) {
         (void)gzerror(file->gzip, &code);
     }

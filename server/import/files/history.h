@@ -12,8 +12,8 @@
 
 struct apache_history;
 
-/* Creates an iterator over the transactions that follow the zxid after. The
- * directory must outlive the iterator. */
+/* Creates an iterator over the transactions whose zxid is greater than `after`.
+ * The directory must outlive the iterator. */
 struct apache_history *
 apache_history_create(const struct apache_directory *directory, zxid_t after);
 void apache_history_destroy(struct apache_history *history); /* accepts NULL */
