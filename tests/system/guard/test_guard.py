@@ -29,7 +29,6 @@ from harness.proxy import Proxy
 from harness.server_process import free_port
 
 CPU = min(os.sched_getaffinity(0))
-PING = b'\xff\xff\xff\xfe\0\0\0\x0b'
 
 
 # ---- deaths -----------------------------------------------------------------
@@ -288,8 +287,7 @@ def test_taken_over(s: Any) -> None:
         equal(guard.wait(), 128 + signal.SIGKILL)
         assert 'session' not in saved(state)
         equal(s.zk.exists(path).ephemeralOwner, guard.session)
-        other.send(PING)
-        equal(other.read_raw_reply().err, 0)
+        other.must('ping')
 
 
 def test_taken_over_at_another_server() -> None:
@@ -310,8 +308,7 @@ def test_taken_over_at_another_server() -> None:
                 equal(other.session, guard.session)
                 os.kill(pid, signal.SIGKILL)
                 equal(guard.wait(), 128 + signal.SIGKILL)
-                other.send(PING)
-                equal(other.read_raw_reply().err, 0)
+                other.must('ping')
                 equal(zk.exists('/taken').ephemeralOwner, guard.session)
             zk.disconnect()
 
