@@ -82,18 +82,6 @@ SANITIZER_ENV = {
 }
 
 
-def program_variables(directory: str) -> Dict[str, str]:
-    """Returns the variables for tests that do not read CORRAL_BUILD."""
-    return {
-        'CORRALD': directory + '/corrald',
-        'CORRAL': directory + '/corral',
-        'CORRAL_BENCH': directory + '/corral-bench',
-        'CORRAL_DUMP': directory + '/corral-dump',
-        'SHIM': directory + '/tests/shim.so',
-        'CLIENT_BIN': directory + '/tests',
-    }
-
-
 def script_name(path: str) -> str:
     """Returns "cli-find" for tests/system/cli/test_find.py."""
     directory, file = path.split('/')[-2:]
@@ -160,9 +148,7 @@ class Table:
         fields.setdefault('targets', SYSTEM_PROGRAMS)
         if os.path.basename(command.split()[0]).startswith('test_'):
             fields.setdefault('cases', 'script')
-        self.add(name, PYTHON + ' ' + command, build,
-                 {**program_variables(os.path.join(OUT, build)), **env},
-                 **fields)
+        self.add(name, PYTHON + ' ' + command, build, env, **fields)
 
     def unit_programs(self, prefix: str, **fields: Any) -> None:
         for program in sources.unit_programs():
