@@ -5,20 +5,10 @@ import os
 
 from harness import apache_server, named_tests
 from harness.checks import equal, wait_for
-from harness.claim_servers import KINDS, Contest, Server
+from harness.claim_servers import Contest, each_server
 from harness.java_clients import CURATOR_JARS, curator_agent, curator_new
 
 TIMES = 12
-
-
-def each_server(test):
-    def run():
-        for kind in KINDS:
-            with Server(kind) as s:
-                test(s)
-
-    run.__name__ = test.__name__
-    return run
 
 
 def contend(s, ours, theirs, leases=1):
