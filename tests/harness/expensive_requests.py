@@ -1,5 +1,5 @@
 """The most expensive valid form of every client operation, for a client that
-has no privileges. test_expensive.py checks that servers survive these
+has no privileges. test_expensive_requests.py checks that servers survive these
 requests, and tests/bench/steps.py measures the longest step of each.
 
 A request is expensive because of the data that it touches, so build() first

@@ -3,7 +3,7 @@
 Without corral guard they meet the nodes of their last run; under it they do
 not, whether the guard was killed with them or not.
 
-    LONG=yes test_ghosts.py [NAME...]
+    LONG=yes test_stale_ephemerals.py [NAME...]
 
 Takes Kafka as test_kafka.py does, and Debian 12's clickhouse-server from PATH.
 Exit status 77 without LONG."""

@@ -1,7 +1,7 @@
 """What clients see while COMMITs wait, and disk threads send ACKs: at each
 kind of server, with slow disks, and beside servers of an older release.
 
-    [CORRALD_RELEASED=PATH] test_commits.py
+    [CORRALD_RELEASED=PATH] test_delayed_commits.py
 
 CORRALD_RELEASED is an older release's corrald; without
 it, servers of this release that speak the protocol of 0.1.0 stand in."""

@@ -4,7 +4,7 @@ own address 0.0.0.0 in the own line, names that need the search list, name
 servers that fail or are silent. In a network of its own, where each server
 has an address and an /etc/hosts.
 
-    test_names.py [NAME...]
+    test_host_names.py [NAME...]
 
 Exit status 77 where no networks can be made."""
 

@@ -2,7 +2,7 @@
 """Under corral guard a living client never loses its session: the cases that
 need an ensemble or many rounds. test_guard.py has the others.
 
-    [LONG=yes] test_living.py [NAME...]
+    [LONG=yes] test_session_survival.py [NAME...]
 
 Clients change servers 12 times, with LONG 1,000 times and on Apache's
 ensembles, too."""

@@ -4,7 +4,7 @@ into a server with little memory and few descriptors: it lives, serves others
 and answers /livez and /readyz within a second. Each crowd stays while the next
 ones come.
 
-    LONG=yes test_crowd.py   2,000 of each kind, 1,024 descriptors, 1 GB"""
+With LONG=yes, 2,000 clients of each kind meet 1,024 descriptors and 1 GB."""
 
 import base64
 import http.client
