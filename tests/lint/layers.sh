@@ -178,7 +178,8 @@ for part in server/admin server/clients server/config server/migrate \
     fi
 done
 if grep -HnE '#include "server/[a-z]+/[a-z_]+_internal\.h"' server/*.[ch] \
-    2>/dev/null; then
+    server/log/*.[ch] server/maintenance/*.[ch] server/process/*.[ch] \
+    2>/dev/null | grep -vE '^(server/[a-z]+/)[^:]*:[0-9]+:#include "\1'; then
     echo 'server/: an _internal.h is private to its subdirectory'
     failed=1
 fi

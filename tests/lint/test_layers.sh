@@ -28,6 +28,10 @@ try 1 zab/common.c znode/tree.h
 try 1 store/log.c replica/replica.h
 try 0 server/loop.c server/clients/clients.h
 try 1 server/loop.c server/clients/clients_internal.h
+for topic in log maintenance process; do
+    try 0 server/$topic/x.c server/$topic/x_internal.h
+    try 1 server/$topic/x.c server/clients/clients_internal.h
+done
 try 1 server/loop.c replica/clients/conn.h
 for room in admin clients migrate peers sasl; do
     try 0 server/$room/x.c server/$room/x_internal.h
