@@ -145,8 +145,8 @@ http_local_address(const struct http_request *request);
 const char *http_certificate(const struct http_request *request);
 bool http_is_tls(const struct http_request *request);
 /* Returns true if the request comes from a page of another site. The listener
- * already checks POST, PUT and DELETE requests, so only a GET handler with side
- * effects needs to call this. */
+ * already checks POST, PUT, PATCH and DELETE requests, so only a GET handler
+ * with side effects needs to call this. */
 bool http_is_cross_site(const struct http_request *request);
 
 /* Records how many bytes the handler currently holds for the response. If the

@@ -268,10 +268,12 @@ void http_route(struct http *http, const char *prefix, int flags,
     size_t len = strlen(prefix);
 
     CHECK(!http->started && http->routes_count < HTTP_ROUTES_MAX);
+    /* Ignore a trailing slash, so that "/" matches every path. */
     http->routes[http->routes_count++] = (struct http_route){
-        /* Strip a trailing slash, so that "/" matches every path. */
-        .prefix = prefix, .len = prefix[len - 1] == '/' ? len - 1 : len,
-        .flags = flags,   .fn = fn,
+        .prefix = prefix,
+        .len = prefix[len - 1] == '/' ? len - 1 : len,
+        .flags = flags,
+        .fn = fn,
         .arg = arg,
     };
 }

@@ -102,7 +102,8 @@ export function renderAuthor({ type, by_server: byServer, users, address, sessio
 }
 
 /**
- * Returns true if any change lacks an author, which an administrator could see.
+ * Returns true if the author of any change is missing. The API reports authors
+ * only to administrators.
  * @param {Change[]} changes
  */
 export function hidesAuthors(changes) {

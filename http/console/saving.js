@@ -92,8 +92,8 @@ export async function save(seen, bytes) {
             return await offerToRecreate(path, bytes) ? null : seen;
         }
         if (bytesEqual(bytesOf(theirs), bytes)) {
-            /* The znode already has this data, so an earlier attempt
-             * succeeded. */
+            /* The znode already has this data, for example because an earlier
+             * attempt succeeded but its response was lost. */
             return null;
         }
         const ours = await showDialog("Changed by somebody else", [

@@ -44,7 +44,7 @@ export function searchBox(go) {
 
         if (event.key === "Tab" && !event.shiftKey && first !== null &&
             input.value.startsWith("/")) {
-                /* Tab completes the path, as it does in a shell. */
+            /* Tab completes the path, as it does in a shell. */
             event.preventDefault();
             input.value = `${first.dataset.path}${first.dataset.more ?? ""}`;
             input.dispatchEvent(new Event("input"));
