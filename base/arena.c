@@ -18,8 +18,8 @@ struct chunk {
 
 /* A heap allocation that arena_take() transferred to the arena. The list node
  * itself is allocated in the arena. */
-struct taken {
-    struct taken *next;
+struct adopted_block {
+    struct adopted_block *next;
     void *memory;
 };
 
@@ -30,7 +30,7 @@ struct arena {
     /* Bytes used in earlier chunks, plus bytes transferred by arena_take(). */
     size_t used_before;
     size_t next_size;
-    struct taken *taken;
+    struct adopted_block *taken;
 };
 
 static struct chunk *chunk_create(size_t size)
@@ -55,9 +55,9 @@ struct arena *arena_create(size_t first_chunk_size)
     return arena;
 }
 
-static void free_taken(struct arena *arena)
+static void free_adopted_blocks(struct arena *arena)
 {
-    for (struct taken *taken = arena->taken; taken != NULL;
+    for (struct adopted_block *taken = arena->taken; taken != NULL;
          taken = taken->next) {
         mem_free(taken->memory);
     }
@@ -69,7 +69,7 @@ void arena_destroy(struct arena *arena)
     if (arena == NULL) {
         return;
     }
-    free_taken(arena);
+    free_adopted_blocks(arena);
     for (struct chunk *chunk = arena->first; chunk != NULL;) {
         struct chunk *next = chunk->next;
 
@@ -84,7 +84,7 @@ void arena_reset(struct arena *arena)
     struct chunk *last = arena->first;
     size_t kept = 0;
 
-    free_taken(arena);
+    free_adopted_blocks(arena);
     /* Keep chunks up to KEPT_MAX, and free the others. */
     while (last->next != NULL && kept + last->next->size <= KEPT_MAX) {
         last = last->next;
@@ -105,7 +105,7 @@ void arena_reset(struct arena *arena)
 
 /* Advances to a chunk that can hold `size` bytes. Reuses the next retained
  * chunk if it is large enough, and otherwise inserts a new one. */
-static void next_chunk(struct arena *arena, size_t size)
+static void advance_to_next_chunk(struct arena *arena, size_t size)
 {
     struct chunk *next = arena->current->next;
 
@@ -132,7 +132,7 @@ void *arena_alloc(struct arena *arena, size_t size, size_t align)
     size_t at = (arena->used + align - 1) & ~(align - 1);
 
     if (at > arena->current->size || size > arena->current->size - at) {
-        next_chunk(arena, size);
+        advance_to_next_chunk(arena, size);
         at = 0;
     }
     arena->used = at + size;
@@ -155,9 +155,9 @@ struct slice arena_copy(struct arena *arena, struct slice bytes)
 
 void arena_take(struct arena *arena, void *memory, size_t size)
 {
-    struct taken *taken = ARENA_NEW(arena, struct taken, 1);
+    struct adopted_block *taken = ARENA_NEW(arena, struct adopted_block, 1);
 
-    *taken = (struct taken){arena->taken, memory};
+    *taken = (struct adopted_block){arena->taken, memory};
     arena->taken = taken;
     arena->used_before += size;
 }

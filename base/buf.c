@@ -33,7 +33,7 @@ void buf_clear(struct buf *buf)
 
 uint8_t *buf_extend(struct buf *buf, size_t n)
 {
-    uint8_t *place;
+    uint8_t *start;
 
     CHECK(n <= SIZE_MAX - buf->len);
     if (buf->len + n > buf->capacity) {
@@ -41,9 +41,9 @@ uint8_t *buf_extend(struct buf *buf, size_t n)
 
         buf->data = mem_grow(buf->data, &buf->capacity, wanted, 1);
     }
-    place = buf->data + buf->len;
+    start = buf->data + buf->len;
     buf->len += n;
-    return place;
+    return start;
 }
 
 void buf_append(struct buf *buf, struct slice bytes)
@@ -59,7 +59,7 @@ void buf_append_text(struct buf *buf, const char *text)
 }
 
 __attribute__((format(printf, 2, 0))) static void
-print(struct buf *buf, const char *format, va_list args)
+buf_vprintf(struct buf *buf, const char *format, va_list args)
 {
     va_list again;
     int len;
@@ -78,7 +78,7 @@ void buf_printf(struct buf *buf, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    print(buf, format, args);
+    buf_vprintf(buf, format, args);
     va_end(args);
 }
 
@@ -88,7 +88,7 @@ char *text_printf(const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    print(&text, format, args);
+    buf_vprintf(&text, format, args);
     va_end(args);
     return (char *)text.data;
 }

@@ -3,7 +3,7 @@
 
 #include "base/check.h"
 
-static int64_t read_us(clockid_t id)
+static int64_t read_clock_us(clockid_t id)
 {
     struct timespec ts;
 
@@ -13,30 +13,30 @@ static int64_t read_us(clockid_t id)
 
 int64_t clock_monotonic_ms(void)
 {
-    return read_us(CLOCK_MONOTONIC) / 1000;
+    return read_clock_us(CLOCK_MONOTONIC) / 1000;
 }
 
 int64_t clock_boot_ms(void)
 {
-    return read_us(CLOCK_BOOTTIME) / 1000;
+    return read_clock_us(CLOCK_BOOTTIME) / 1000;
 }
 
 int64_t clock_monotonic_us(void)
 {
-    return read_us(CLOCK_MONOTONIC);
+    return read_clock_us(CLOCK_MONOTONIC);
 }
 
 int64_t clock_wall_ms(void)
 {
-    return read_us(CLOCK_REALTIME) / 1000;
+    return read_clock_us(CLOCK_REALTIME) / 1000;
 }
 
 int64_t clock_thread_cpu_us(void)
 {
-    return read_us(CLOCK_THREAD_CPUTIME_ID);
+    return read_clock_us(CLOCK_THREAD_CPUTIME_ID);
 }
 
-struct timespec clock_after(int64_t ms)
+struct timespec clock_deadline_after(int64_t ms)
 {
     int64_t us = clock_monotonic_us() + (ms > 0 ? ms : 0) * 1000;
 

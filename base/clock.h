@@ -17,6 +17,6 @@ int64_t clock_wall_ms(void);
 int64_t clock_thread_cpu_us(void);
 /* Returns the CLOCK_MONOTONIC deadline that is ms milliseconds from now, for
  * use in a timed wait. A negative value is treated as 0. */
-struct timespec clock_after(int64_t ms);
+struct timespec clock_deadline_after(int64_t ms);
 
 #endif

@@ -9,7 +9,7 @@
  * the last fifteen years have the CRC instruction. */
 #define POLY UINT32_C(0x82f63b78)
 
-static uint32_t portable(uint32_t crc, const uint8_t *p, size_t len)
+static uint32_t crc32c_with_table(uint32_t crc, const uint8_t *p, size_t len)
 {
     static const uint32_t table[16] = {
         0x00000000, 0x105ec76f, 0x20bd8ede, 0x30e349b1, 0x417b1dbc, 0x5125dad3,
@@ -34,17 +34,17 @@ static uint32_t portable(uint32_t crc, const uint8_t *p, size_t len)
  * Multiplying a CRC by x^n modulo the polynomial advances it by n bits. The
  * carry-less multiplication and the following CRC instruction contribute 33 of
  * those bits themselves. */
-#define LANE ((size_t)1024)
-#define RUN (3 * LANE + 8)
+#define STREAM_BYTES ((size_t)1024)
+#define BLOCK_BYTES (3 * STREAM_BYTES + 8)
 /* The factors that advance a CRC past one or two streams, in reflected form:
  * x^(8 * (LANE + 8) - 33) and x^(8 * (2 * LANE + 8) - 33). */
-#define BEHIND_ONE UINT32_C(0xfe314258)
-#define BEHIND_TWO UINT32_C(0xf7506984)
+#define SHIFT_ONE_STREAM UINT32_C(0xfe314258)
+#define SHIFT_TWO_STREAMS UINT32_C(0xf7506984)
 
 typedef long long pair __attribute__((vector_size(16)));
 
 __attribute__((target("sse4.2,pclmul"))) static uint64_t
-multiply(uint64_t crc, uint32_t factor)
+carryless_multiply(uint64_t crc, uint32_t factor)
 {
     pair a = {(long long)crc, 0};
     pair b = {(long long)factor, 0};
@@ -53,24 +53,24 @@ multiply(uint64_t crc, uint32_t factor)
 }
 
 __attribute__((target("sse4.2,pclmul"))) static uint32_t
-one_run(uint32_t crc, const uint8_t *p)
+crc32c_interleaved_block(uint32_t crc, const uint8_t *p)
 {
     uint64_t first = crc;
     uint64_t second = 0;
     uint64_t third = 0;
 
-    for (const uint8_t *end = p + LANE; p < end; p += 8) {
+    for (const uint8_t *end = p + STREAM_BYTES; p < end; p += 8) {
         first = __builtin_ia32_crc32di(first, bytes_load64_le(p));
-        second = __builtin_ia32_crc32di(second, bytes_load64_le(p + LANE));
-        third = __builtin_ia32_crc32di(third, bytes_load64_le(p + 2 * LANE));
+        second = __builtin_ia32_crc32di(second, bytes_load64_le(p + STREAM_BYTES));
+        third = __builtin_ia32_crc32di(third, bytes_load64_le(p + 2 * STREAM_BYTES));
     }
     return (uint32_t)__builtin_ia32_crc32di(
-        third, bytes_load64_le(p + 2 * LANE) ^ multiply(first, BEHIND_TWO) ^
-                   multiply(second, BEHIND_ONE));
+        third, bytes_load64_le(p + 2 * STREAM_BYTES) ^ carryless_multiply(first, SHIFT_TWO_STREAMS) ^
+                   carryless_multiply(second, SHIFT_ONE_STREAM));
 }
 
 __attribute__((target("sse4.2"))) static uint32_t
-with_instruction(uint32_t crc, const uint8_t *p, size_t len)
+crc32c_with_sse42(uint32_t crc, const uint8_t *p, size_t len)
 {
     uint64_t wide = crc;
 
@@ -91,12 +91,12 @@ uint32_t crc32c(uint32_t crc, struct slice bytes)
 #ifdef __x86_64__
     if (__builtin_cpu_supports("sse4.2")) {
         if (__builtin_cpu_supports("pclmul")) {
-            for (; bytes.len >= RUN; bytes = slice_after(bytes, RUN)) {
-                crc = one_run(crc, bytes.ptr);
+            for (; bytes.len >= BLOCK_BYTES; bytes = slice_after(bytes, BLOCK_BYTES)) {
+                crc = crc32c_interleaved_block(crc, bytes.ptr);
             }
         }
-        return ~with_instruction(crc, bytes.ptr, bytes.len);
+        return ~crc32c_with_sse42(crc, bytes.ptr, bytes.len);
     }
 #endif
-    return ~portable(crc, bytes.ptr, bytes.len);
+    return ~crc32c_with_table(crc, bytes.ptr, bytes.len);
 }

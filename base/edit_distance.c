@@ -3,7 +3,7 @@
 
 #include "base/slice.h"
 
-static int lower(char c)
+static int ascii_to_lower(char c)
 {
     return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c;
 }
@@ -25,12 +25,12 @@ size_t edit_distance(const char *a, const char *b, bool transpose)
 
         row[0] = i;
         for (size_t j = 1; j <= b_len; j++) {
-            int x = lower(a[i - 1]), y = lower(b[j - 1]);
+            int x = ascii_to_lower(a[i - 1]), y = ascii_to_lower(b[j - 1]);
 
             row[j] = min_size(above[j - 1] + (x != y),
                               min_size(above[j], row[j - 1]) + 1);
-            if (transpose && i > 1 && j > 1 && x == lower(b[j - 2]) &&
-                y == lower(a[i - 2])) {
+            if (transpose && i > 1 && j > 1 && x == ascii_to_lower(b[j - 2]) &&
+                y == ascii_to_lower(a[i - 2])) {
                 row[j] = min_size(row[j], first[j - 2] + 1);
             }
         }

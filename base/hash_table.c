@@ -23,12 +23,12 @@
 
 /* Ensures that at least buckets_count buckets are allocated. New buckets are
  * empty. */
-static void make_room(struct hash_table *table, size_t buckets_count)
+static void allocate_buckets(struct hash_table *table, size_t buckets_count)
 {
-    size_t before = table->room;
+    size_t before = table->buckets_allocated;
 
-    while (table->room < buckets_count && table->room < SEGMENT_SIZE) {
-        table->room = table->room == 0 ? BUCKETS_MIN : table->room * 2;
+    while (table->buckets_allocated < buckets_count && table->buckets_allocated < SEGMENT_SIZE) {
+        table->buckets_allocated = table->buckets_allocated == 0 ? BUCKETS_MIN : table->buckets_allocated * 2;
     }
     table->segments = mem_grow(table->segments, &table->segments_capacity,
                                (buckets_count - 1) / SEGMENT_SIZE + 1,
@@ -36,19 +36,19 @@ static void make_room(struct hash_table *table, size_t buckets_count)
     if (before == 0) {
         table->segments[0] = NULL;
     }
-    if (table->room > before) { /* Only the first segment is ever resized. */
+    if (table->buckets_allocated > before) { /* Only the first segment is ever resized. */
         table->segments[0] = mem_realloc(
-            table->segments[0], table->room * sizeof(struct hash_bucket));
+            table->segments[0], table->buckets_allocated * sizeof(struct hash_bucket));
         memset(table->segments[0] + before, 0,
-               (table->room - before) * sizeof(struct hash_bucket));
+               (table->buckets_allocated - before) * sizeof(struct hash_bucket));
     }
-    for (; table->room < buckets_count; table->room += SEGMENT_SIZE) {
-        table->segments[table->room / SEGMENT_SIZE] =
+    for (; table->buckets_allocated < buckets_count; table->buckets_allocated += SEGMENT_SIZE) {
+        table->segments[table->buckets_allocated / SEGMENT_SIZE] =
             MEM_ARRAY(struct hash_bucket, SEGMENT_SIZE);
     }
     /* Request huge pages only after all allocations, because one huge page may
      * span two segments. */
-    for (size_t i = before / SEGMENT_SIZE; i < table->room / SEGMENT_SIZE;
+    for (size_t i = before / SEGMENT_SIZE; i < table->buckets_allocated / SEGMENT_SIZE;
          i++) {
         mem_use_huge_pages(table->segments[i],
                            SEGMENT_SIZE * sizeof(struct hash_bucket));
@@ -58,53 +58,53 @@ static void make_room(struct hash_table *table, size_t buckets_count)
 void hash_table_init(struct hash_table *table)
 {
     *table = (struct hash_table){.mask = BUCKETS_MIN - 1};
-    make_room(table, BUCKETS_MIN);
+    allocate_buckets(table, BUCKETS_MIN);
     table->buckets_count = BUCKETS_MIN;
 }
 
 void hash_table_finish(struct hash_table *table)
 {
-    for (size_t i = 0; i * SEGMENT_SIZE < table->room; i++) {
+    for (size_t i = 0; i * SEGMENT_SIZE < table->buckets_allocated; i++) {
         mem_free(table->segments[i]);
     }
     mem_free(table->segments);
     *table = (struct hash_table){0};
 }
 
-static void put(struct hash_bucket *bucket, struct hash_link *link)
+static void bucket_insert(struct hash_bucket *bucket, struct hash_link *link)
 {
     link->chain = bucket->first;
     bucket->first = link;
-    bucket->bits |= hash_table_bit(link->hash);
+    bucket->bits |= hash_table_filter_bit(link->hash);
 }
 
 /* Adds one bucket, and moves into it the elements that now belong there. */
-static void add_bucket(struct hash_table *table)
+static void split_next_bucket(struct hash_table *table)
 {
     size_t number = table->buckets_count;
     struct hash_bucket *from, *to;
     struct hash_link *link;
 
-    if (number == table->room) {
-        make_room(table, number + 1);
+    if (number == table->buckets_allocated) {
+        allocate_buckets(table, number + 1);
     }
     table->buckets_count++;
     if (number > table->mask) {
         table->mask = table->mask * 2 + 1;
     }
-    from = hash_table_at(table, number & table->mask >> 1);
-    to = hash_table_at(table, number);
+    from = hash_table_bucket_at(table, number & table->mask >> 1);
+    to = hash_table_bucket_at(table, number);
     link = from->first;
     *from = (struct hash_bucket){0};
     while (link != NULL) {
         struct hash_link *next = link->chain;
 
-        put((link->hash & table->mask) == number ? to : from, link);
+        bucket_insert((link->hash & table->mask) == number ? to : from, link);
         link = next;
     }
     number = (number & table->mask >> 1) + PREFETCH_AHEAD;
     if (number < table->buckets_count) {
-        __builtin_prefetch(hash_table_at(table, number)->first);
+        __builtin_prefetch(hash_table_bucket_at(table, number)->first);
     }
 }
 
@@ -112,10 +112,10 @@ void hash_table_add(struct hash_table *table, struct hash_link *link,
                     uint32_t hash)
 {
     while (table->count >= FULL(table->buckets_count)) {
-        add_bucket(table);
+        split_next_bucket(table);
     }
     link->hash = hash;
-    put(hash_table_bucket(table, hash), link);
+    bucket_insert(hash_table_bucket(table, hash), link);
     table->count++;
 }
 
@@ -128,7 +128,7 @@ void hash_table_reserve(struct hash_table *table, size_t count)
         return;
     }
     for (size_t i = 0; i < table->buckets_count; i++) {
-        struct hash_bucket *bucket = hash_table_at(table, i);
+        struct hash_bucket *bucket = hash_table_bucket_at(table, i);
 
         while (bucket->first != NULL) {
             struct hash_link *link = bucket->first;
@@ -139,7 +139,7 @@ void hash_table_reserve(struct hash_table *table, size_t count)
         }
         bucket->bits = 0;
     }
-    make_room(table, buckets_count);
+    allocate_buckets(table, buckets_count);
     table->buckets_count = buckets_count;
     while (table->mask < buckets_count - 1) {
         table->mask = table->mask * 2 + 1;
@@ -147,23 +147,23 @@ void hash_table_reserve(struct hash_table *table, size_t count)
     while (links != NULL) {
         struct hash_link *next = links->chain;
 
-        put(hash_table_bucket(table, links->hash), links);
+        bucket_insert(hash_table_bucket(table, links->hash), links);
         links = next;
     }
 }
 
 /* Merges the last bucket back into the bucket from which it was split. */
-static void drop_bucket(struct hash_table *table)
+static void merge_last_bucket(struct hash_table *table)
 {
     size_t number = table->buckets_count - 1;
-    struct hash_bucket *from = hash_table_at(table, number);
-    struct hash_bucket *to = hash_table_at(table, number & table->mask >> 1);
+    struct hash_bucket *from = hash_table_bucket_at(table, number);
+    struct hash_bucket *to = hash_table_bucket_at(table, number & table->mask >> 1);
     struct hash_link *link = from->first;
 
     while (link != NULL) {
         struct hash_link *next = link->chain;
 
-        put(to, link);
+        bucket_insert(to, link);
         link = next;
     }
     *from = (struct hash_bucket){0};
@@ -173,7 +173,7 @@ static void drop_bucket(struct hash_table *table)
     }
     if (number % SEGMENT_SIZE == 0) {
         mem_free(table->segments[number / SEGMENT_SIZE]);
-        table->room = number;
+        table->buckets_allocated = number;
     }
 }
 
@@ -192,7 +192,7 @@ void hash_table_remove(struct hash_table *table, struct hash_link *link)
         if (chain == link) {
             found = true;
         } else {
-            put(bucket, chain);
+            bucket_insert(bucket, chain);
         }
         chain = next;
     }
@@ -202,7 +202,7 @@ void hash_table_remove(struct hash_table *table, struct hash_link *link)
                     table->count < FULL(table->buckets_count) / 2 &&
                     table->buckets_count > BUCKETS_MIN;
          i++) {
-        drop_bucket(table);
+        merge_last_bucket(table);
     }
 }
 
@@ -214,7 +214,7 @@ size_t hash_table_drain(struct hash_table *table, size_t *at,
     size_t count = 0;
 
     while (*at < table->buckets_count) {
-        struct hash_bucket *bucket = hash_table_at(table, *at);
+        struct hash_bucket *bucket = hash_table_bucket_at(table, *at);
 
         while (bucket->first != NULL) {
             if (count == max) {
@@ -235,7 +235,7 @@ size_t hash_table_drain(struct hash_table *table, size_t *at,
     return count;
 }
 
-size_t hash_table_end(const struct hash_table *table)
+size_t hash_table_drain_end(const struct hash_table *table)
 {
     return table->buckets_count;
 }

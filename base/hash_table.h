@@ -40,7 +40,7 @@ struct hash_table {
     /* The smallest value 2^n - 1 that is at least the highest bucket index. */
     size_t mask;
     size_t count;
-    size_t room; /* Number of allocated buckets. */
+    size_t buckets_allocated; /* Number of allocated buckets. */
     size_t segments_capacity;
 };
 
@@ -56,20 +56,20 @@ void hash_table_remove(struct hash_table *table, struct hash_link *link);
 /* Destroys the table incrementally. Stores up to max elements in `links` for
  * the caller to free, and returns their number. *at is a cursor that must be 0
  * for the first call. Returns 0 when no elements remain, and *at then equals
- * hash_table_end(). Once draining has begun, the table may only be drained
+ * hash_table_drain_end(). Once draining has begun, the table may only be drained
  * further or passed to hash_table_finish(). */
 size_t hash_table_drain(struct hash_table *table, size_t *at,
                         struct hash_link **links, size_t max);
-size_t hash_table_end(const struct hash_table *table);
+size_t hash_table_drain_end(const struct hash_table *table);
 
-static inline struct hash_bucket *hash_table_at(const struct hash_table *table,
+static inline struct hash_bucket *hash_table_bucket_at(const struct hash_table *table,
                                                 size_t number)
 {
     return &table->segments[number >> HASH_SEGMENT_SHIFT]
                            [number & (((size_t)1 << HASH_SEGMENT_SHIFT) - 1)];
 }
 
-static inline size_t hash_table_number(const struct hash_table *table,
+static inline size_t hash_table_bucket_index(const struct hash_table *table,
                                        uint32_t hash)
 {
     size_t number = hash & table->mask;
@@ -80,12 +80,12 @@ static inline size_t hash_table_number(const struct hash_table *table,
 static inline struct hash_bucket *
 hash_table_bucket(const struct hash_table *table, uint32_t hash)
 {
-    return hash_table_at(table, hash_table_number(table, hash));
+    return hash_table_bucket_at(table, hash_table_bucket_index(table, hash));
 }
 
 /* Returns the bit that an element with this hash sets in its bucket's
  * filter. */
-static inline uint64_t hash_table_bit(uint32_t hash)
+static inline uint64_t hash_table_filter_bit(uint32_t hash)
 {
     return UINT64_C(1) << (hash >> 26);
 }
@@ -97,7 +97,7 @@ static inline struct hash_link *hash_table_first(const struct hash_table *table,
 {
     const struct hash_bucket *bucket = hash_table_bucket(table, hash);
 
-    return (bucket->bits & hash_table_bit(hash)) == 0 ? NULL : bucket->first;
+    return (bucket->bits & hash_table_filter_bit(hash)) == 0 ? NULL : bucket->first;
 }
 
 #endif

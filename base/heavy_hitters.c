@@ -7,7 +7,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 
-static struct heavy_hitter *find(struct heavy_hitter *items, size_t count,
+static struct heavy_hitter *find_item(struct heavy_hitter *items, size_t count,
                                  struct slice key, uint32_t hash)
 {
     for (size_t i = 0; i < count; i++) {
@@ -39,7 +39,7 @@ void heavy_hitters_add(struct heavy_hitters *hitters, struct slice key,
 
     key.len = min_size(key.len, HEAVY_HITTER_KEY_MAX);
     hash = (uint32_t)hash_bytes(0, key);
-    item = find(hitters->items, hitters->count, key, hash);
+    item = find_item(hitters->items, hitters->count, key, hash);
     if (item == NULL) {
         uint64_t weight = 0;
 
@@ -63,7 +63,7 @@ void heavy_hitters_add(struct heavy_hitters *hitters, struct slice key,
     item->bytes += bytes;
 }
 
-static int by_weight(const void *a, const void *b)
+static int compare_weight_descending(const void *a, const void *b)
 {
     uint64_t left = ((const struct heavy_hitter *)a)->weight;
     uint64_t right = ((const struct heavy_hitter *)b)->weight;
@@ -82,7 +82,7 @@ size_t heavy_hitters_merge(const struct heavy_hitters *const *streams,
         for (size_t k = 0; k < streams[i]->count; k++) {
             const struct heavy_hitter *item = &streams[i]->items[k];
             struct heavy_hitter *same =
-                find(all, used, heavy_hitter_key(item), item->hash);
+                find_item(all, used, heavy_hitter_key(item), item->hash);
 
             if (same == NULL) {
                 all[used++] = *item;
@@ -93,7 +93,7 @@ size_t heavy_hitters_merge(const struct heavy_hitters *const *streams,
             }
         }
     }
-    qsort(all, used, sizeof(*all), by_weight);
+    qsort(all, used, sizeof(*all), compare_weight_descending);
     used = min_size(used, max);
     memcpy(items, all, used * sizeof(*all));
     mem_free(all);

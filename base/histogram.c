@@ -22,9 +22,9 @@ struct histogram histogram_since(const struct histogram *histogram,
     return since;
 }
 
-double histogram_quantile(const struct histogram *histogram, double share)
+double histogram_quantile(const struct histogram *histogram, double fraction)
 {
-    double wanted = share * (double)histogram_count(histogram);
+    double wanted = fraction * (double)histogram_count(histogram);
     double below = 0;
 
     for (int i = 0; i < HISTOGRAM_BUCKETS; i++) {

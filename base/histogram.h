@@ -34,6 +34,6 @@ struct histogram histogram_since(const struct histogram *histogram,
                                  const struct histogram *older);
 /* Estimates the given quantile (0 to 1), assuming that the values within each
  * bucket are evenly distributed. Returns 0 if the histogram is empty. */
-double histogram_quantile(const struct histogram *histogram, double share);
+double histogram_quantile(const struct histogram *histogram, double fraction);
 
 #endif

@@ -17,7 +17,7 @@ static void begin_line(struct json *json)
 
 /* Writes the comma and whitespace that precede an object key or array
  * element. */
-static void separate(struct json *json, bool keyed)
+static void write_separator(struct json *json, bool keyed)
 {
     if (json->comma) {
         buf_append_text(json->out, ",");
@@ -30,9 +30,9 @@ static void separate(struct json *json, bool keyed)
     }
 }
 
-static void begin(struct json *json, const char *key)
+static void begin_value(struct json *json, const char *key)
 {
-    separate(json, key != NULL);
+    write_separator(json, key != NULL);
     if (key != NULL) {
         /* Avoid printf for speed, because a long list contains thousands of
          * keys. */
@@ -51,11 +51,11 @@ static void open_bracket(struct json *json, char bracket)
 
 void json_open(struct json *json, const char *key, char bracket)
 {
-    begin(json, key);
+    begin_value(json, key);
     open_bracket(json, bracket);
 }
 
-static void escape(const struct json *json, uint32_t character)
+static void write_escaped_char(const struct json *json, uint32_t character)
 {
     static const char from[] = "\b\f\n\r\t\"\\", to[] = "bfnrt\"\\";
     const char *at =
@@ -69,7 +69,7 @@ static void escape(const struct json *json, uint32_t character)
 }
 
 /* Writes text as a quoted and escaped JSON string. */
-static void quote(const struct json *json, struct slice text)
+static void write_quoted_string(const struct json *json, struct slice text)
 {
     struct buf *out = json->out;
     size_t plain = 0; /* Start of the pending bytes that need no escaping. */
@@ -89,7 +89,7 @@ static void quote(const struct json *json, struct slice text)
             buf_append_text(out, "\\ufffd");
             len = 1;
         } else {
-            escape(json, character);
+            write_escaped_char(json, character);
         }
         i += len;
         plain = i;
@@ -98,10 +98,10 @@ static void quote(const struct json *json, struct slice text)
     buf_append_text(out, "\"");
 }
 
-void json_open_under(struct json *json, struct slice key, char bracket)
+void json_open_escaped_key(struct json *json, struct slice key, char bracket)
 {
-    separate(json, true);
-    quote(json, key);
+    write_separator(json, true);
+    write_quoted_string(json, key);
     buf_append_text(json->out, json->spaced ? " : " : ":");
     open_bracket(json, bracket);
 }
@@ -120,7 +120,7 @@ void json_close(struct json *json, char bracket)
 
 void json_null(struct json *json, const char *key)
 {
-    begin(json, key);
+    begin_value(json, key);
     buf_append_text(json->out, "null");
 }
 
@@ -130,8 +130,8 @@ void json_slice(struct json *json, const char *key, struct slice text)
         json_null(json, key);
         return;
     }
-    begin(json, key);
-    quote(json, text);
+    begin_value(json, key);
+    write_quoted_string(json, text);
 }
 
 void json_text(struct json *json, const char *key, const char *text)
@@ -155,13 +155,13 @@ void json_int(struct json *json, const char *key, int64_t value)
     if (value < 0) {
         *--at = '-';
     }
-    begin(json, key);
+    begin_value(json, key);
     buf_append(json->out, slice_make(at, (size_t)(end - at)));
 }
 
 void json_double(struct json *json, const char *key, double value)
 {
-    begin(json, key);
+    begin_value(json, key);
     if (__builtin_isfinite(value)) {
         char text[32];
 
@@ -179,6 +179,6 @@ void json_double(struct json *json, const char *key, double value)
 
 void json_bool(struct json *json, const char *key, bool value)
 {
-    begin(json, key);
+    begin_value(json, key);
     buf_append_text(json->out, value ? "true" : "false");
 }

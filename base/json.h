@@ -23,7 +23,7 @@ struct json {
 void json_open(struct json *json, const char *key, char bracket);
 /* Like json_open(), but escapes the key, which may come from untrusted
  * input. */
-void json_open_under(struct json *json, struct slice key, char bracket);
+void json_open_escaped_key(struct json *json, struct slice key, char bracket);
 /* Closes an object or array. `bracket` is '}' or ']'. */
 void json_close(struct json *json, char bracket);
 /* Writes a string value, or null if text.ptr is NULL. Invalid UTF-8 bytes are

@@ -12,7 +12,7 @@ struct line {
     size_t len; /* Length of the untruncated text, which may exceed `size`. */
 };
 
-void line_put(struct line *line, const char *format, ...)
+void line_printf(struct line *line, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 #endif

@@ -10,25 +10,25 @@
 
 #include "base/clock.h"
 
-#define KINDS 128
+#define LIMITERS_MAX 128
 
 /* Size of a rate limiter key, which is an event name and its reason, such as:
  * peer_refused reason="no hello". Longer keys are shortened. */
 enum { NAME_SIZE = 120 };
 
 /* The rate limiter for one combination of event and reason. */
-struct kind {
+struct rate_limiter {
     /* The event and reason, or an empty string if the entry is unused. */
     char name[NAME_SIZE];
     enum log_level level;
     /* Time at which the full burst allowance is available again. Each line
-     * written advances it by price_ms. */
-    int64_t paid_ms;
+     * written advances it by interval_ms. */
+    int64_t refilled_at_ms;
     /* Interval between lines once the burst is used up. It doubles while lines
      * are being suppressed. */
-    int64_t price_ms;
-    int64_t held_ms; /* Time at which a line was last suppressed. */
-    uint64_t held;
+    int64_t interval_ms;
+    int64_t suppressed_at_ms; /* Time at which a line was last suppressed. */
+    uint64_t suppressed;
 };
 
 static enum log_level level_max = LOG_INFO;
@@ -38,7 +38,7 @@ static void *sink_arg;
 static void (*flush_fn)(void *arg);
 /* Protects the array of rate limiters. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-static struct kind kinds[KINDS];
+static struct rate_limiter limiters[LIMITERS_MAX];
 
 void log_set_level(enum log_level level)
 {
@@ -50,7 +50,7 @@ bool log_enabled(enum log_level level)
     return level <= level_max;
 }
 
-void log_limit_lines(void)
+void log_enable_rate_limit(void)
 {
     limited = true;
 }
@@ -69,7 +69,7 @@ void log_set_flush(void (*flush)(void *arg))
 
 static void write_line(struct log_line *line)
 {
-    /* put() always leaves space for the newline. */
+    /* append_bytes() always leaves space for the newline. */
     line->text[line->len++] = '\n';
     if (sink_fn != NULL) {
         sink_fn(sink_arg, slice_make(line->text, line->len));
@@ -94,7 +94,7 @@ static const char *level_text(enum log_level level)
     return "?";
 }
 
-static void begin(struct log_line *line, const char *event)
+static void write_line_prefix(struct log_line *line, const char *event)
 {
     struct timespec now;
     struct tm utc;
@@ -113,21 +113,21 @@ void log_begin(struct log_line *line, enum log_level level, const char *event)
     line->len = 0;
     line->level = level;
     if (log_enabled(level)) {
-        begin(line, event);
+        write_line_prefix(line, event);
     }
 }
 
 /* Appends text to a log line, truncating it if necessary. The last five bytes
  * of the buffer are reserved for "..." and the newline. */
-static void put(struct log_line *line, const char *text, size_t len)
+static void append_bytes(struct log_line *line, const char *text, size_t len)
 {
-    size_t room = sizeof(line->text) - 5;
+    size_t capacity = sizeof(line->text) - 5;
 
-    if (line->len >= room) {
+    if (line->len >= capacity) {
         return;
     }
-    if (len > room - line->len) {
-        len = room - line->len;
+    if (len > capacity - line->len) {
+        len = capacity - line->len;
         memcpy(line->text + line->len, text, len);
         memcpy(line->text + line->len + len, "...", 3);
         line->len += len + 3;
@@ -137,21 +137,21 @@ static void put(struct log_line *line, const char *text, size_t len)
     line->len += len;
 }
 
-static void put_key(struct log_line *line, const char *key)
+static void append_key(struct log_line *line, const char *key)
 {
-    put(line, " ", 1);
-    put(line, key, strlen(key));
-    put(line, "=", 1);
+    append_bytes(line, " ", 1);
+    append_bytes(line, key, strlen(key));
+    append_bytes(line, "=", 1);
 }
 
-static bool is_plain(uint8_t c)
+static bool needs_no_quoting(uint8_t c)
 {
     return c > ' ' && c < 0x7f && c != '"' && c != '\\' && c != '=';
 }
 
-static void put_quoted(struct log_line *line, struct slice value)
+static void append_quoted(struct log_line *line, struct slice value)
 {
-    put(line, "\"", 1);
+    append_bytes(line, "\"", 1);
     for (size_t i = 0; i < value.len; i++) {
         uint8_t c = value.ptr[i];
         char escaped[8];
@@ -159,16 +159,16 @@ static void put_quoted(struct log_line *line, struct slice value)
         if (c == '"' || c == '\\') {
             int len = snprintf(escaped, sizeof(escaped), "\\%c", c);
 
-            put(line, escaped, (size_t)len);
+            append_bytes(line, escaped, (size_t)len);
         } else if (c >= ' ' && c < 0x7f) {
-            put(line, (const char *)&value.ptr[i], 1);
+            append_bytes(line, (const char *)&value.ptr[i], 1);
         } else {
             int len = snprintf(escaped, sizeof(escaped), "\\x%02x", c);
 
-            put(line, escaped, (size_t)len);
+            append_bytes(line, escaped, (size_t)len);
         }
     }
-    put(line, "\"", 1);
+    append_bytes(line, "\"", 1);
 }
 
 void log_slice(struct log_line *line, const char *key, struct slice value)
@@ -178,14 +178,14 @@ void log_slice(struct log_line *line, const char *key, struct slice value)
     if (line->len == 0) {
         return;
     }
-    put_key(line, key);
+    append_key(line, key);
     for (size_t i = 0; i < value.len && plain; i++) {
-        plain = is_plain(value.ptr[i]);
+        plain = needs_no_quoting(value.ptr[i]);
     }
     if (plain) {
-        put(line, (const char *)value.ptr, value.len);
+        append_bytes(line, (const char *)value.ptr, value.len);
     } else {
-        put_quoted(line, value);
+        append_quoted(line, value);
     }
 }
 
@@ -200,14 +200,14 @@ void log_int(struct log_line *line, const char *key, int64_t value)
     int len = snprintf(text, sizeof(text), "%" PRId64, value);
 
     if (line->len > 0) {
-        put_key(line, key);
-        put(line, text, (size_t)len);
+        append_key(line, key);
+        append_bytes(line, text, (size_t)len);
     }
 }
 
 /* Returns the length of the field value at the start of the string, including
- * the quotes if put_quoted() wrote it. */
-static size_t length_of(const char *value)
+ * the quotes if append_quoted() wrote it. */
+static size_t field_value_length(const char *value)
 {
     size_t len = 1;
 
@@ -222,17 +222,17 @@ static size_t length_of(const char *value)
 
 /* Extracts the rate limiter key, which is the event and reason, from a
  * formatted line. */
-static void name_of(struct log_line *line, char name[NAME_SIZE])
+static void get_rate_limit_key(struct log_line *line, char name[NAME_SIZE])
 {
     const char *event, *reason;
     size_t len, reason_len = 0;
 
-    line->text[line->len] = '\0'; /* put() always leaves space for the NUL. */
+    line->text[line->len] = '\0'; /* append_bytes() always leaves space for the NUL. */
     event = strstr(line->text, " event=") + 7;
     reason = strstr(event, " reason=");
     len = strcspn(event, " ");
     if (reason != NULL) {
-        reason_len = 8 + length_of(reason + 8);
+        reason_len = 8 + field_value_length(reason + 8);
     }
     if (len + reason_len >= NAME_SIZE) {
         /* Omit the reason, because truncating it would leave an unclosed
@@ -246,56 +246,56 @@ static void name_of(struct log_line *line, char name[NAME_SIZE])
 /* Returns the rate limiter for a key, reusing an idle entry if the key is new.
  * Returns NULL if all entries are busy, in which case the line is not limited.
  * The caller must hold the mutex. */
-static struct kind *find_kind(const char *name, int64_t now_ms)
+static struct rate_limiter *find_rate_limiter(const char *name, int64_t now_ms)
 {
-    struct kind *unused = NULL;
+    struct rate_limiter *unused = NULL;
 
-    for (size_t i = 0; i < KINDS; i++) {
-        if (strcmp(kinds[i].name, name) == 0) {
-            return &kinds[i];
+    for (size_t i = 0; i < LIMITERS_MAX; i++) {
+        if (strcmp(limiters[i].name, name) == 0) {
+            return &limiters[i];
         }
-        if (kinds[i].held == 0 && kinds[i].paid_ms <= now_ms) {
-            unused = &kinds[i];
+        if (limiters[i].suppressed == 0 && limiters[i].refilled_at_ms <= now_ms) {
+            unused = &limiters[i];
         }
     }
     if (unused != NULL) {
         memcpy(unused->name, name, NAME_SIZE);
-        unused->price_ms = LOG_LINE_MS;
+        unused->interval_ms = LOG_LINE_MS;
     }
     return unused;
 }
 
 /* Applies the rate limit to a line. Returns false if the line is suppressed.
- * Otherwise sets *left_out to the number of similar lines suppressed before
+ * Otherwise sets *suppressed to the number of similar lines suppressed before
  * it. */
-static bool may_pass(struct log_line *line, uint64_t *left_out)
+static bool rate_limit_allows(struct log_line *line, uint64_t *suppressed)
 {
     int64_t now_ms = clock_monotonic_ms();
     char name[NAME_SIZE];
-    struct kind *kind;
+    struct rate_limiter *limiter;
     bool may = true;
 
-    name_of(line, name);
+    get_rate_limit_key(line, name);
     (void)pthread_mutex_lock(&mutex); /* Locking a default mutex cannot fail. */
-    kind = find_kind(name, now_ms);
-    if (kind != NULL) {
-        kind->level = line->level;
-        if (kind->paid_ms < now_ms) {
-            kind->paid_ms = now_ms;
-            kind->price_ms = LOG_LINE_MS;
+    limiter = find_rate_limiter(name, now_ms);
+    if (limiter != NULL) {
+        limiter->level = line->level;
+        if (limiter->refilled_at_ms < now_ms) {
+            limiter->refilled_at_ms = now_ms;
+            limiter->interval_ms = LOG_LINE_MS;
         }
-        may = kind->paid_ms - now_ms <=
-              (LOG_FREE_LINES - 1) * (int64_t)LOG_LINE_MS;
+        may = limiter->refilled_at_ms - now_ms <=
+              (LOG_BURST_LINES - 1) * (int64_t)LOG_LINE_MS;
         if (may) {
-            if (kind->held > 0 && kind->price_ms < LOG_LINE_MS_MAX) {
-                kind->price_ms *= 2;
+            if (limiter->suppressed > 0 && limiter->interval_ms < LOG_LINE_MS_MAX) {
+                limiter->interval_ms *= 2;
             }
-            kind->paid_ms += kind->price_ms;
-            *left_out = kind->held;
-            kind->held = 0;
+            limiter->refilled_at_ms += limiter->interval_ms;
+            *suppressed = limiter->suppressed;
+            limiter->suppressed = 0;
         } else {
-            kind->held_ms = now_ms;
-            kind->held++;
+            limiter->suppressed_at_ms = now_ms;
+            limiter->suppressed++;
         }
     }
     (void)pthread_mutex_unlock(&mutex);
@@ -304,19 +304,19 @@ static bool may_pass(struct log_line *line, uint64_t *left_out)
 
 void log_end(struct log_line *line)
 {
-    uint64_t left_out = 0;
+    uint64_t suppressed = 0;
 
     if (line->len == 0 ||
-        (limited && line->level != LOG_DEBUG && !may_pass(line, &left_out))) {
+        (limited && line->level != LOG_DEBUG && !rate_limit_allows(line, &suppressed))) {
         return;
     }
-    if (left_out > 0) {
-        log_int(line, "suppressed", (int64_t)left_out);
+    if (suppressed > 0) {
+        log_int(line, "suppressed", (int64_t)suppressed);
     }
     write_line(line);
 }
 
-void log_one(enum log_level level, const char *event, const char *key,
+void log_single_field(enum log_level level, const char *event, const char *key,
              const char *value)
 {
     struct log_line line;
@@ -341,8 +341,8 @@ void log_event(enum log_level level, const char *event, const char *format, ...)
     len = vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     if (len > 0) {
-        put(&line, " ", 1);
-        put(&line, text,
+        append_bytes(&line, " ", 1);
+        append_bytes(&line, text,
             (size_t)len < sizeof(text) ? (size_t)len : sizeof(text) - 1);
     }
     log_end(&line);
@@ -352,40 +352,40 @@ void log_event(enum log_level level, const char *event, const char *format, ...)
 
 /* Logs the number of suppressed lines for each event that has been quiet for
  * its current interval, or for every event if `all` is true. */
-static void sweep(bool all)
+static void report_suppressed_lines(bool all)
 {
     int64_t now_ms = clock_monotonic_ms();
 
-    for (size_t i = 0; i < KINDS; i++) {
-        struct kind kind;
+    for (size_t i = 0; i < LIMITERS_MAX; i++) {
+        struct rate_limiter limiter;
 
         /* Locking a default mutex cannot fail. */
         (void)pthread_mutex_lock(&mutex);
-        kind = kinds[i];
-        if (kind.held > 0 && (all || now_ms - kind.held_ms >= kind.price_ms)) {
-            kinds[i].held = 0;
+        limiter = limiters[i];
+        if (limiter.suppressed > 0 && (all || now_ms - limiter.suppressed_at_ms >= limiter.interval_ms)) {
+            limiters[i].suppressed = 0;
         } else {
-            kind.held = 0;
+            limiter.suppressed = 0;
         }
         (void)pthread_mutex_unlock(&mutex);
-        if (kind.held > 0) {
-            struct log_line line = {.level = kind.level};
+        if (limiter.suppressed > 0) {
+            struct log_line line = {.level = limiter.level};
 
-            begin(&line, kind.name);
-            log_int(&line, "suppressed", (int64_t)kind.held);
+            write_line_prefix(&line, limiter.name);
+            log_int(&line, "suppressed", (int64_t)limiter.suppressed);
             write_line(&line);
         }
     }
 }
 
-void log_sweep(void)
+void log_report_suppressed(void)
 {
-    sweep(false);
+    report_suppressed_lines(false);
 }
 
 void log_flush(void)
 {
-    sweep(true);
+    report_suppressed_lines(true);
     if (flush_fn != NULL) {
         flush_fn(sink_arg);
     }

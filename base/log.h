@@ -9,7 +9,7 @@
  * session passwords or credentials.
  *
  * The server rate-limits each combination of event and reason (the reason=
- * field). After a burst of LOG_FREE_LINES lines, it writes one line per
+ * field). After a burst of LOG_BURST_LINES lines, it writes one line per
  * LOG_LINE_MS, and this interval grows to LOG_LINE_MS_MAX while the event keeps
  * occurring. The next line written reports the number of omitted lines as
  * suppressed=N. Debug lines are never suppressed.
@@ -23,7 +23,7 @@
 
 #include "base/slice.h"
 
-enum { LOG_FREE_LINES = 40, LOG_LINE_MS = 1000, LOG_LINE_MS_MAX = 32000 };
+enum { LOG_BURST_LINES = 40, LOG_LINE_MS = 1000, LOG_LINE_MS_MAX = 32000 };
 
 enum log_level { LOG_ERROR, LOG_WARN, LOG_INFO, LOG_DEBUG };
 
@@ -34,7 +34,7 @@ void log_set_level(enum log_level level);
 bool log_enabled(enum log_level level);
 /* Enables rate limiting. The server calls this late during startup, so that no
  * configuration warning is suppressed. */
-void log_limit_lines(void);
+void log_enable_rate_limit(void);
 /* Sends log lines to the given function. NULL restores the default, stderr. */
 void log_set_sink(log_sink_fn *sink, void *arg);
 /* Sets the function that flushes a sink that buffers lines. log_set_sink()
@@ -46,7 +46,7 @@ void log_set_flush(void (*flush)(void *arg));
 void log_flush(void);
 /* Reports the suppressed line counts of events that have stopped occurring.
  * Call this periodically. */
-void log_sweep(void);
+void log_report_suppressed(void);
 
 /* A log line under construction. A line that exceeds the buffer is truncated
  * and ends in "...". */
@@ -64,7 +64,7 @@ void log_int(struct log_line *line, const char *key, int64_t value);
 void log_end(struct log_line *line);
 
 /* Logs an event with a single string field. */
-void log_one(enum log_level level, const char *event, const char *key,
+void log_single_field(enum log_level level, const char *event, const char *key,
              const char *value);
 /* Logs an event whose fields are given as a printf format, such as "key=%d
  * key=%s". The values are not escaped, so they must not come from untrusted

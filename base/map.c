@@ -17,7 +17,7 @@ void map_finish(struct map *map)
     *map = (struct map){0};
 }
 
-static struct map_link *of_link(struct hash_link *link)
+static struct map_link *map_link_from_hash_link(struct hash_link *link)
 {
     /* The hash link is the first member of struct map_link. */
     return (struct map_link *)(void *)link;
@@ -28,10 +28,10 @@ struct map_link *map_find_number(const struct map *map, uint64_t key)
     uint32_t hash = (uint32_t)hash_number(map->seed, key);
     struct hash_link *link = hash_table_first(&map->table, hash);
 
-    while (link != NULL && of_link(link)->key.number != key) {
+    while (link != NULL && map_link_from_hash_link(link)->key.number != key) {
         link = link->chain;
     }
-    return of_link(link);
+    return map_link_from_hash_link(link);
 }
 
 static struct map_link *find_bytes(const struct map *map, struct slice key,
@@ -40,10 +40,10 @@ static struct map_link *find_bytes(const struct map *map, struct slice key,
     struct hash_link *link = hash_table_first(&map->table, hash);
 
     while (link != NULL && (link->hash != hash ||
-                            !slice_equal(of_link(link)->key.bytes, key))) {
+                            !slice_equal(map_link_from_hash_link(link)->key.bytes, key))) {
         link = link->chain;
     }
-    return of_link(link);
+    return map_link_from_hash_link(link);
 }
 
 struct map_link *map_find_bytes(const struct map *map, struct slice key)
@@ -51,7 +51,7 @@ struct map_link *map_find_bytes(const struct map *map, struct slice key)
     return find_bytes(map, key, (uint32_t)hash_bytes(map->seed, key));
 }
 
-static void add(struct map *map, struct map_link *link, uint32_t hash)
+static void insert_link(struct map *map, struct map_link *link, uint32_t hash)
 {
     hash_table_add(&map->table, &link->hashed, hash);
     list_push_back(&map->order, &link->order);
@@ -61,7 +61,7 @@ void map_add_number(struct map *map, struct map_link *link, uint64_t key)
 {
     CHECK(map_find_number(map, key) == NULL);
     link->key.number = key;
-    add(map, link, (uint32_t)hash_number(map->seed, key));
+    insert_link(map, link, (uint32_t)hash_number(map->seed, key));
 }
 
 void map_add_bytes(struct map *map, struct map_link *link, struct slice key)
@@ -70,7 +70,7 @@ void map_add_bytes(struct map *map, struct map_link *link, struct slice key)
 
     CHECK(find_bytes(map, key, hash) == NULL);
     link->key.bytes = key;
-    add(map, link, hash);
+    insert_link(map, link, hash);
 }
 
 void map_prefetch_number(const struct map *map, uint64_t key)
@@ -79,9 +79,9 @@ void map_prefetch_number(const struct map *map, uint64_t key)
         hash_table_bucket(&map->table, (uint32_t)hash_number(map->seed, key)));
 }
 
-struct map_link *map_guess_number(const struct map *map, uint64_t key)
+struct map_link *map_peek_candidate_number(const struct map *map, uint64_t key)
 {
-    return of_link(
+    return map_link_from_hash_link(
         hash_table_first(&map->table, (uint32_t)hash_number(map->seed, key)));
 }
 

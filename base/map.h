@@ -50,7 +50,7 @@ void map_prefetch_number(const struct map *map, uint64_t key);
 /* Returns the element that a lookup of the key will probably find, without
  * reading the element, or NULL if the key is absent. Call this after
  * map_prefetch_number() in order to prefetch the element too. */
-struct map_link *map_guess_number(const struct map *map, uint64_t key);
+struct map_link *map_peek_candidate_number(const struct map *map, uint64_t key);
 
 /* Iterate over the elements in insertion order. Both functions return NULL at
  * the end. */

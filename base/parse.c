@@ -61,7 +61,7 @@ bool parse_port(struct slice text, uint16_t *port)
 }
 
 /* Advances *text past the prefix, if the text starts with the prefix. */
-static bool skip(struct slice *text, const char *prefix)
+static bool consume_prefix(struct slice *text, const char *prefix)
 {
     bool found = slice_starts_with(*text, slice_from_text(prefix));
 
@@ -80,11 +80,11 @@ bool parse_int(struct slice text, unsigned flags, int64_t min, int64_t max,
            (*text.ptr == ' ' || (*text.ptr >= '\t' && *text.ptr <= '\r'))) {
         text = slice_after(text, 1);
     }
-    negative = skip(&text, "-");
+    negative = consume_prefix(&text, "-");
     if (!negative && (flags & PARSE_PLUS) != 0) {
-        (void)skip(&text, "+");
+        (void)consume_prefix(&text, "+");
     }
-    hex = (flags & PARSE_HEX) != 0 && (skip(&text, "0x") || skip(&text, "0X"));
+    hex = (flags & PARSE_HEX) != 0 && (consume_prefix(&text, "0x") || consume_prefix(&text, "0X"));
     if (!parse_uint(text, hex ? 16 : 10, (uint64_t)INT64_MAX + negative,
                     &magnitude)) {
         return false;

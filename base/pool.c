@@ -9,14 +9,14 @@
 #include "base/mem.h"
 
 #if defined(__SANITIZE_ADDRESS__)
-#define SHARES false
+#define POOLING_ENABLED false
 #elif defined(__has_feature)
 #if __has_feature(address_sanitizer) || __has_feature(memory_sanitizer)
-#define SHARES false
+#define POOLING_ENABLED false
 #endif
 #endif
-#ifndef SHARES
-#define SHARES true
+#ifndef POOLING_ENABLED
+#define POOLING_ENABLED true
 #endif
 
 #define STEP ((size_t)8)
@@ -48,7 +48,7 @@ struct region {
     struct free_block *free;
     size_t fresh; /* Offset of the first byte that has never been allocated. */
     size_t blocks;
-    size_t which; /* Index of the region's size class. */
+    size_t size_class; /* Index of the region's size class. */
 };
 
 struct pool {
@@ -74,7 +74,7 @@ static void region_destroy(struct pool *pool, struct region *region)
 {
     map_remove(&pool->regions, &region->link);
     list_remove(&region->open);
-    pool->counts[region->which]--;
+    pool->counts[region->size_class]--;
     mem_free(region);
 }
 
@@ -95,39 +95,39 @@ void pool_destroy(struct pool *pool)
     mem_free(pool);
 }
 
-static struct region *region_create(struct pool *pool, size_t which)
+static struct region *region_create(struct pool *pool, size_t size_class)
 {
     struct region *region = mem_alloc(REGION_SIZE);
 
-    if (++pool->counts[which] > POPULATED_FROM) {
+    if (++pool->counts[size_class] > POPULATED_FROM) {
         mem_populate(region, REGION_SIZE);
     }
-    *region = (struct region){.fresh = sizeof(struct region), .which = which};
+    *region = (struct region){.fresh = sizeof(struct region), .size_class = size_class};
     map_add_number(&pool->regions, &region->link,
                    (uint64_t)(uintptr_t)region >> REGION_SHIFT);
-    list_push_back(&pool->open[which], &region->open);
+    list_push_back(&pool->open[size_class], &region->open);
     return region;
 }
 
-static bool has_room(const struct region *region, size_t size)
+static bool region_has_space(const struct region *region, size_t size)
 {
     return region->free != NULL || region->fresh + size <= REGION_SIZE;
 }
 
 void *pool_alloc(struct pool *pool, size_t size)
 {
-    size_t which = (size - 1) / STEP;
+    size_t size_class = (size - 1) / STEP;
     struct list *open;
     struct region *region;
     void *block;
 
     CHECK(size > 0);
-    if (!SHARES || which >= CLASSES) {
+    if (!POOLING_ENABLED || size_class >= CLASSES) {
         return mem_alloc(size);
     }
-    size = (which + 1) * STEP;
-    open = &pool->open[which];
-    region = list_empty(open) ? region_create(pool, which)
+    size = (size_class + 1) * STEP;
+    open = &pool->open[size_class];
+    region = list_empty(open) ? region_create(pool, size_class)
                               : LIST_ENTRY(open->next, struct region, open);
     block = region->free;
     if (block != NULL) {
@@ -137,13 +137,13 @@ void *pool_alloc(struct pool *pool, size_t size)
         region->fresh += size;
     }
     region->blocks++;
-    if (!has_room(region, size)) {
+    if (!region_has_space(region, size)) {
         list_remove(&region->open);
     }
     return block;
 }
 
-static struct region *region_of(const struct pool *pool, const void *block)
+static struct region *region_containing(const struct pool *pool, const void *block)
 {
     uint64_t window = (uint64_t)(uintptr_t)block >> REGION_SHIFT;
     struct map_link *link = map_find_number(&pool->regions, window);
@@ -157,19 +157,19 @@ static struct region *region_of(const struct pool *pool, const void *block)
 
 void pool_free(struct pool *pool, void *block, size_t size)
 {
-    size_t which = (size - 1) / STEP;
+    size_t size_class = (size - 1) / STEP;
     struct region *region;
     struct free_block *freed = block;
 
-    if (!SHARES || which >= CLASSES) {
+    if (!POOLING_ENABLED || size_class >= CLASSES) {
         mem_free(block);
         return;
     }
-    region = region_of(pool, block);
+    region = region_containing(pool, block);
     /* Put a previously full region at the end of the list, so that the other
      * regions fill up first and this one has a chance to become empty. */
-    if (!has_room(region, (which + 1) * STEP)) {
-        list_push_back(&pool->open[which], &region->open);
+    if (!region_has_space(region, (size_class + 1) * STEP)) {
+        list_push_back(&pool->open[size_class], &region->open);
     }
     freed->next = region->free;
     region->free = freed;

@@ -40,12 +40,12 @@ uint64_t prng_next(struct prng *prng)
 uint64_t prng_below(struct prng *prng, uint64_t bound)
 {
     uint64_t limit;
-    uint64_t drawn;
+    uint64_t value;
 
     CHECK(bound > 0);
     limit = UINT64_MAX - UINT64_MAX % bound;
     do {
-        drawn = prng_next(prng);
-    } while (drawn >= limit);
-    return drawn % bound;
+        value = prng_next(prng);
+    } while (value >= limit);
+    return value % bound;
 }

@@ -20,7 +20,7 @@ void ring_finish(struct ring *ring)
     *ring = (struct ring){0};
 }
 
-static void grow(struct ring *ring)
+static void ring_grow(struct ring *ring)
 {
     size_t capacity = ring->capacity == 0 ? CAPACITY_MIN : ring->capacity * 2;
     unsigned char *items = mem_zalloc_array(capacity, ring->item_size);
@@ -41,7 +41,7 @@ static void grow(struct ring *ring)
 void *ring_push(struct ring *ring)
 {
     if (ring->count == ring->capacity) {
-        grow(ring);
+        ring_grow(ring);
     }
     ring->count++;
     return ring_at(ring, ring->count - 1);

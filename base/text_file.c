@@ -18,7 +18,7 @@
 /* ---- Character encodings ---- */
 
 /* Reads one UTF-16 code unit, which is big-endian if `big` is true. */
-static uint32_t unit(const uint8_t *at, bool big)
+static uint32_t read_utf16_unit(const uint8_t *at, bool big)
 {
     return big ? (uint32_t)(at[0] << 8 | at[1])
                : (uint32_t)(at[1] << 8 | at[0]);
@@ -32,9 +32,9 @@ static const char *decode_utf16(struct slice bytes, bool big, struct buf *text)
     const char *why = bytes.len % 2 == 0 ? NULL : "half a character at its end";
 
     for (size_t i = 0; i + 1 < bytes.len;) {
-        uint32_t c = unit(bytes.ptr + i, big);
+        uint32_t c = read_utf16_unit(bytes.ptr + i, big);
         bool pair = c >= 0xd800 && c < 0xdc00 && i + 3 < bytes.len;
-        uint32_t low = pair ? unit(bytes.ptr + i + 2, big) : 0;
+        uint32_t low = pair ? read_utf16_unit(bytes.ptr + i + 2, big) : 0;
 
         if (low >= 0xdc00 && low < 0xe000) {
             c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
@@ -51,7 +51,7 @@ static const char *decode_utf16(struct slice bytes, bool big, struct buf *text)
     return why;
 }
 
-static struct slice without_mark(struct slice bytes)
+static struct slice strip_utf8_bom(struct slice bytes)
 {
     static const char mark[] = "\xef\xbb\xbf";
 
@@ -75,7 +75,7 @@ int text_decode(struct slice bytes, struct buf *text, const char **why)
          * the zero byte in the first character. */
         *why = decode_utf16(bytes, bytes.ptr[0] == 0, text);
     } else {
-        bytes = without_mark(bytes);
+        bytes = strip_utf8_bom(bytes);
         zero = bytes.len > 0 ? memchr(bytes.ptr, 0, bytes.len) : NULL;
         if (zero != NULL) {
             *why = "a zero byte";
@@ -90,12 +90,12 @@ int text_decode(struct slice bytes, struct buf *text, const char **why)
 
 /* ---- Lines and word lists ---- */
 
-static bool is_end(uint8_t c)
+static bool is_newline(uint8_t c)
 {
     return c == '\n' || c == '\r';
 }
 
-bool text_take_line(struct slice *text, struct slice *line)
+bool text_next_line(struct slice *text, struct slice *line)
 {
     size_t len = 0;
     struct slice rest = *text;
@@ -103,7 +103,7 @@ bool text_take_line(struct slice *text, struct slice *line)
     if (rest.len == 0) {
         return false;
     }
-    while (len < rest.len && !is_end(rest.ptr[len])) {
+    while (len < rest.len && !is_newline(rest.ptr[len])) {
         len++;
     }
     *line = slice_make(rest.ptr, len);
@@ -115,15 +115,15 @@ bool text_take_line(struct slice *text, struct slice *line)
     return true;
 }
 
-struct slice text_without_end(struct slice text)
+struct slice text_trim_newlines(struct slice text)
 {
-    while (text.len > 0 && is_end(text.ptr[text.len - 1])) {
+    while (text.len > 0 && is_newline(text.ptr[text.len - 1])) {
         text.len--;
     }
     return text;
 }
 
-static bool has_word(const char *list, const char *word,
+static bool list_contains_word(const char *list, const char *word,
                      int compare(const char *, const char *, size_t))
 {
     size_t len = strlen(word), item;
@@ -139,29 +139,29 @@ static bool has_word(const char *list, const char *word,
 
 bool text_has_word(const char *list, const char *word)
 {
-    return has_word(list, word, strncmp);
+    return list_contains_word(list, word, strncmp);
 }
 
-bool text_has_token(const char *list, const char *word)
+bool text_has_word_nocase(const char *list, const char *word)
 {
-    return has_word(list, word, strncasecmp);
+    return list_contains_word(list, word, strncasecmp);
 }
 
 /* ---- Files and environment variables ---- */
 
-int text_file_bytes(const char *path, size_t size_max, struct buf *bytes)
+int text_file_read_raw(const char *path, size_t size_max, struct buf *bytes)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC), error = 0;
-    uint8_t *room;
+    uint8_t *dest;
     size_t len = 0;
     ssize_t got = 1;
 
     if (fd < 0) {
         return ERR_IO;
     }
-    room = buf_extend(bytes, size_max + 1);
+    dest = buf_extend(bytes, size_max + 1);
     while (got > 0 && len <= size_max) {
-        got = read(fd, room + len, size_max + 1 - len);
+        got = read(fd, dest + len, size_max + 1 - len);
         len += got > 0 ? (size_t)got : 0;
     }
     error = errno;
@@ -175,7 +175,7 @@ int text_file_read(const char *path, size_t size_max, struct buf *text,
                    const char **why)
 {
     struct buf bytes = {0};
-    int err = text_file_bytes(path, size_max, &bytes);
+    int err = text_file_read_raw(path, size_max, &bytes);
 
     if (err != 0) {
         *why = errno_text(errno);
@@ -189,12 +189,12 @@ int text_file_read(const char *path, size_t size_max, struct buf *text,
     return err;
 }
 
-int text_file_line(const char *path, struct buf *line, const char **why)
+int text_file_read_first_line(const char *path, struct buf *line, const char **why)
 {
     int err = text_file_read(path, LINE_FILE_MAX, line, why);
     struct slice rest = buf_bytes(line), first = {0};
 
-    if (err == 0 && !text_take_line(&rest, &first)) {
+    if (err == 0 && !text_next_line(&rest, &first)) {
         *why = "it is empty";
         err = ERR_NOT_FOUND;
     }
@@ -206,11 +206,11 @@ int text_file_line(const char *path, struct buf *line, const char **why)
     return err;
 }
 
-char *text_of_variable(const char *name)
+char *text_copy_env(const char *name)
 {
     const char *value = getenv(name); // NOLINT(concurrency-mt-unsafe)
 
     return value == NULL ? NULL
-                         : text_copy(text_without_end(
-                               without_mark(slice_from_text(value))));
+                         : text_copy(text_trim_newlines(
+                               strip_utf8_bom(slice_from_text(value))));
 }

@@ -8,7 +8,7 @@
 
 /* Appends up to size_max + 1 raw bytes of a file to `bytes`, leaving no other
  * copy in memory. On failure, returns ERR_IO and sets errno. */
-int text_file_bytes(const char *path, size_t size_max, struct buf *bytes);
+int text_file_read_raw(const char *path, size_t size_max, struct buf *bytes);
 /* Converts file contents to UTF-8 without a byte order mark, and appends the
  * result to `text`. Line endings and invalid UTF-8 bytes are preserved. On
  * failure, returns ERR_MALFORMED, sets *why to a static description, and
@@ -21,24 +21,24 @@ int text_file_read(const char *path, size_t size_max, struct buf *text,
 
 /* Removes the first line from *text and stores it in *line without its
  * terminator. Returns false if *text is empty. */
-bool text_take_line(struct slice *text, struct slice *line);
+bool text_next_line(struct slice *text, struct slice *line);
 /* Returns the text without trailing line terminators. Spaces are kept, because
  * they may be part of a password. */
-struct slice text_without_end(struct slice text);
+struct slice text_trim_newlines(struct slice text);
 
 /* Returns true if `word` occurs in a list separated by commas, spaces or tabs.
  * Returns false if the list is NULL. */
 bool text_has_word(const char *list, const char *word);
 /* Like text_has_word(), but ignores case. */
-bool text_has_token(const char *list, const char *word);
+bool text_has_word_nocase(const char *list, const char *word);
 
 /* Reads the first line of a file, such as a password file, and replaces the
  * line terminator with a NUL. Returns ERR_NOT_FOUND if the file is empty, or an
  * error from text_file_read(). */
-int text_file_line(const char *path, struct buf *line, const char **why);
+int text_file_read_first_line(const char *path, struct buf *line, const char **why);
 /* Returns a copy of an environment variable's value, or NULL if it is not set.
  * Strips any byte order mark and trailing line terminators, which are present
  * if the value was copied from a file. The caller must free the result. */
-char *text_of_variable(const char *name);
+char *text_copy_env(const char *name);
 
 #endif

@@ -6,7 +6,7 @@
 
 /* A byte that never occurs in valid UTF-8, and can therefore separate two
  * strings. */
-#define UTF8_NEVER "\xff"
+#define UTF8_INVALID_BYTE "\xff"
 
 /* Decodes the first character of a nonempty slice into *character. Returns its
  * length in bytes, or 0 if the encoding is invalid. */

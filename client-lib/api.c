@@ -12,7 +12,7 @@
 #include "client-lib/sized.h"
 #include "client-lib/watches.h"
 
-SIZED_IS_FULL(struct corral_create_options, acl);
+SIZED_ASSERT_NO_PADDING(struct corral_create_options, acl);
 
 /* Checks the client and rejects oversized data early, so that later size
  * calculations cannot overflow. */
@@ -52,7 +52,7 @@ int acl_copy_init(struct acl_copy *copy, const struct corral *client,
     }
     if (list->count > client->options.request_size_max ||
         (list->count > 0 && list->items == NULL)) {
-        return reason_bad("not an ACL");
+        return reason_bad_arguments("not an ACL");
     }
     if (list->count > ARRAY_SIZE(copy->small)) {
         copy->owned = MEM_ARRAY(struct zk_acl, list->count);
@@ -63,7 +63,7 @@ int acl_copy_init(struct acl_copy *copy, const struct corral *client,
 
         if (from->scheme == NULL || from->id == NULL) {
             acl_copy_finish(copy);
-            return reason_bad("an ACL entry without a scheme or an id");
+            return reason_bad_arguments("an ACL entry without a scheme or an id");
         }
         items[i] = (struct zk_acl){
             .perms = from->perms,
@@ -98,7 +98,7 @@ int api_create_request(const struct corral *client,
             request->create.ttl = options->ttl_ms;
             break;
         default: /* the application passed an invalid value */
-            return reason_bad("no kind of node: %d", (int)options->kind);
+            return reason_bad_arguments("no kind of node: %d", (int)options->kind);
     }
     request->create.flags = (int32_t)options->kind;
     return acl_copy_init(acl, client, list, &request->create.acl,
@@ -130,7 +130,7 @@ int corral_create_sized(struct corral *client, const char *path,
     }
     if (code == CORRAL_OK) {
         request.create.path = whole.path;
-        request.create.data = api_data(data, len);
+        request.create.data = api_data_slice(data, len);
         code = client_submit(client, &request, &asked);
         full_path_finish(&whole);
     }
@@ -139,8 +139,8 @@ int corral_create_sized(struct corral *client, const char *path,
 }
 
 /* A watch that a request sets or removes. */
-struct watching {
-    enum extra_kind kind;
+struct watch_args {
+    enum watch_action_kind kind;
     int what; /* see the `what` field of struct extra */
     const struct corral_watch *watch;
 };
@@ -148,9 +148,9 @@ struct watching {
 /* Prepends the chroot to path, stores the result in the request's *field, and
  * submits the request. watching may be NULL. On failure, the caller retains
  * ownership of the watch. */
-static int ask(struct corral *client, struct client_request *request,
+static int submit_path_request(struct corral *client, struct client_request *request,
                struct slice *field, const char *path,
-               const struct watching *watching, corral_done_fn *done, void *arg)
+               const struct watch_args *watching, corral_done_fn *done, void *arg)
 {
     struct completion asked = {.done = done, .arg = arg};
     struct full_path whole;
@@ -161,7 +161,7 @@ static int ask(struct corral *client, struct client_request *request,
     }
     *field = whole.path;
     if (watching != NULL) {
-        asked.extra = extra_create(watching->kind, watching->what, whole.path,
+        asked.extra = watch_action_create(watching->kind, watching->what, whole.path,
                                    watching->watch);
     }
     code = client_submit(client, request, &asked);
@@ -175,7 +175,7 @@ int corral_delete(struct corral *client, const char *path, int32_t version,
     struct client_request request = {.op = ZK_OP_DELETE,
                                      .path_version.version = version};
 
-    return ask(client, &request, &request.path_version.path, path, NULL, done,
+    return submit_path_request(client, &request, &request.path_version.path, path, NULL, done,
                arg);
 }
 
@@ -184,11 +184,11 @@ int corral_set(struct corral *client, const char *path, const void *data,
 {
     struct client_request request = {
         .op = ZK_OP_SET_DATA,
-        .set_data = {.data = api_data(data, len), .version = version}};
+        .set_data = {.data = api_data_slice(data, len), .version = version}};
     int code = check_size(client, len);
 
     return code != CORRAL_OK ? code
-                             : ask(client, &request, &request.set_data.path,
+                             : submit_path_request(client, &request, &request.set_data.path,
                                    path, NULL, done, arg);
 }
 
@@ -197,7 +197,7 @@ int corral_get_acl(struct corral *client, const char *path,
 {
     struct client_request request = {.op = ZK_OP_GET_ACL};
 
-    return ask(client, &request, &request.path.path, path, NULL, done, arg);
+    return submit_path_request(client, &request, &request.path.path, path, NULL, done, arg);
 }
 
 int corral_set_acl(struct corral *client, const char *path,
@@ -210,13 +210,13 @@ int corral_set_acl(struct corral *client, const char *path,
     int code;
 
     if (acl == NULL) {
-        return reason_bad("no ACL");
+        return reason_bad_arguments("no ACL");
     }
     code = acl_copy_init(&copy, client, acl, &request.set_acl.acl,
                          &request.set_acl.acl_count);
     if (code == CORRAL_OK) {
         code =
-            ask(client, &request, &request.set_acl.path, path, NULL, done, arg);
+            submit_path_request(client, &request, &request.set_acl.path, path, NULL, done, arg);
         acl_copy_finish(&copy);
     }
     return code;
@@ -227,7 +227,7 @@ int corral_sync(struct corral *client, const char *path, corral_done_fn *done,
 {
     struct client_request request = {.op = ZK_OP_SYNC};
 
-    return ask(client, &request, &request.path.path, path, NULL, done, arg);
+    return submit_path_request(client, &request, &request.path.path, path, NULL, done, arg);
 }
 
 int corral_count(struct corral *client, const char *path, corral_done_fn *done,
@@ -235,7 +235,7 @@ int corral_count(struct corral *client, const char *path, corral_done_fn *done,
 {
     struct client_request request = {.op = ZK_OP_GET_ALL_CHILDREN_NUMBER};
 
-    return ask(client, &request, &request.path.path, path, NULL, done, arg);
+    return submit_path_request(client, &request, &request.path.path, path, NULL, done, arg);
 }
 
 static struct slice text_or_null(const char *text)
@@ -249,7 +249,7 @@ int corral_children_page(struct corral *client, const char *path,
     struct client_request request = {.op = ZK_OP_CHILDREN_PAGE,
                                      .page.after = text_or_null(after)};
 
-    return ask(client, &request, &request.page.path, path, NULL, done, arg);
+    return submit_path_request(client, &request, &request.page.path, path, NULL, done, arg);
 }
 
 /* Does not validate prefix as a path, because it is a string prefix: "/a/b"
@@ -296,7 +296,7 @@ int corral_reconfig(struct corral *client, const struct corral_reconfig *change,
     int code;
 
     if (change == NULL) {
-        return reason_null("change");
+        return reason_null_argument("change");
     }
     request.reconfig.joining = text_or_null(change->joining);
     request.reconfig.leaving = text_or_null(change->leaving);
@@ -351,7 +351,7 @@ int corral_add_auth(struct corral *client, const char *scheme, const void *cert,
     int code;
 
     if (scheme == NULL) {
-        return reason_bad("no scheme");
+        return reason_bad_arguments("no scheme");
     }
     code = check_size(client, len);
     if (code == CORRAL_OK) {
@@ -367,18 +367,18 @@ int corral_add_auth(struct corral *client, const char *scheme, const void *cert,
 
 /* ---- watches ------------------------------------------------------------- */
 
-static int ask_watched(struct corral *client, enum zk_op op, const char *path,
+static int submit_read_request(struct corral *client, enum zk_op op, const char *path,
                        enum watch_table table, const struct corral_watch *watch,
                        corral_done_fn *done, void *arg)
 {
     struct client_request request = {.op = op,
                                      .path_watch.watch = watch != NULL};
-    struct watching watching = {EXTRA_WATCH, (int)table, watch};
+    struct watch_args watching = {WATCH_ACTION_SET, (int)table, watch};
 
     if (watch != NULL && watch->fn == NULL) {
-        return reason_bad("a watch without a function");
+        return reason_bad_arguments("a watch without a function");
     }
-    return ask(client, &request, &request.path_watch.path, path, &watching,
+    return submit_path_request(client, &request, &request.path_watch.path, path, &watching,
                done, arg);
 }
 
@@ -386,7 +386,7 @@ int corral_exists(struct corral *client, const char *path,
                   const struct corral_watch *watch, corral_done_fn *done,
                   void *arg)
 {
-    return ask_watched(client, ZK_OP_EXISTS, path, WATCH_EXISTS, watch, done,
+    return submit_read_request(client, ZK_OP_EXISTS, path, WATCH_EXISTS, watch, done,
                        arg);
 }
 
@@ -394,7 +394,7 @@ int corral_get(struct corral *client, const char *path,
                const struct corral_watch *watch, corral_done_fn *done,
                void *arg)
 {
-    return ask_watched(client, ZK_OP_GET_DATA, path, WATCH_DATA, watch, done,
+    return submit_read_request(client, ZK_OP_GET_DATA, path, WATCH_DATA, watch, done,
                        arg);
 }
 
@@ -402,7 +402,7 @@ int corral_children(struct corral *client, const char *path,
                     const struct corral_watch *watch, corral_done_fn *done,
                     void *arg)
 {
-    return ask_watched(client, ZK_OP_GET_CHILDREN2, path, WATCH_CHILD, watch,
+    return submit_read_request(client, ZK_OP_GET_CHILDREN2, path, WATCH_CHILD, watch,
                        done, arg);
 }
 
@@ -413,16 +413,16 @@ int corral_add_watch(struct corral *client, const char *path,
 {
     struct client_request request = {.op = ZK_OP_ADD_WATCH,
                                      .path_type.type = (int32_t)mode};
-    struct watching watching = {
-        EXTRA_WATCH,
+    struct watch_args watching = {
+        WATCH_ACTION_SET,
         mode == CORRAL_WATCH_RECURSIVE ? WATCH_RECURSIVE : WATCH_PERSISTENT,
         watch};
 
     if (watch == NULL || watch->fn == NULL ||
         (mode != CORRAL_WATCH_PERSISTENT && mode != CORRAL_WATCH_RECURSIVE)) {
-        return reason_bad("no watch, or an unknown mode");
+        return reason_bad_arguments("no watch, or an unknown mode");
     }
-    return ask(client, &request, &request.path_type.path, path, &watching, done,
+    return submit_path_request(client, &request, &request.path_type.path, path, &watching, done,
                arg);
 }
 
@@ -433,13 +433,13 @@ int corral_remove_watches(struct corral *client, const char *path, int kind,
     int kind_there = kind & ~CORRAL_WATCHES_LOCAL;
     struct client_request request = {.op = ZK_OP_REMOVE_WATCHES,
                                      .path_type.type = kind_there};
-    struct watching watching = {EXTRA_REMOVE, kind, watch};
+    struct watch_args watching = {WATCH_ACTION_REMOVE, kind, watch};
 
     if (kind_there < CORRAL_WATCHES_CHILD ||
         kind_there > CORRAL_WATCHES_RECURSIVE) {
-        return reason_bad("no kind of watches: %d", kind);
+        return reason_bad_arguments("no kind of watches: %d", kind);
     }
-    return ask(client, &request, &request.path_type.path, path, &watching, done,
+    return submit_path_request(client, &request, &request.path_type.path, path, &watching, done,
                arg);
 }
 

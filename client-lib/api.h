@@ -28,7 +28,7 @@ bool api_is_sequential(const struct corral_create_options *options);
 
 /* Returns znode data as a slice. A NULL pointer means null data, regardless of
  * len. */
-static inline struct slice api_data(const void *data, size_t len)
+static inline struct slice api_data_slice(const void *data, size_t len)
 {
     return slice_make(data, data == NULL ? 0 : len);
 }

@@ -22,7 +22,7 @@ struct blocking_job {
     _Atomic int owners;
 };
 
-static void unref(struct blocking_job *job)
+static void release_job(struct blocking_job *job)
 {
     if (atomic_fetch_sub(&job->owners, 1) == 1) {
         job->work.free(job->work.arg);
@@ -31,7 +31,7 @@ static void unref(struct blocking_job *job)
     }
 }
 
-static void *run(void *arg)
+static void *job_thread_main(void *arg)
 {
     struct blocking_job *job = arg;
 
@@ -44,12 +44,12 @@ static void *run(void *arg)
         job->wake(job->wake_arg);
     }
     (void)pthread_mutex_unlock(&job->lock);
-    unref(job);
+    release_job(job);
     tls_thread_finish();
     return NULL;
 }
 
-struct blocking_job *blocking_job_start_for(void (*wake)(void *arg), void *arg,
+struct blocking_job *blocking_job_start_with_wake(void (*wake)(void *arg), void *arg,
                                             const struct blocking_work *work)
 {
     struct blocking_job *job = MEM_NEW(struct blocking_job);
@@ -60,12 +60,12 @@ struct blocking_job *blocking_job_start_for(void (*wake)(void *arg), void *arg,
     job->wake = wake;
     job->wake_arg = arg;
     job->owners = 2;
-    if (thread_try(&thread, run, job)) {
+    if (thread_try_start(&thread, job_thread_main, job)) {
         (void)pthread_detach(thread);
         return job;
     }
     job->owners = 1;
-    unref(job);
+    release_job(job);
     return NULL;
 }
 
@@ -77,7 +77,7 @@ static void wake_client(void *client)
 struct blocking_job *blocking_job_start(struct corral *client,
                                         const struct blocking_work *work)
 {
-    return blocking_job_start_for(wake_client, client, work);
+    return blocking_job_start_with_wake(wake_client, client, work);
 }
 
 bool blocking_job_is_done(struct blocking_job *job)
@@ -98,7 +98,7 @@ void blocking_job_destroy(struct blocking_job *job)
     (void)pthread_mutex_lock(&job->lock);
     job->wake = NULL;
     (void)pthread_mutex_unlock(&job->lock);
-    unref(job);
+    release_job(job);
 }
 
 /* ---- on the job's thread --------------------------------------------------

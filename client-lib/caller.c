@@ -52,7 +52,7 @@ int refuse_inherited(void)
 int client_check(const struct corral *client)
 {
     if (client == NULL) {
-        (void)reason_null("the client or recipe handle");
+        (void)reason_null_argument("the client or recipe handle");
         return CORRAL_BAD_ARGUMENTS;
     }
     return process_inherited(client->stamp) ? refuse_inherited() : CORRAL_OK;

@@ -37,13 +37,13 @@ static void close_fds(struct corral *client)
     }
 }
 
-static int init_shared(struct corral *client)
+static int init_fds_and_locks(struct corral *client)
 {
     client->wake.fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     client->sleep.fd =
         timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     if (client->wake.fd < 0 || client->sleep.fd < 0) {
-        (void)reason_bad("cannot create a file descriptor: %s",
+        (void)reason_bad_arguments("cannot create a file descriptor: %s",
                          errno_text(errno));
         client_log(client, CORRAL_LOG_ERROR, "%s", corral_reason());
         close_fds(client);
@@ -97,7 +97,7 @@ static void set_options(struct corral *client,
     }
 }
 
-static uint64_t entropy(void)
+static uint64_t random_seed(void)
 {
     uint64_t number = 0;
 
@@ -140,16 +140,16 @@ int client_create(const struct corral_options *options, enum driver driver,
     made->wake.fd = -1;
     if (options->timeout_ms < 0) {
         mem_free(made);
-        return reason_bad("invalid session timeout %d: expected a positive "
+        return reason_bad_arguments("invalid session timeout %d: expected a positive "
                           "number of milliseconds, or 0 for the default",
                           options->timeout_ms);
     }
     if (options->hosts == NULL ||
-        hosts_create(options->hosts, options->keep_order, entropy(), &hosts,
+        hosts_create(options->hosts, options->keep_order, random_seed(), &hosts,
                      &reason) != 0) {
         client_log(made, CORRAL_LOG_ERROR, "bad hosts: %s", reason);
         mem_free(made);
-        return reason_bad("%s", reason);
+        return reason_bad_arguments("%s", reason);
     }
     code = secure_create(options, &secure);
     if (code == CORRAL_OK) {
@@ -161,7 +161,7 @@ int client_create(const struct corral_options *options, enum driver driver,
     if (code != CORRAL_OK) {
         client_log(made, CORRAL_LOG_ERROR, "%s", corral_reason());
     } else {
-        code = init_shared(made);
+        code = init_fds_and_locks(made);
     }
     if (code != CORRAL_OK) {
         guarded_finish(&made->guarded);
@@ -180,7 +180,7 @@ int client_create(const struct corral_options *options, enum driver driver,
     list_init(&made->work.due);
     list_init(&made->audit.watches);
     list_init(&made->audit.removals);
-    conn_init(&made->conn, hosts, entropy());
+    conn_init(&made->conn, hosts, random_seed());
     made->conn.secure = secure;
     made->conn.user = user;
     if (options->resume != NULL) {
@@ -198,7 +198,7 @@ void client_destroy(struct corral *client)
         client_finish(client);
     }
     if (client->close.ending == ENDING_LEAVE) {
-        guarded_forget(&client->guarded);
+        guarded_remove_session(&client->guarded);
     }
     guarded_finish(&client->guarded);
     conn_finish(&client->conn);
@@ -233,7 +233,7 @@ bool corral_on_thread(const struct corral *client)
             return pthread_equal(client->thread, pthread_self());
         case DRIVER_BASE:
             return true;
-        case DRIVER_HAND:
+        case DRIVER_MANUAL:
             return atomic_load(&client->stepping) &&
                    pthread_equal(atomic_load(&client->stepper), pthread_self());
     }
@@ -276,7 +276,7 @@ void client_log(const struct corral *client, enum corral_log_level level,
     char line[LINE_SIZE];
     va_list args;
 
-    if (!client_logs(client, level)) {
+    if (!client_log_enabled(client, level)) {
         return;
     }
     va_start(args, format);
@@ -321,9 +321,9 @@ int32_t client_next_xid(struct corral *client)
     return xid;
 }
 
-int client_end_code(const struct corral *client)
+int client_state_error(const struct corral *client)
 {
-    return result_of_state(corral_state(client));
+    return result_code_for_state(corral_state(client));
 }
 
 /* Locks a const client. The cast is safe, because locking does not change the
@@ -355,7 +355,7 @@ int corral_timeout_ms(const struct corral *client)
     return client == NULL ? 0 : atomic_load(&client->timeout_ms);
 }
 
-void client_server(const struct corral *client, char *text, size_t size)
+void client_get_server_address(const struct corral *client, char *text, size_t size)
 {
     lock_const(client);
     (void)snprintf(text, size, "%s", client->server);
@@ -389,7 +389,7 @@ void corral_server(const struct corral *client, char *text, size_t size)
         return;
     }
     if (client_usable(client) && client_phase(client) == CONN_UP) {
-        client_server(client, text, size);
+        client_get_server_address(client, text, size);
     } else if (size > 0) {
         text[0] = '\0';
     }
@@ -400,7 +400,7 @@ int corral_time_left_ms(const struct corral *client)
     enum corral_state state = corral_state(client);
     int64_t since, left;
 
-    if (state == CORRAL_STATE_LOST || result_of_state(state) != CORRAL_OK) {
+    if (state == CORRAL_STATE_LOST || result_code_for_state(state) != CORRAL_OK) {
         return 0;
     }
     since = atomic_load(&client->alive_since_ms);
@@ -414,14 +414,14 @@ static int set_hosts(struct corral *client, const char *text)
     const char *reason = "no hosts";
 
     if (text == NULL || hosts_create(text, client->options.keep_order,
-                                     entropy(), &hosts, &reason) != 0) {
-        return reason_bad("%s", reason);
+                                     random_seed(), &hosts, &reason) != 0) {
+        return reason_bad_arguments("%s", reason);
     }
     if (!slice_equal_text(hosts_chroot(hosts), client->chroot)) {
         hosts_destroy(hosts);
-        return reason_bad("another chroot than before");
+        return reason_bad_arguments("another chroot than before");
     }
-    helper_tell(client->guarded.helper, HELPER_HOSTS, slice_from_text(text));
+    helper_send(client->guarded.helper, HELPER_HOSTS, slice_from_text(text));
     (void)pthread_mutex_lock(&client->lock);
     old = client->new_hosts;
     client->new_hosts = hosts;
@@ -444,11 +444,11 @@ int corral_set_hosts(struct corral *client, const char *hosts)
 }
 
 void client_request_close(struct corral *client,
-                          const struct close_request *wish)
+                          const struct close_request *request)
 {
     (void)pthread_mutex_lock(&client->lock);
-    if (client->close.ending == ENDING_NOT) {
-        client->close = *wish;
+    if (client->close.ending == ENDING_NONE) {
+        client->close = *request;
     }
     client_wake_locked(client);
     (void)pthread_mutex_unlock(&client->lock);

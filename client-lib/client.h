@@ -34,7 +34,7 @@ struct inbox {
     bool special;
 };
 
-enum ending { ENDING_NOT, ENDING_CLOSE, ENDING_LEAVE };
+enum ending { ENDING_NONE, ENDING_CLOSE, ENDING_LEAVE };
 
 struct close_request {
     enum ending ending;
@@ -64,7 +64,7 @@ struct corral_listener {
 
 /* What runs the client's I/O: the caller (drive.h), a dedicated thread, or a
  * libevent loop. */
-enum driver { DRIVER_HAND, DRIVER_THREAD, DRIVER_BASE };
+enum driver { DRIVER_MANUAL, DRIVER_THREAD, DRIVER_BASE };
 
 /* Optional callbacks into the code that drives the client. */
 struct drive_hooks {
@@ -79,14 +79,14 @@ struct drive_hooks {
     void *connect_arg;
 };
 
-/* Running totals of submitted requests. Subtracting struct done yields the
+/* Running totals of submitted requests. Subtracting struct completion_totals yields the
  * outstanding requests. */
-struct asked {
+struct submit_totals {
     int32_t next_xid;
     size_t count, bytes;
 };
 
-struct done {
+struct completion_totals {
     _Atomic size_t count, bytes;
 };
 
@@ -143,7 +143,7 @@ struct corral {
     /* Signaled when state or listeners.running changes. */
     pthread_cond_t changed;
     struct inbox inbox;
-    struct asked asked;
+    struct submit_totals asked;
     struct wake wake;
     struct close_request close;
     struct hosts *new_hosts;
@@ -158,13 +158,13 @@ struct corral {
     /* Any thread may access these atomic fields. */
     _Atomic int state; /* enum corral_state */
     _Atomic int timeout_ms;
-    struct done done;
+    struct completion_totals done;
     /* When the most recently answered request was sent, which is the last time
      * that the session was known to be alive. 0 before the first reply and
      * while the session is considered lost. */
     _Atomic int64_t alive_since_ms;
     _Atomic bool stepping;
-    /* True if waiter_end_within() has timed out and the client's thread has not
+    /* True if waiter_end_with_timeout() has timed out and the client's thread has not
      * run a posted function since then. */
     _Atomic bool unresponsive;
     _Atomic(pthread_t) stepper; /* the thread running the current step */
@@ -179,18 +179,18 @@ struct corral {
 };
 
 /* What to do with a watch when its request completes. */
-enum extra_kind {
-    EXTRA_WATCH, /* register the watch if the request set it */
-    EXTRA_REMOVE /* remove the matching watches */
+enum watch_action_kind {
+    WATCH_ACTION_SET, /* register the watch if the request set it */
+    WATCH_ACTION_REMOVE /* remove the matching watches */
 };
 
 /* The watch that a pending request sets or removes. */
-struct extra {
-    enum extra_kind kind;
-    /* An enum watch_table for EXTRA_WATCH. For EXTRA_REMOVE, an enum
+struct watch_action {
+    enum watch_action_kind kind;
+    /* An enum watch_table for WATCH_ACTION_SET. For WATCH_ACTION_REMOVE, an enum
      * corral_watch_kind, optionally with CORRAL_WATCHES_LOCAL. */
     int what;
-    bool all; /* remove the watches of all watchers (EXTRA_REMOVE) */
+    bool all; /* remove the watches of all watchers (WATCH_ACTION_REMOVE) */
     struct corral_watch watch;
     size_t path_len; /* the path includes the chroot */
     char path[];
@@ -218,14 +218,14 @@ static inline enum conn_phase client_phase(const struct corral *client)
 }
 void client_log(const struct corral *client, enum corral_log_level level,
                 const char *format, ...) __attribute__((format(printf, 3, 4)));
-static inline bool client_logs(const struct corral *client,
+static inline bool client_log_enabled(const struct corral *client,
                                enum corral_log_level level)
 {
     return level <= client->options.log_level;
 }
 /* Like corral_server(), but also reports the server while the client is still
  * connecting. */
-void client_server(const struct corral *client, char *text, size_t size);
+void client_get_server_address(const struct corral *client, char *text, size_t size);
 /* Records why the client has no connection: "WHAT: CAUSE". */
 void client_set_failure(struct corral *client, const char *what,
                         const char *cause);
@@ -238,7 +238,7 @@ int32_t client_next_xid_locked(struct corral *client);
 int32_t client_next_xid(struct corral *client);
 /* Returns OK if the client's state allows new requests, or the code with which
  * they must fail. */
-int client_end_code(const struct corral *client);
+int client_state_error(const struct corral *client);
 /* Sets the client's state and notifies the listeners. Must be called on the
  * client's thread. */
 void client_change_state(struct corral *client, enum corral_state state);
@@ -254,7 +254,7 @@ void client_stop(struct corral *client);
 /* Asks the client's thread to close the client. May be called on any thread.
  * Only the first call has an effect. */
 void client_request_close(struct corral *client,
-                          const struct close_request *wish);
+                          const struct close_request *request);
 
 /* Wakes the client's thread because a blocking job has finished. The thread
  * runs another step before sleeping, even if it has already checked the job in
@@ -271,20 +271,20 @@ void client_wake_locked(struct corral *client);
 struct completion {
     corral_done_fn *done;
     void *arg;
-    struct extra *extra; /* optional; client_submit() takes ownership */
+    struct watch_action *extra; /* optional; client_submit() takes ownership */
 };
 /* Assigns the request an xid and appends it to the inbox. Returns OK or an
  * error code. On error, the completion's extra is freed, but the watch's
  * release callback is not invoked. */
 int client_submit(struct corral *client, struct client_request *request,
                   const struct completion *asked);
-/* Creates the record of a watch to set or remove. Returns NULL for EXTRA_WATCH
+/* Creates the record of a watch to set or remove. Returns NULL for WATCH_ACTION_SET
  * if watch is NULL. */
-struct extra *extra_create(enum extra_kind kind, int what, struct slice path,
+struct watch_action *watch_action_create(enum watch_action_kind kind, int what, struct slice path,
                            const struct corral_watch *watch);
 /* Frees extra, and invokes the release callback of a watch that was never
  * registered. */
-void extra_destroy(struct extra *extra);
+void watch_action_destroy(struct watch_action *extra);
 
 /* A path with the chroot prepended, valid for the duration of one call. */
 struct full_path {
@@ -305,7 +305,7 @@ void full_path_finish(struct full_path *whole);
 void client_take_inbox(struct corral *client);
 /* Returns true if no work has been submitted, in which case the thread is
  * marked as sleeping so that the next API call wakes it. */
-bool client_inbox_settle(struct corral *client);
+bool client_prepare_to_sleep(struct corral *client);
 /* Runs the posted functions that are due. */
 void client_run_posts(struct corral *client, int64_t now_ms);
 /* Returns the milliseconds until the next posted function is due, or -1 if
@@ -319,11 +319,11 @@ void client_finish(struct corral *client);
 
 /* Completes a request: sets or removes its watch, invokes its callback and
  * frees its extra. */
-void client_answer(struct corral *client, struct pending *pending,
+void client_complete_request(struct corral *client, struct pending *pending,
                    const struct corral_result *result);
-void client_answer_code(struct corral *client, struct pending *pending,
+void client_fail_request(struct corral *client, struct pending *pending,
                         int code);
 /* Counts a request as no longer outstanding, without invoking its callback. */
-void client_count_done(struct corral *client, const struct pending *pending);
+void client_count_completed(struct corral *client, const struct pending *pending);
 
 #endif

@@ -5,7 +5,7 @@
 #include "client-lib/reason.h"
 #include "client-lib/watches.h"
 
-void client_count_done(struct corral *client, const struct pending *pending)
+void client_count_completed(struct corral *client, const struct pending *pending)
 {
     size_t count =
         atomic_load_explicit(&client->done.count, memory_order_relaxed);
@@ -21,7 +21,7 @@ void client_count_done(struct corral *client, const struct pending *pending)
 
 /* Registers the request's watch if the reply's code shows that the server has
  * set it. Ownership of the watch then passes to the watch set. */
-static void set_watch(struct corral *client, struct extra *extra, int code)
+static void set_watch(struct corral *client, struct watch_action *extra, int code)
 {
     enum watch_table table = (enum watch_table)extra->what;
 
@@ -36,7 +36,7 @@ static void set_watch(struct corral *client, struct extra *extra, int code)
     extra->watch.release = NULL;
 }
 
-static int remove_watches(struct corral *client, const struct extra *extra,
+static int remove_watches(struct corral *client, const struct watch_action *extra,
                           int code)
 {
     struct watches *watches = client->conn.session.watches;
@@ -63,7 +63,7 @@ static int remove_watches(struct corral *client, const struct extra *extra,
 /* Removes the server-side watch if no local watchers remain. The original
  * removal was sent as checkWatches because other watchers needed the watch, but
  * they may have gone since. */
-static void remove_servers(struct corral *client, const struct extra *extra)
+static void remove_server_side_watch(struct corral *client, const struct watch_action *extra)
 {
     static const struct corral_watch nobody = {.fn = NULL};
     struct slice path = slice_make(extra->path, extra->path_len);
@@ -73,47 +73,47 @@ static void remove_servers(struct corral *client, const struct extra *extra)
     struct completion asked = {.done = NULL};
 
     if (!watches_has(client->conn.session.watches, path, kind, NULL)) {
-        asked.extra = extra_create(EXTRA_REMOVE, kind, path, &nobody);
+        asked.extra = watch_action_create(WATCH_ACTION_REMOVE, kind, path, &nobody);
         (void)client_submit(client, &request, &asked);
     }
 }
 
-static void answer_extra(struct corral *client, struct pending *pending,
+static void complete_watch_request(struct corral *client, struct pending *pending,
                          const struct corral_result *result)
 {
-    struct extra *extra = pending->extra;
+    struct watch_action *extra = pending->extra;
     struct corral_result changed = *result;
 
     switch (extra->kind) {
-        case EXTRA_WATCH:
+        case WATCH_ACTION_SET:
             set_watch(client, extra, result->code);
             break;
-        case EXTRA_REMOVE:
+        case WATCH_ACTION_REMOVE:
             changed.code = remove_watches(client, extra, result->code);
             if (changed.code == CORRAL_OK &&
                 pending->op == ZK_OP_CHECK_WATCHES) {
-                remove_servers(client, extra);
+                remove_server_side_watch(client, extra);
             }
             break;
     }
     if (pending->done != NULL) {
         pending->done(pending->arg, &changed);
     }
-    extra_destroy(extra);
+    watch_action_destroy(extra);
 }
 
-void client_answer(struct corral *client, struct pending *pending,
+void client_complete_request(struct corral *client, struct pending *pending,
                    const struct corral_result *result)
 {
-    client_count_done(client, pending);
+    client_count_completed(client, pending);
     if (pending->extra != NULL) {
-        answer_extra(client, pending, result);
+        complete_watch_request(client, pending, result);
     } else if (pending->done != NULL) {
         pending->done(pending->arg, result);
     }
 }
 
-void client_answer_code(struct corral *client, struct pending *pending,
+void client_fail_request(struct corral *client, struct pending *pending,
                         int code)
 {
     struct corral_result result = {.code = code};
@@ -126,5 +126,5 @@ void client_answer_code(struct corral *client, struct pending *pending,
     } else if (code == CORRAL_CONNECTION_LOSS || code == CORRAL_AUTH_FAILED) {
         client_report_failure(client);
     }
-    client_answer(client, pending, &result);
+    client_complete_request(client, pending, &result);
 }

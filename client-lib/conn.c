@@ -19,7 +19,7 @@
 #include "io/tls/tls.h"
 
 #define IN_SIZE ((size_t)64 << 10)
-#define IN_ROOM ((size_t)16 << 10)
+#define IN_FREE_MIN ((size_t)16 << 10)
 #define READS_MAX 8
 #define ARENA_SIZE ((size_t)4 << 10)
 #define WINDOW_FIRST 256
@@ -28,7 +28,7 @@
  * to disk before replying. */
 #define WINDOW_ITEM_BYTES ((size_t)4 << 10)
 #define WINDOW_BYTES_MAX ((size_t)16 << 20)
-#define CLEARED_ENOUGH ((size_t)128 << 10)
+#define SEND_BATCH_BYTES ((size_t)128 << 10)
 #define OUT_KEPT ((size_t)1 << 20)
 /* A connection that lasts less than this is considered short-lived, and
  * repeated short-lived connections cause a backoff. */
@@ -54,7 +54,7 @@ void conn_init(struct conn *conn, struct hosts *hosts, uint64_t entropy)
     prng_init(&search->prng, entropy);
     session->watches = watches_create(prng_next(&search->prng));
     list_init(&session->auths);
-    list_init(&session->bells);
+    list_init(&session->history_listeners);
 }
 
 void conn_finish(struct conn *conn)
@@ -71,7 +71,7 @@ void conn_finish(struct conn *conn)
     sasl_user_destroy(conn->user);
     mem_free(search->addresses);
     buf_finish(&outbox->bytes);
-    sent_finish(&outbox->sent);
+    request_queue_finish(&outbox->sent);
     mem_free(conn->in);
     arena_destroy(conn->arena);
     watches_destroy(session->watches);
@@ -79,7 +79,7 @@ void conn_finish(struct conn *conn)
 
 /* ---- receiving ----------------------------------------------------------- */
 
-const char *conn_reason(struct conn *conn)
+const char *conn_error_text(struct conn *conn)
 {
     struct search *search = &conn->search;
     struct link *link = &conn->link;
@@ -88,13 +88,13 @@ const char *conn_reason(struct conn *conn)
         return errno_text(errno);
     }
     (void)snprintf(search->reason_text, sizeof(search->reason_text), "TLS: %s",
-                   tls_reason(link->stream.tls));
+                   tls_error_message(link->stream.tls));
     return search->reason_text;
 }
 
 /* Ensures that the receive buffer has free space. The buffer grows only with
  * the bytes actually received, because a frame's length prefix is untrusted. */
-static void make_room(struct corral *client)
+static void reserve_input_space(struct corral *client)
 {
     struct conn *conn = &client->conn;
     struct link *link = &conn->link;
@@ -111,7 +111,7 @@ static void make_room(struct corral *client)
         conn->in = mem_alloc(IN_SIZE);
         conn->in_capacity = IN_SIZE;
     }
-    if (conn->in_capacity - link->in_end >= IN_ROOM) {
+    if (conn->in_capacity - link->in_end >= IN_FREE_MIN) {
         return;
     }
     if (link->in_at > 0) {
@@ -119,25 +119,25 @@ static void make_room(struct corral *client)
         link->in_end -= link->in_at;
         link->in_at = 0;
     }
-    if (conn->in_capacity - link->in_end < IN_ROOM) {
+    if (conn->in_capacity - link->in_end < IN_FREE_MIN) {
         conn->in_capacity *= 2;
         conn->in = mem_realloc(conn->in, conn->in_capacity);
     }
 }
 
-static void receive(struct corral *client)
+static void read_from_socket(struct corral *client)
 {
     struct conn *conn = &client->conn;
     struct link *link = &conn->link;
 
     link->held = link->stream.tls != NULL;
     for (int reads = 0; reads < READS_MAX; reads++) {
-        size_t room;
+        size_t space;
         ssize_t got;
 
-        make_room(client);
-        room = conn->in_capacity - link->in_end;
-        got = stream_recv(&link->stream, conn->in + link->in_end, room);
+        reserve_input_space(client);
+        space = conn->in_capacity - link->in_end;
+        got = stream_recv(&link->stream, conn->in + link->in_end, space);
         if (got < 0 && errno == EINTR) {
             continue;
         }
@@ -146,21 +146,21 @@ static void receive(struct corral *client)
             return;
         }
         if (got <= 0) {
-            conn_break(client,
-                       got == 0 ? "closed by the server" : conn_reason(conn));
+            conn_disconnect(client,
+                       got == 0 ? "closed by the server" : conn_error_text(conn));
             return;
         }
-        link->held = link->held && (size_t)got == room;
+        link->held = link->held && (size_t)got == space;
         link->in_end += (size_t)got;
         link->heard_ms = clock_boot_ms();
-        input_frames(client);
-        if (link->stream.fd < 0 || link->input_left || (size_t)got < room) {
+        input_process_frames(client);
+        if (link->stream.fd < 0 || link->input_left || (size_t)got < space) {
             return;
         }
     }
 }
 
-void conn_ready(struct corral *client, bool readable, bool writable)
+void conn_handle_io(struct corral *client, bool readable, bool writable)
 {
     struct conn *conn = &client->conn;
     struct link *link = &conn->link;
@@ -170,13 +170,13 @@ void conn_ready(struct corral *client, bool readable, bool writable)
     }
     if (conn->phase == CONN_DIALING) {
         if (writable || readable) {
-            dial_done(client);
+            dial_on_connect_done(client);
         }
         return;
     }
     if (conn->phase == CONN_TLS) {
         if (writable || readable) {
-            dial_secure(client);
+            dial_continue_tls(client);
         }
         return;
     }
@@ -184,10 +184,10 @@ void conn_ready(struct corral *client, bool readable, bool writable)
         link->blocked = false;
     }
     if (link->input_left) {
-        input_frames(client);
+        input_process_frames(client);
     }
     if ((readable || link->held) && !link->input_left && link->stream.fd >= 0) {
-        receive(client);
+        read_from_socket(client);
     }
 }
 
@@ -204,7 +204,7 @@ bool conn_wants_write(const struct conn *conn)
 /* Queues the next setWatches frame once the previous one has been answered.
  * Sending all frames at once could make the last reply take longer than the
  * session timeout. */
-static void set_again(struct conn *conn)
+static void queue_next_set_watches(struct conn *conn)
 {
     struct link *link = &conn->link;
     struct slice left =
@@ -243,7 +243,7 @@ static bool send_bytes(struct corral *client, const uint8_t *from, size_t *at,
             return false;
         }
         if (sent < 0) {
-            conn_break(client, conn_reason(conn));
+            conn_disconnect(client, conn_error_text(conn));
             return false;
         }
         *at += (size_t)sent;
@@ -266,7 +266,7 @@ static bool flush_tls(struct corral *client)
     if (errno == EAGAIN || conn->pushing) {
         link->blocked = true;
     } else {
-        conn_break(client, conn_reason(conn));
+        conn_disconnect(client, conn_error_text(conn));
     }
     return false;
 }
@@ -274,26 +274,26 @@ static bool flush_tls(struct corral *client)
 /* Marks more queued requests as sent, as far as the flow control window allows.
  * Works in small batches, so that the recorded send times stay close to the
  * actual ones. */
-static void clear_more(struct conn *conn, int64_t now_ms)
+static void fill_send_window(struct conn *conn, int64_t now_ms)
 {
     struct outbox *outbox = &conn->outbox;
-    struct sent *sent = &outbox->sent;
+    struct request_queue *sent = &outbox->sent;
     size_t bytes_max = outbox->window * WINDOW_ITEM_BYTES;
 
     if (bytes_max > WINDOW_BYTES_MAX) {
         bytes_max = WINDOW_BYTES_MAX;
     }
-    while (sent->unsent != sent->tail && outbox->sendable < CLEARED_ENOUGH) {
-        size_t size = sent_at(sent, sent->unsent)->size;
+    while (sent->unsent != sent->tail && outbox->sendable < SEND_BATCH_BYTES) {
+        size_t size = request_queue_at(sent, sent->unsent)->size;
 
         /* The byte limit never blocks a request if no other request is in
          * flight. */
-        if (sent_in_flight(sent) >= outbox->window ||
-            (sent_in_flight(sent) > 0 && sent->bytes + size > bytes_max)) {
+        if (request_queue_in_flight(sent) >= outbox->window ||
+            (request_queue_in_flight(sent) > 0 && sent->bytes + size > bytes_max)) {
             outbox->window_was_full = true;
             break;
         }
-        sent_mark(sent, now_ms);
+        request_queue_mark_sent(sent, now_ms);
         outbox->sendable += size;
     }
 }
@@ -309,7 +309,7 @@ void conn_flush(struct corral *client)
         return;
     }
     while (link->stream.fd >= 0 && !link->blocked) {
-        set_again(conn);
+        queue_next_set_watches(conn);
         if (link->urgent.len > 0) {
             if (!send_bytes(client, link->urgent.data, &link->urgent_at,
                             link->urgent.len)) {
@@ -320,7 +320,7 @@ void conn_flush(struct corral *client)
         }
         if (outbox->sendable == 0 && conn->phase == CONN_UP &&
             link->set_watches.bytes.len == 0) {
-            clear_more(conn, clock_boot_ms());
+            fill_send_window(conn, clock_boot_ms());
         }
         if (outbox->sendable == 0) {
             return;
@@ -356,13 +356,13 @@ void conn_send_close(struct corral *client)
     client_request_encode(&request, &outbox->bytes);
     pending.xid = request.xid;
     pending.size = (uint32_t)(outbox->bytes.len - before);
-    sent_reserve(&outbox->sent, 1);
-    sent_push(&outbox->sent, &pending);
+    request_queue_reserve(&outbox->sent, 1);
+    request_queue_push(&outbox->sent, &pending);
 }
 
 /* ---- disconnecting ------------------------------------------------------- */
 
-void conn_hang_up(struct corral *client)
+void conn_close_socket(struct corral *client)
 {
     struct link *link = &client->conn.link;
 
@@ -387,15 +387,15 @@ void conn_fail_all(struct corral *client, int code)
     outbox->sendable = 0;
     outbox->at = 0;
     buf_clear(&outbox->bytes);
-    while (!sent_empty(&outbox->sent)) {
-        struct pending pending = sent_pop(&outbox->sent);
+    while (!request_queue_empty(&outbox->sent)) {
+        struct pending pending = request_queue_pop(&outbox->sent);
 
         if (pending.extra != NULL) {
             outbox->extras--;
         }
-        client_answer_code(client, &pending, code);
+        client_fail_request(client, &pending, code);
     }
-    sent_shrink(&outbox->sent);
+    request_queue_shrink(&outbox->sent);
 }
 
 void conn_attempt_failed(struct corral *client)
@@ -411,7 +411,7 @@ void conn_attempt_failed(struct corral *client)
 /* Schedules the next connection attempt, backing off after repeated short-lived
  * connections. This prevents a busy loop against a server that accepts each
  * session and then disconnects. */
-static void pause_after_quick(struct conn *conn, int64_t now_ms)
+static void schedule_reconnect(struct conn *conn, int64_t now_ms)
 {
     struct search *search = &conn->search;
     int64_t pause_ms = 0;
@@ -433,33 +433,33 @@ static void pause_after_quick(struct conn *conn, int64_t now_ms)
 
 /* Handles the loss of an established connection: fails its requests, starts
  * reconnecting and notifies the application. */
-static void break_session(struct corral *client)
+static void handle_connection_loss(struct corral *client)
 {
     struct conn *conn = &client->conn;
-    bool told = corral_state(client) == CORRAL_STATE_LOST;
+    bool already_lost = corral_state(client) == CORRAL_STATE_LOST;
 
     /* Requests submitted before this point must fail with this connection. */
     client_take_inbox(client);
     if (conn->phase != CONN_UP) {
         return; /* a host list change has already disconnected */
     }
-    pause_after_quick(conn, clock_boot_ms());
-    conn_hang_up(client);
+    schedule_reconnect(conn, clock_boot_ms());
+    conn_close_socket(client);
     conn->phase = CONN_IDLE;
     if (!client->closing) {
-        dial_ask_names(client, clock_boot_ms());
+        dial_resolve_hosts(client, clock_boot_ms());
     }
-    if (!told) { /* LOST persists until the client reconnects */
+    if (!already_lost) { /* LOST persists until the client reconnects */
         client_set_state(client, CORRAL_STATE_CONNECTING);
     }
     conn_fail_all(client,
                   client->closing ? CORRAL_CLOSING : CORRAL_CONNECTION_LOSS);
-    if (!told) {
+    if (!already_lost) {
         client_notify_state(client);
     }
 }
 
-void conn_break(struct corral *client, const char *reason)
+void conn_disconnect(struct corral *client, const char *reason)
 {
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
@@ -468,13 +468,13 @@ void conn_break(struct corral *client, const char *reason)
     if (reason == NULL) {
         reason = "unknown error";
     }
-    client_server(client, server, sizeof(server));
+    client_get_server_address(client, server, sizeof(server));
     if (conn->phase == CONN_UP) {
         client_log(client, client->closing ? CORRAL_LOG_INFO : CORRAL_LOG_WARN,
                    "connection to %s lost: %s", server, reason);
         search->reason = reason;
         client_set_failure(client, "connection lost", reason);
-        break_session(client);
+        handle_connection_loss(client);
         return;
     }
     client_log(client, CORRAL_LOG_INFO, "no session from %s: %s", server,
@@ -489,23 +489,23 @@ void conn_break(struct corral *client, const char *reason)
     if (conn->phase == CONN_HANDSHAKE && reason != search->reason_text) {
         search->refused = reason;
     }
-    conn_hang_up(client);
+    conn_close_socket(client);
     conn->phase = CONN_IDLE;
     search->idle_until_ms = 0;
     conn_attempt_failed(client);
 }
 
-void conn_end(struct corral *client, int state, int code)
+void conn_terminate(struct corral *client, int state, int code)
 {
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
 
-    conn_hang_up(client);
+    conn_close_socket(client);
     names_destroy(search->names);
     search->names = NULL;
     search->recheck = false;
     conn->phase = CONN_OVER;
-    /* Clear alive_since_ms, so that check_lost() cannot replace the final state
+    /* Clear alive_since_ms, so that check_session_lost() cannot replace the final state
      * with LOST. */
     atomic_store(&client->alive_since_ms, 0);
     client_set_state(client, (enum corral_state)state);
@@ -543,5 +543,5 @@ bool conn_may_close(const struct corral *client, int64_t now_ms)
 
     return conn->phase == CONN_OVER || now_ms >= client->close_until_ms ||
            (client->close.ending == ENDING_LEAVE &&
-            sent_empty(&conn->outbox.sent));
+            request_queue_empty(&conn->outbox.sent));
 }

@@ -49,7 +49,7 @@ struct auth {
 struct login {
     /* The job that computes the client's next token, or NULL while waiting for
      * the server. */
-    struct blocking_job *turn;
+    struct blocking_job *step_job;
     struct sasl *sasl; /* NULL while the job owns the exchange */
     int32_t xid;       /* xid of the last SASL request */
 };
@@ -83,8 +83,8 @@ struct link {
     struct login login;
     /* The ID of the stale session that this connection was opened to close, or
      * 0. */
-    uint64_t ghost;
-    bool ghost_closes;        /* closeSession was sent for the stale session */
+    uint64_t stale_id;
+    bool closing_stale;        /* closeSession was sent for the stale session */
     int64_t attempt_until_ms; /* deadline for connect and handshake */
     int64_t handshake_ms;     /* when the handshake was sent */
     int64_t up_since_ms, heard_ms, sent_ms;
@@ -113,9 +113,9 @@ struct link {
 struct search {
     struct hosts *hosts;
     struct names *names; /* DNS lookups; NULL once the connection is over */
-    /* The value of names_changes() when this round's addresses were
+    /* The value of names_version() when this round's addresses were
      * collected. */
-    unsigned names_changes;
+    unsigned names_version;
     struct host_address *addresses; /* the addresses of the current round */
     size_t addresses_count;
     int64_t idle_until_ms;
@@ -145,7 +145,7 @@ struct outbox {
     struct buf bytes; /* the encoded frames of the queued requests */
     size_t at;        /* bytes already sent */
     size_t sendable;  /* bytes after `at` that the window allows sending */
-    struct sent sent;
+    struct request_queue sent;
     size_t window; /* maximum number of requests in flight */
     bool window_was_full;
     size_t extras; /* number of queued requests that set or remove watches */
@@ -156,10 +156,10 @@ struct session {
     bool seen_writable; /* a server with a quorum has created the session */
     bool begun;         /* the session has been reported to the application */
     uint64_t last_zxid;
-    int ghost_resumes; /* attempts to close the current stale session */
+    int stale_resumes; /* attempts to close the current stale session */
     struct watches *watches;
     struct list auths;
-    struct list bells; /* change feed listeners (see history/history.h) */
+    struct list history_listeners; /* change feed listeners (see history/history.h) */
 };
 
 struct conn {
@@ -170,7 +170,7 @@ struct conn {
     struct search search;
     struct outbox outbox;
     struct link link;
-    /* True inside drive_push(), where a send error must not close the
+    /* True inside drive_flush_requests(), where a send error must not close the
      * connection, because that would run callbacks inside an API call. */
     bool pushing;
     uint8_t *in; /* the receive buffer */
@@ -184,7 +184,7 @@ void conn_finish(struct conn *conn);
 
 /* Handles the socket's readiness: continues connecting, or reads and processes
  * input. If the socket is writable, the next conn_flush() resumes sending. */
-void conn_ready(struct corral *client, bool readable, bool writable);
+void conn_handle_io(struct corral *client, bool readable, bool writable);
 /* Handles timeouts, pings and the search for a server. Defined in dial.c. */
 void conn_tick(struct corral *client, int64_t now_ms);
 /* Sends as many queued requests as the flow control window and the socket
@@ -196,20 +196,20 @@ int conn_wait_ms(const struct corral *client, int64_t now_ms);
 bool conn_wants_write(const struct conn *conn);
 /* Describes the last socket or TLS error, based on errno. The caller must not
  * free the string, which a later error may overwrite. */
-const char *conn_reason(struct conn *conn);
+const char *conn_error_text(struct conn *conn);
 
 /* Closes the connection, fails its requests with CONNECTION_LOSS and starts
  * searching for another server. reason is logged. */
-void conn_break(struct corral *client, const char *reason);
+void conn_disconnect(struct corral *client, const char *reason);
 /* Handles a failed connection attempt. With the fail_fast option, fails the
  * requests that are waiting for a connection. */
 void conn_attempt_failed(struct corral *client);
 /* Shuts down the connection permanently, sets the client's final state and
  * fails all pending requests with code. */
-void conn_end(struct corral *client, int state, int code);
+void conn_terminate(struct corral *client, int state, int code);
 /* Closes the socket and resets the per-connection state, without notifying the
  * application. */
-void conn_hang_up(struct corral *client);
+void conn_close_socket(struct corral *client);
 /* Fails all pending requests with code. */
 void conn_fail_all(struct corral *client, int code);
 /* Replaces the host list and takes ownership of hosts. Defined in dial.c. */
@@ -226,36 +226,36 @@ bool conn_may_close(const struct corral *client, int64_t now_ms);
 
 /* Starts resolving the host names in the background. Addresses that are already
  * known can be tried in the meantime. */
-void dial_ask_names(struct corral *client, int64_t now_ms);
+void dial_resolve_hosts(struct corral *client, int64_t now_ms);
 /* Handles the completion, successful or not, of a nonblocking connect(). */
-void dial_done(struct corral *client);
+void dial_on_connect_done(struct corral *client);
 /* Continues the TLS handshake. */
-void dial_secure(struct corral *client);
+void dial_continue_tls(struct corral *client);
 
 /* ---- handshake.c --------------------------------------------------------- */
 
 /* Queues the ZooKeeper connect request on a newly connected socket. */
 void handshake_begin(struct corral *client, int64_t now_ms);
 /* Handles the server's reply to the connect request. */
-void handshake_read(struct corral *client, struct slice frame);
+void handshake_handle_reply(struct corral *client, struct slice frame);
 /* Marks the connection as established, resends credentials and watches, and
  * notifies the application. */
-void handshake_done(struct corral *client);
+void handshake_complete(struct corral *client);
 /* Handles a frame received after sending closeSession for a stale session. */
-void handshake_ghost_answer(struct corral *client, struct slice frame);
+void handshake_on_stale_reply(struct corral *client, struct slice frame);
 /* Records the session in the state file, and sends the session and its
  * credentials to the helper process. */
-void handshake_tell_helper(struct corral *client);
+void handshake_publish_session(struct corral *client);
 /* Stores credentials so that they are resent on every later connection. The
  * connection owns the result. */
-struct auth *handshake_keep_auth(struct corral *client, struct slice frame,
+struct auth *handshake_store_auth(struct corral *client, struct slice frame,
                                  const struct pending *pending);
 /* Invokes the callback of an auth request, unless it has already been
  * invoked. */
-void handshake_answer_auth(struct auth *auth, int code);
+void handshake_complete_auth(struct auth *auth, int code);
 /* Frees credentials that the server has accepted if they duplicate earlier
  * credentials. */
-void handshake_drop_double(struct corral *client, struct auth *auth);
+void handshake_dedupe_auth(struct corral *client, struct auth *auth);
 void handshake_fail_auths(struct corral *client, int code);
 /* Reports CONNECTION_LOSS for auth requests that were submitted at or before
  * before_ms and are still pending. The credentials are kept for later
@@ -267,10 +267,10 @@ int64_t handshake_oldest_auth_ms(const struct conn *conn);
 
 /* ---- login.c ------------------------------------------------------------- */
 
-/* Starts SASL authentication, which ends either by calling handshake_done() or
+/* Starts SASL authentication, which ends either by calling handshake_complete() or
  * by closing the connection. */
 void login_begin(struct corral *client);
-void login_answer(struct corral *client, struct slice frame);
+void login_handle_reply(struct corral *client, struct slice frame);
 /* Continues the SASL exchange if its background step has finished. */
 void login_tick(struct corral *client);
 /* Frees the SASL state. May be called at any point in the exchange. */
@@ -280,6 +280,6 @@ void login_end(struct login *login);
 
 /* Processes the received frames, stopping early if the step's time budget runs
  * out. */
-void input_frames(struct corral *client);
+void input_process_frames(struct corral *client);
 
 #endif

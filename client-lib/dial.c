@@ -19,7 +19,7 @@
 #include "io/tls/tls.h"
 
 #define ADDRESSES_MAX 256 /* per round of connection attempts */
-#define NAMES_PATIENCE_MAX_MS 1000
+#define RESOLVE_WAIT_MAX_MS 1000
 #define ATTEMPT_MIN_MS 500
 /* The backoff between rounds is capped according to the session timeout, but
  * never below this value. Without a pause, connection attempts that fail
@@ -31,7 +31,7 @@
 
 /* Logs a warning after a failed round of connection attempts. Warns only once
  * per outage, unless unreachable servers start refusing sessions instead. */
-static void warn_of_round(struct corral *client)
+static void warn_about_failed_round(struct corral *client)
 {
     static const char unreachable[] = "no server can be reached";
     static const char refused[] = "servers accept connections but give no "
@@ -53,10 +53,10 @@ static void warn_of_round(struct corral *client)
     }
 }
 
-static void round_is_over(struct corral *client, int64_t now_ms)
+static void finish_round(struct corral *client, int64_t now_ms)
 {
     struct search *search = &client->conn.search;
-    int pause_ms = hosts_pause_ms(search->hosts);
+    int pause_ms = hosts_backoff_ms(search->hosts);
     int most_ms = corral_timeout_ms(client) / 6;
 
     /* Cap the backoff at a sixth of the session timeout, so that a short
@@ -74,25 +74,25 @@ static void round_is_over(struct corral *client, int64_t now_ms)
     search->pausing = true;
     search->idle_until_ms = now_ms + pause_ms;
     if (pause_ms > 0) {
-        warn_of_round(client);
+        warn_about_failed_round(client);
     }
     search->refused = NULL;
 }
 
-void dial_ask_names(struct corral *client, int64_t now_ms)
+void dial_resolve_hosts(struct corral *client, int64_t now_ms)
 {
-    int patience_ms = corral_timeout_ms(client) / 6;
+    int lookup_wait_ms = corral_timeout_ms(client) / 6;
 
-    names_ask(client->conn.search.names, client, now_ms,
-              patience_ms < NAMES_PATIENCE_MAX_MS ? patience_ms
-                                                  : NAMES_PATIENCE_MAX_MS);
+    names_start_lookups(client->conn.search.names, client, now_ms,
+              lookup_wait_ms < RESOLVE_WAIT_MAX_MS ? lookup_wait_ms
+                                                  : RESOLVE_WAIT_MAX_MS);
 }
 
 static void begin_round(struct corral *client)
 {
     struct search *search = &client->conn.search;
 
-    search->names_changes = names_changes(search->names);
+    search->names_version = names_version(search->names);
     mem_free(search->addresses);
     search->addresses = MEM_ARRAY(struct host_address, ADDRESSES_MAX);
     search->addresses_count =
@@ -100,8 +100,8 @@ static void begin_round(struct corral *client)
     search->addresses =
         mem_realloc(search->addresses,
                     (search->addresses_count + 1) * sizeof(*search->addresses));
-    if (search->addresses_count == 0 && names_reason(search->names) != NULL) {
-        search->reason = names_reason(search->names);
+    if (search->addresses_count == 0 && names_last_error(search->names) != NULL) {
+        search->reason = names_last_error(search->names);
         client_set_failure(client, "cannot resolve the hosts", search->reason);
     }
     hosts_begin_round(search->hosts, search->addresses,
@@ -111,24 +111,24 @@ static void begin_round(struct corral *client)
 /* Restarts the round if background DNS lookups have changed the addresses, so
  * that a server that has moved is found. Abandons a connection attempt to an
  * address that is no longer listed. */
-static void take_news(struct corral *client)
+static void apply_resolved_addresses(struct corral *client)
 {
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
 
-    (void)names_answered(search->names);
+    (void)names_all_lookups_done(search->names);
     if (search->pausing ||
-        names_changes(search->names) == search->names_changes) {
+        names_version(search->names) == search->names_version) {
         return;
     }
     begin_round(client);
     if (conn->phase != CONN_IDLE && !hosts_contains_last(search->hosts)) {
-        conn_break(client, "its name leads elsewhere");
+        conn_disconnect(client, "its name leads elsewhere");
     }
 }
 
 /* Disconnects if the current server is not in the new host list. */
-static void recheck(struct corral *client)
+static void verify_server_still_listed(struct corral *client)
 {
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
@@ -140,15 +140,15 @@ static void recheck(struct corral *client)
     }
     begin_round(client);
     memset(&there, 0, sizeof(there));
-    if (search->addresses_count > 0 && names_sure(search->names) &&
+    if (search->addresses_count > 0 && names_are_conclusive(search->names) &&
         getpeername(conn->link.stream.fd, (struct sockaddr *)&there, &len) ==
             0 &&
         !hosts_contains(search->hosts, (struct sockaddr *)&there, len)) {
-        conn_break(client, "its server is not among the hosts any more");
+        conn_disconnect(client, "its server is not among the hosts any more");
     }
 }
 
-static void check_names(struct corral *client, int64_t now_ms)
+static void poll_name_lookups(struct corral *client, int64_t now_ms)
 {
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
@@ -161,24 +161,24 @@ static void check_names(struct corral *client, int64_t now_ms)
             conn_attempt_failed(client);
         }
     }
-    if (search->recheck && names_answered(search->names)) {
+    if (search->recheck && names_all_lookups_done(search->names)) {
         search->recheck = false;
-        recheck(client);
+        verify_server_still_listed(client);
     }
     if (conn->phase == CONN_IDLE || conn->phase == CONN_DIALING ||
         conn->phase == CONN_TLS || conn->phase == CONN_HANDSHAKE ||
         conn->phase == CONN_LOGIN) {
-        take_news(client);
+        apply_resolved_addresses(client);
     }
 }
 
-static void resolve(struct corral *client, int64_t now_ms)
+static void start_resolving(struct corral *client, int64_t now_ms)
 {
-    dial_ask_names(client, now_ms);
-    check_names(client, now_ms);
+    dial_resolve_hosts(client, now_ms);
+    poll_name_lookups(client, now_ms);
 }
 
-void dial_secure(struct corral *client)
+void dial_continue_tls(struct corral *client)
 {
     struct conn *conn = &client->conn;
     struct link *link = &conn->link;
@@ -189,13 +189,13 @@ void dial_secure(struct corral *client)
         handshake_begin(client, clock_boot_ms());
     } else if (err != ERR_BUSY) {
         errno = EPROTO;
-        conn_break(client, conn_reason(conn));
+        conn_disconnect(client, conn_error_text(conn));
     }
 }
 
 /* Returns true if the socket is connected to itself, which TCP allows when the
  * ephemeral port equals the target port on the local host. */
-static bool is_itself(int fd)
+static bool is_self_connection(int fd)
 {
     struct sockaddr_storage here, there;
     socklen_t here_len = sizeof(here), there_len = sizeof(there);
@@ -207,34 +207,34 @@ static bool is_itself(int fd)
            here_len == there_len && memcmp(&here, &there, here_len) == 0;
 }
 
-void dial_done(struct corral *client)
+void dial_on_connect_done(struct corral *client)
 {
     struct conn *conn = &client->conn;
     struct link *link = &conn->link;
     int err = socket_error(link->stream.fd);
 
     if (err != 0) {
-        conn_break(client, errno_text(err));
-    } else if (is_itself(link->stream.fd)) {
-        conn_break(client, "nobody listens");
+        conn_disconnect(client, errno_text(err));
+    } else if (is_self_connection(link->stream.fd)) {
+        conn_disconnect(client, "nobody listens");
     } else if (conn->secure == NULL) {
         handshake_begin(client, clock_boot_ms());
     } else {
         char text[HOST_TEXT_SIZE];
 
-        if (secure_renew(&conn->secure) != CORRAL_OK) {
+        if (secure_reload_if_changed(&conn->secure) != CORRAL_OK) {
             client_log(client, CORRAL_LOG_WARN,
                        "the TLS files of before are used: %s", corral_reason());
         }
-        link->stream.tls = secure_stream(
+        link->stream.tls = secure_create_stream(
             conn->secure, link->stream.fd,
             host_address_name(hosts_last(conn->search.hosts), text));
         conn->phase = CONN_TLS;
-        dial_secure(client);
+        dial_continue_tls(client);
     }
 }
 
-static void dial(struct corral *client, const struct host_address *address,
+static void connect_to_address(struct corral *client, const struct host_address *address,
                  int64_t now_ms)
 {
     struct conn *conn = &client->conn;
@@ -252,7 +252,7 @@ static void dial(struct corral *client, const struct host_address *address,
     if (client->hooks.connect != NULL) {
         link->stream.fd = client->hooks.connect(client->hooks.connect_arg);
         if (link->stream.fd < 0) {
-            conn_break(client, "nobody listens");
+            conn_disconnect(client, "nobody listens");
         } else {
             handshake_begin(client, now_ms);
         }
@@ -260,14 +260,14 @@ static void dial(struct corral *client, const struct host_address *address,
     }
     fd = socket_connect(addr, address->len, SOCKET_NO_DELAY);
     if (fd < 0) {
-        conn_break(client, errno_text(-fd));
+        conn_disconnect(client, errno_text(-fd));
         return;
     }
     link->stream.fd = fd;
     conn->phase = CONN_DIALING;
 }
 
-static void next_address(struct corral *client, int64_t now_ms)
+static void try_next_address(struct corral *client, int64_t now_ms)
 {
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
@@ -277,19 +277,19 @@ static void next_address(struct corral *client, int64_t now_ms)
         address = hosts_next(search->hosts);
     }
     if (address != NULL) {
-        dial(client, address, now_ms);
+        connect_to_address(client, address, now_ms);
     } else if (search->pausing) {
         search->pausing = false;
         conn->phase = CONN_RESOLVING;
-        resolve(client, now_ms);
+        start_resolving(client, now_ms);
     } else {
-        round_is_over(client, now_ms);
+        finish_round(client, now_ms);
     }
 }
 
 /* Returns true if the server has sent data that the client has not processed
  * yet. */
-static bool is_waiting(const struct conn *conn)
+static bool has_unread_input(const struct conn *conn)
 {
     const struct link *link = &conn->link;
     int bytes = 0;
@@ -300,7 +300,7 @@ static bool is_waiting(const struct conn *conn)
 
 /* Reports the LOST state if no reply has confirmed the session for two thirds
  * of its timeout, and reports CONNECTED again once a reply does. */
-static void check_lost(struct corral *client, int64_t now_ms)
+static void check_session_lost(struct corral *client, int64_t now_ms)
 {
     int64_t since = atomic_load(&client->alive_since_ms);
     enum corral_state state = corral_state(client);
@@ -324,8 +324,8 @@ static void check_lost(struct corral *client, int64_t now_ms)
     /* Keep the connection if slow callbacks have left input unread. The
      * application still receives those replies, and a ping reply among them may
      * show that the session is alive. */
-    if (state == CORRAL_STATE_CONNECTED && !is_waiting(&client->conn)) {
-        conn_break(client, "no answer for two thirds of the time-out");
+    if (state == CORRAL_STATE_CONNECTED && !has_unread_input(&client->conn)) {
+        conn_disconnect(client, "no answer for two thirds of the time-out");
     }
     client_log(client, CORRAL_LOG_WARN,
                "the session counts as lost: "
@@ -349,7 +349,7 @@ static bool may_ping(const struct conn *conn)
            link->urgent.len == 0 && conn->outbox.sendable == 0;
 }
 
-static void ping(struct conn *conn, int64_t now_ms)
+static void queue_ping(struct conn *conn, int64_t now_ms)
 {
     struct link *link = &conn->link;
     struct client_request request = {.op = ZK_OP_PING, .xid = ZK_XID_PING};
@@ -360,7 +360,7 @@ static void ping(struct conn *conn, int64_t now_ms)
         link->pings.first_ms = now_ms;
     }
     /* The client is idle, so release memory left over from a burst. */
-    sent_shrink(&conn->outbox.sent);
+    request_queue_shrink(&conn->outbox.sent);
 }
 
 /* Returns the time at which the server is considered unresponsive, or 0 if no
@@ -368,7 +368,7 @@ static void ping(struct conn *conn, int64_t now_ms)
  * message, and a sixth of it without an expected reply. An idle client pings
  * after a third of the timeout, which leaves a sixth to find another server
  * before the session is considered lost. */
-static int64_t silent_at(const struct corral *client)
+static int64_t reply_deadline_ms(const struct corral *client)
 {
     const struct outbox *outbox = &client->conn.outbox;
     const struct link *link = &client->conn.link;
@@ -376,8 +376,8 @@ static int64_t silent_at(const struct corral *client)
     int64_t oldest_ms = link->pings.first_ms;
     int64_t at_ms;
 
-    if (sent_in_flight(&outbox->sent) > 0) {
-        int64_t sent_ms = sent_at(&outbox->sent, outbox->sent.head)->at_ms;
+    if (request_queue_in_flight(&outbox->sent) > 0) {
+        int64_t sent_ms = request_queue_at(&outbox->sent, outbox->sent.head)->at_ms;
 
         oldest_ms = oldest_ms == 0 || sent_ms < oldest_ms ? sent_ms : oldest_ms;
     }
@@ -389,7 +389,7 @@ static int64_t silent_at(const struct corral *client)
                                               : oldest_ms + timeout_ms / 6;
 }
 
-static void tick_probe(struct corral *client, int64_t now_ms)
+static void poll_writable_probe(struct corral *client, int64_t now_ms)
 {
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
@@ -406,7 +406,7 @@ static void tick_probe(struct corral *client, int64_t now_ms)
              * the connection itself when it becomes writable again. */
             if (client->hooks.connect == NULL) {
                 probe->job =
-                    find_writable(client, search->addresses,
+                    find_server_writable(client, search->addresses,
                                   search->addresses_count, conn->secure);
             }
         }
@@ -415,7 +415,7 @@ static void tick_probe(struct corral *client, int64_t now_ms)
     if (!blocking_job_is_done(probe->job)) {
         return;
     }
-    found = find_result(probe->job, &count, &error);
+    found = find_server_result(probe->job, &count, &error);
     if (count > 0) {
         writable = found[0];
     }
@@ -423,7 +423,7 @@ static void tick_probe(struct corral *client, int64_t now_ms)
     probe->job = NULL;
     if (count > 0) {
         hosts_begin_round(search->hosts, &writable, 1);
-        conn_break(client, "a server that takes writes was found");
+        conn_disconnect(client, "a server that takes writes was found");
         return;
     }
     probe->pause_ms *= 2;
@@ -435,36 +435,36 @@ static void tick_probe(struct corral *client, int64_t now_ms)
     probe->at_ms = now_ms + probe->pause_ms;
 }
 
-static void tick_up(struct corral *client, int64_t now_ms)
+static void tick_connected(struct corral *client, int64_t now_ms)
 {
     struct conn *conn = &client->conn;
     struct link *link = &conn->link;
     int64_t timeout_ms = corral_timeout_ms(client);
 
-    if (silent_at(client) != 0 && now_ms >= silent_at(client)) {
-        if (!is_waiting(conn)) {
-            conn_break(client, "the server is silent");
+    if (reply_deadline_ms(client) != 0 && now_ms >= reply_deadline_ms(client)) {
+        if (!has_unread_input(conn)) {
+            conn_disconnect(client, "the server is silent");
             return;
         }
         link->heard_ms = now_ms; /* a slow callback delayed reading */
     }
     if (may_ping(conn) && now_ms >= link->sent_ms + timeout_ms / 3) {
-        ping(conn, now_ms);
+        queue_ping(conn, now_ms);
     }
     if (corral_state(client) == CORRAL_STATE_READ_ONLY) {
-        tick_probe(client, now_ms);
+        poll_writable_probe(client, now_ms);
     }
 }
 
-static void expire_waiting(struct corral *client, int64_t now_ms)
+static void expire_queued_requests(struct corral *client, int64_t now_ms)
 {
     struct outbox *outbox = &client->conn.outbox;
     int64_t timeout_ms = corral_timeout_ms(client);
 
-    while (!sent_empty(&outbox->sent) &&
+    while (!request_queue_empty(&outbox->sent) &&
            now_ms >=
-               sent_at(&outbox->sent, outbox->sent.head)->at_ms + timeout_ms) {
-        struct pending pending = sent_pop(&outbox->sent);
+               request_queue_at(&outbox->sent, outbox->sent.head)->at_ms + timeout_ms) {
+        struct pending pending = request_queue_pop(&outbox->sent);
 
         outbox->at += pending.size;
         if (outbox->at == outbox->bytes.len) {
@@ -474,7 +474,7 @@ static void expire_waiting(struct corral *client, int64_t now_ms)
         if (pending.extra != NULL) {
             outbox->extras--;
         }
-        client_answer_code(client, &pending, CORRAL_CONNECTION_LOSS);
+        client_fail_request(client, &pending, CORRAL_CONNECTION_LOSS);
     }
     handshake_expire_auths(client, now_ms - timeout_ms);
 }
@@ -483,10 +483,10 @@ void conn_tick(struct corral *client, int64_t now_ms)
 {
     struct conn *conn = &client->conn;
 
-    check_lost(client, now_ms);
-    check_names(client, now_ms);
+    check_session_lost(client, now_ms);
+    poll_name_lookups(client, now_ms);
     while (conn->phase == CONN_IDLE && now_ms >= conn->search.idle_until_ms) {
-        next_address(client, now_ms);
+        try_next_address(client, now_ms);
     }
     switch (client_phase(client)) {
         case CONN_IDLE:
@@ -498,17 +498,17 @@ void conn_tick(struct corral *client, int64_t now_ms)
         case CONN_HANDSHAKE:
         case CONN_LOGIN:
             if (now_ms >= conn->link.attempt_until_ms) {
-                conn_break(client, "no answer in time");
+                conn_disconnect(client, "no answer in time");
             } else if (conn->phase == CONN_LOGIN) {
                 login_tick(client);
             }
             break;
         case CONN_UP:
-            tick_up(client, now_ms);
+            tick_connected(client, now_ms);
             break;
     }
     if (conn->phase != CONN_UP && conn->phase != CONN_OVER) {
-        expire_waiting(client, now_ms);
+        expire_queued_requests(client, now_ms);
     }
 }
 
@@ -531,7 +531,7 @@ void conn_set_hosts(struct corral *client, struct hosts *hosts)
     hosts_destroy(search->hosts);
     search->hosts = hosts;
     search->names = names_create(hosts);
-    search->names_changes = 0;
+    search->names_version = 0;
     search->pausing = false;
     switch (client_phase(client)) {
         case CONN_OVER:
@@ -540,7 +540,7 @@ void conn_set_hosts(struct corral *client, struct hosts *hosts)
         case CONN_TLS:
         case CONN_HANDSHAKE:
         case CONN_LOGIN:
-            conn_break(client, "other hosts were given");
+            conn_disconnect(client, "other hosts were given");
             return;
         case CONN_IDLE:
         case CONN_RESOLVING:
@@ -549,14 +549,14 @@ void conn_set_hosts(struct corral *client, struct hosts *hosts)
             return;
         case CONN_UP:
             search->recheck = true;
-            resolve(client, clock_boot_ms());
+            start_resolving(client, clock_boot_ms());
             return;
     }
 }
 
 /* ---- computing the next timeout ------------------------------------------ */
 
-static void sooner(int64_t *wait_ms, int64_t due_ms, int64_t now_ms)
+static void shorten_wait(int64_t *wait_ms, int64_t due_ms, int64_t now_ms)
 {
     int64_t left_ms = due_ms <= now_ms ? 0 : due_ms - now_ms;
 
@@ -579,45 +579,45 @@ int conn_wait_ms(const struct corral *client, int64_t now_ms)
         case CONN_OVER:
             return -1;
         case CONN_IDLE:
-            sooner(&wait_ms, search->idle_until_ms, now_ms);
+            shorten_wait(&wait_ms, search->idle_until_ms, now_ms);
             break;
         case CONN_RESOLVING:
             if (names_due_ms(search->names) != 0) {
-                sooner(&wait_ms, names_due_ms(search->names), now_ms);
+                shorten_wait(&wait_ms, names_due_ms(search->names), now_ms);
             }
             break;
         case CONN_DIALING:
         case CONN_TLS:
         case CONN_HANDSHAKE:
         case CONN_LOGIN:
-            sooner(&wait_ms, link->attempt_until_ms, now_ms);
+            shorten_wait(&wait_ms, link->attempt_until_ms, now_ms);
             break;
         case CONN_UP:
-            if (silent_at(client) != 0) {
-                sooner(&wait_ms, silent_at(client), now_ms);
+            if (reply_deadline_ms(client) != 0) {
+                shorten_wait(&wait_ms, reply_deadline_ms(client), now_ms);
             }
             if (may_ping(conn)) {
-                sooner(&wait_ms, link->sent_ms + timeout_ms / 3, now_ms);
+                shorten_wait(&wait_ms, link->sent_ms + timeout_ms / 3, now_ms);
             }
             if (corral_state(client) == CORRAL_STATE_READ_ONLY &&
                 link->probe.job == NULL) {
-                sooner(&wait_ms, link->probe.at_ms, now_ms);
+                shorten_wait(&wait_ms, link->probe.at_ms, now_ms);
             }
             break;
     }
     if (since != 0 && corral_state(client) != CORRAL_STATE_LOST) {
-        sooner(&wait_ms, since + timeout_ms * 2 / 3, now_ms);
+        shorten_wait(&wait_ms, since + timeout_ms * 2 / 3, now_ms);
     }
-    if (conn->phase != CONN_UP && !sent_empty(&outbox->sent)) {
-        sooner(&wait_ms,
-               sent_at(&outbox->sent, outbox->sent.head)->at_ms + timeout_ms,
+    if (conn->phase != CONN_UP && !request_queue_empty(&outbox->sent)) {
+        shorten_wait(&wait_ms,
+               request_queue_at(&outbox->sent, outbox->sent.head)->at_ms + timeout_ms,
                now_ms);
     }
     if (conn->phase != CONN_UP && !list_empty(&conn->session.auths)) {
         int64_t asked_ms = handshake_oldest_auth_ms(conn);
 
         if (asked_ms != 0) {
-            sooner(&wait_ms, asked_ms + timeout_ms, now_ms);
+            shorten_wait(&wait_ms, asked_ms + timeout_ms, now_ms);
         }
     }
     /* Cap the wait, so that it fits in an int. */

@@ -16,13 +16,13 @@
 
 int drive_open(const struct corral_options *options, struct corral **client)
 {
-    return client_create(options, DRIVER_HAND, client);
+    return client_create(options, DRIVER_MANUAL, client);
 }
 
 /* Arms the suspend-aware timer. A timer that is already set to an earlier time
  * is left alone, because a busy client's deadline moves with every reply and an
  * early wakeup is harmless. */
-static void set_sleep(struct corral *client, int timeout_ms, int64_t now_ms)
+static void arm_sleep_timer(struct corral *client, int timeout_ms, int64_t now_ms)
 {
     bool is_over = client->sleep.due_ms != 0 && client->sleep.due_ms <= now_ms;
     int64_t due_ms = timeout_ms < SLEEP_LEAST_MS ? 0 : now_ms + timeout_ms;
@@ -36,7 +36,7 @@ static void set_sleep(struct corral *client, int timeout_ms, int64_t now_ms)
     }
 }
 
-static int least(int a, int b)
+static int min_timeout(int a, int b)
 {
     if (a < 0 || b < 0) {
         return a < 0 ? b : a;
@@ -44,7 +44,7 @@ static int least(int a, int b)
     return a < b ? a : b;
 }
 
-void drive_wants(struct corral *client, struct drive_wants *wants)
+void drive_get_interest(struct corral *client, struct drive_interest *wants)
 {
     const struct conn *conn = &client->conn;
     int64_t now_ms = clock_boot_ms();
@@ -60,15 +60,15 @@ void drive_wants(struct corral *client, struct drive_wants *wants)
         wants->timeout_ms = 0;
         return;
     }
-    wants->timeout_ms = least(conn_wait_ms(client, now_ms),
+    wants->timeout_ms = min_timeout(conn_wait_ms(client, now_ms),
                               client_post_wait_ms(client, now_ms));
     if (client->closing) {
         int64_t left_ms = client->close_until_ms - now_ms;
 
         wants->timeout_ms =
-            least(wants->timeout_ms, left_ms < 0 ? 0 : (int)left_ms);
+            min_timeout(wants->timeout_ms, left_ms < 0 ? 0 : (int)left_ms);
     }
-    set_sleep(client, wants->timeout_ms, now_ms);
+    arm_sleep_timer(client, wants->timeout_ms, now_ms);
 }
 
 void drive_step(struct corral *client, bool readable, bool writable)
@@ -81,7 +81,7 @@ void drive_step(struct corral *client, bool readable, bool writable)
     atomic_store(&client->stepper, pthread_self());
     atomic_store(&client->stepping, true);
     client_take_inbox(client);
-    conn_ready(client, readable, writable);
+    conn_handle_io(client, readable, writable);
     for (int rounds = 0; rounds < ROUNDS_MAX && !settled; rounds++) {
         int64_t now_ms = clock_boot_ms();
 
@@ -92,7 +92,7 @@ void drive_step(struct corral *client, bool readable, bool writable)
             break;
         }
         conn_flush(client);
-        settled = client_inbox_settle(client);
+        settled = client_prepare_to_sleep(client);
         if (!settled) {
             client_take_inbox(client);
         }
@@ -104,10 +104,10 @@ void drive_step(struct corral *client, bool readable, bool writable)
 
 void drive_wait(struct corral *client)
 {
-    struct drive_wants wants;
+    struct drive_interest wants;
     struct pollfd fds[3];
 
-    drive_wants(client, &wants);
+    drive_get_interest(client, &wants);
     fds[0] = (struct pollfd){.fd = client->wake.fd, .events = POLLIN};
     fds[1] = (struct pollfd){.fd = wants.fd};
     fds[2] = (struct pollfd){.fd = client->sleep.fd, .events = POLLIN};
@@ -124,14 +124,14 @@ void drive_wait(struct corral *client)
                (fds[1].revents & ~POLLIN) != 0);
 }
 
-void drive_push(struct corral *client)
+void drive_flush_requests(struct corral *client)
 {
     struct conn *conn = &client->conn;
     bool only_requests;
 
     (void)pthread_mutex_lock(&client->lock);
     only_requests =
-        client->new_hosts == NULL && client->close.ending == ENDING_NOT;
+        client->new_hosts == NULL && client->close.ending == ENDING_NONE;
     (void)pthread_mutex_unlock(&client->lock);
     if (conn->phase != CONN_UP || !only_requests) {
         return;
@@ -140,7 +140,7 @@ void drive_push(struct corral *client)
     conn->pushing = true;
     conn_flush(client);
     conn->pushing = false;
-    client->work.left = !client_inbox_settle(client) || conn->link.input_left ||
+    client->work.left = !client_prepare_to_sleep(client) || conn->link.input_left ||
                         conn->link.held;
 }
 
@@ -156,9 +156,9 @@ int drive_sleep_fd(const struct corral *client)
 
 void drive_close(struct corral *client, bool leave)
 {
-    struct close_request wish = {.ending = leave ? ENDING_LEAVE : ENDING_CLOSE};
+    struct close_request request = {.ending = leave ? ENDING_LEAVE : ENDING_CLOSE};
 
-    client_request_close(client, &wish);
+    client_request_close(client, &request);
 }
 
 bool drive_closed(const struct corral *client)

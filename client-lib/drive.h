@@ -17,12 +17,12 @@ int drive_open(const struct corral_options *options, struct corral **client);
 /* The events that the driver must wait for. fd is -1 if there is no socket. The
  * driver must call drive_step() within timeout_ms, where 0 means immediately
  * and -1 means no limit. */
-struct drive_wants {
+struct drive_interest {
     int fd;
     bool read, write;
     int timeout_ms;
 };
-void drive_wants(struct corral *client, struct drive_wants *wants);
+void drive_get_interest(struct corral *client, struct drive_interest *wants);
 
 /* Runs one iteration of the client without blocking: connects, reads, writes,
  * handles timeouts and invokes callbacks. Host names are resolved on other
@@ -36,7 +36,7 @@ void drive_wait(struct corral *client);
 /* Sends newly submitted requests without blocking, for a driver that is already
  * waiting on the socket. Invokes no callbacks, and leaves errors to the next
  * step. Must not be called from within a step. */
-void drive_push(struct corral *client);
+void drive_flush_requests(struct corral *client);
 
 /* Returns an eventfd that becomes readable when another thread has submitted
  * work. Poll it alongside the socket. drive_step() drains it. */

@@ -11,7 +11,7 @@
 #define ADDRESSES_MAX 64 /* per host name */
 #define PROBE_MS 1000
 
-struct find {
+struct find_job {
     struct host_name name; /* the host name to resolve */
     int family;
     struct secure *secure; /* TLS settings; NULL without TLS */
@@ -23,9 +23,9 @@ struct find {
     int error;
 };
 
-static void find_free(void *arg)
+static void free_find_job(void *arg)
 {
-    struct find *find = arg;
+    struct find_job *find = arg;
 
     for (size_t i = 0; i < find->hosts_count; i++) {
         mem_free(find->hosts[i]);
@@ -39,7 +39,7 @@ static void find_free(void *arg)
 
 static void resolve_name(struct blocking_job *job, void *arg)
 {
-    struct find *find = arg;
+    struct find_job *find = arg;
 
     (void)job;
     find->addresses = MEM_ARRAY(struct host_address, ADDRESSES_MAX);
@@ -47,43 +47,43 @@ static void resolve_name(struct blocking_job *job, void *arg)
                                 ADDRESSES_MAX, &find->error);
 }
 
-struct blocking_job *find_by_name(struct corral *client,
+struct blocking_job *find_server_by_name(struct corral *client,
                                   const struct host_name *name, int family)
 {
-    struct find *find = MEM_NEW(struct find);
+    struct find_job *find = MEM_NEW(struct find_job);
 
     find->name = *name;
     find->name.name = mem_copy_text(name->name);
     find->family = family;
     return blocking_job_start(
-        client, &(struct blocking_work){resolve_name, find_free, find});
+        client, &(struct blocking_work){resolve_name, free_find_job, find});
 }
 
-static bool takes_writes(const struct find *find, size_t index)
+static bool server_is_writable(const struct find_job *find, size_t index)
 {
-    struct word_server server = {
+    struct four_letter_server server = {
         .address = &find->addresses[index],
         .secure = find->secure,
         .host = find->secure == NULL ? NULL : find->hosts[index]};
     struct buf answer = {0};
     const char *why;
-    bool writable = word_ask(&server, "isro", PROBE_MS, &answer, &why) == 0 &&
+    bool writable = four_letter_send(&server, "isro", PROBE_MS, &answer, &why) == 0 &&
                     slice_equal(buf_bytes(&answer), SLICE_LITERAL("rw"));
 
     buf_finish(&answer);
     return writable;
 }
 
-static void ask_all(struct blocking_job *job, void *arg)
+static void probe_servers(struct blocking_job *job, void *arg)
 {
-    struct find *find = arg;
+    struct find_job *find = arg;
     size_t found = 0;
 
     for (size_t i = 0; i < find->count && found == 0; i++) {
         if (!blocking_job_is_wanted(job)) {
             break;
         }
-        if (takes_writes(find, i)) {
+        if (server_is_writable(find, i)) {
             find->addresses[0] = find->addresses[i];
             found = 1;
         }
@@ -91,11 +91,11 @@ static void ask_all(struct blocking_job *job, void *arg)
     find->count = found;
 }
 
-struct blocking_job *find_writable(struct corral *client,
+struct blocking_job *find_server_writable(struct corral *client,
                                    const struct host_address *addresses,
                                    size_t count, struct secure *secure)
 {
-    struct find *find = MEM_NEW(struct find);
+    struct find_job *find = MEM_NEW(struct find_job);
 
     find->secure = secure_ref(secure);
     find->addresses = MEM_ARRAY(struct host_address, count + 1);
@@ -114,13 +114,13 @@ struct blocking_job *find_writable(struct corral *client,
         }
     }
     return blocking_job_start(
-        client, &(struct blocking_work){ask_all, find_free, find});
+        client, &(struct blocking_work){probe_servers, free_find_job, find});
 }
 
-const struct host_address *find_result(const struct blocking_job *job,
+const struct host_address *find_server_result(const struct blocking_job *job,
                                        size_t *count, int *error)
 {
-    const struct find *find = blocking_job_arg(job);
+    const struct find_job *find = blocking_job_arg(job);
 
     *count = find->count;
     *error = find->error;

@@ -30,13 +30,13 @@ static const char *error_text(const struct stream *stream, ssize_t err)
     if (stream->tls == NULL) {
         return errno_text(errno);
     }
-    (void)snprintf(text, sizeof(text), "TLS: %s", tls_reason(stream->tls));
+    (void)snprintf(text, sizeof(text), "TLS: %s", tls_error_message(stream->tls));
     return text;
 }
 
 /* Sends the request and reads until the server closes the connection. Returns
  * NULL, or the reason for the failure. */
-static const char *exchange(struct stream *stream, struct wait_limit limit,
+static const char *send_and_read_response(struct stream *stream, struct wait_limit limit,
                             struct slice request, struct buf *answer)
 {
     uint8_t bytes[READ_SIZE];
@@ -55,7 +55,7 @@ static const char *exchange(struct stream *stream, struct wait_limit limit,
     return result == 0 ? NULL : error_text(stream, result);
 }
 
-static int ask_address(const struct word_server *server, struct slice question,
+static int query_address(const struct four_letter_server *server, struct slice request,
                        int timeout_ms, struct buf *answer, const char **why)
 {
     struct wait_limit limit = {.deadline_ms = clock_monotonic_ms() + timeout_ms,
@@ -65,23 +65,23 @@ static int ask_address(const struct word_server *server, struct slice question,
                                server->address->len, 0, limit);
 
     if (err == 0 && server->secure != NULL) {
-        stream.tls = secure_stream(server->secure, stream.fd, server->host);
+        stream.tls = secure_create_stream(server->secure, stream.fd, server->host);
         err = blocking_handshake(&stream, limit);
     }
     *why = err != 0 ? error_text(&stream, err)
-                    : exchange(&stream, limit, question, answer);
+                    : send_and_read_response(&stream, limit, request, answer);
     stream_close(&stream);
     return *why == NULL ? 0 : ERR_IO;
 }
 
-int word_ask(const struct word_server *server, const char *word, int timeout_ms,
+int four_letter_send(const struct four_letter_server *server, const char *word, int timeout_ms,
              struct buf *answer, const char **why)
 {
-    return ask_address(server, slice_from_text(word), timeout_ms, answer, why);
+    return query_address(server, slice_from_text(word), timeout_ms, answer, why);
 }
 
-int word_exchange(const struct host_name *name, const struct secure *secure,
-                  struct slice question, int timeout_ms, struct buf *answer,
+int four_letter_send_raw(const struct host_name *name, const struct secure *secure,
+                  struct slice request, int timeout_ms, struct buf *answer,
                   const char **why)
 {
     struct host_address addresses[ADDRESSES_MAX];
@@ -91,21 +91,21 @@ int word_exchange(const struct host_name *name, const struct secure *secure,
 
     *why = count == 0 ? gai_strerror(error) : NULL;
     for (size_t i = 0; i < count; i++) {
-        struct word_server server = {
+        struct four_letter_server server = {
             .address = &addresses[i], .secure = secure, .host = name->name};
 
         answer->len = 0;
-        if (ask_address(&server, question, timeout_ms, answer, why) == 0) {
+        if (query_address(&server, request, timeout_ms, answer, why) == 0) {
             return 0;
         }
     }
     return ERR_IO;
 }
 
-int word_ask_host(const struct host_name *name, const struct secure *secure,
+int four_letter_send_to_host(const struct host_name *name, const struct secure *secure,
                   const char *word, int timeout_ms, struct buf *answer,
                   const char **why)
 {
-    return word_exchange(name, secure, slice_from_text(word), timeout_ms,
+    return four_letter_send_raw(name, secure, slice_from_text(word), timeout_ms,
                          answer, why);
 }

@@ -1,14 +1,14 @@
 /* Sends a four-letter command to a server over a separate, blocking
  * connection. */
-#ifndef CORRAL_CLIENT_WORD_H
-#define CORRAL_CLIENT_WORD_H
+#ifndef CORRAL_CLIENT_FOUR_LETTER_H
+#define CORRAL_CLIENT_FOUR_LETTER_H
 
 #include "base/buf.h"
 #include "client-lib/hosts.h"
 
 struct secure;
 
-struct word_server {
+struct four_letter_server {
     const struct host_address *address;
     const struct secure *secure; /* TLS settings; NULL without TLS */
     const char *host;            /* host name for certificate verification */
@@ -18,18 +18,18 @@ struct word_server {
  * Blocks for at most timeout_ms, and may be called on any thread. On failure,
  * returns ERR_IO and sets *why to a message that is valid until this thread's
  * next call. */
-int word_ask(const struct word_server *server, const char *word, int timeout_ms,
+int four_letter_send(const struct four_letter_server *server, const char *word, int timeout_ms,
              struct buf *answer, const char **why);
 
-/* Like word_ask(), but resolves a host name and tries its addresses until one
+/* Like four_letter_send(), but resolves a host name and tries its addresses until one
  * responds. */
-int word_ask_host(const struct host_name *name, const struct secure *secure,
+int four_letter_send_to_host(const struct host_name *name, const struct secure *secure,
                   const char *word, int timeout_ms, struct buf *answer,
                   const char **why);
-/* Like word_ask_host(), but sends arbitrary bytes. Works with any server that
+/* Like four_letter_send_to_host(), but sends arbitrary bytes. Works with any server that
  * closes the connection after responding. */
-int word_exchange(const struct host_name *name, const struct secure *secure,
-                  struct slice question, int timeout_ms, struct buf *answer,
+int four_letter_send_raw(const struct host_name *name, const struct secure *secure,
+                  struct slice request, int timeout_ms, struct buf *answer,
                   const char **why);
 
 #endif

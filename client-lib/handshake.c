@@ -18,8 +18,8 @@
 #define WATCHES_BYTES_MAX ((size_t)128 << 10)
 /* Limits the attempts to close a stale session, because each attempt resumes
  * the session and thereby renews its timeout. */
-#define GHOST_RESUMES_MAX 3
-#define GHOST_XID 1
+#define STALE_RESUMES_MAX 3
+#define STALE_CLOSE_XID 1
 
 /* ---- stale sessions ------------------------------------------------------ */
 
@@ -28,38 +28,38 @@
  * needs a separate connection. The request asks for the minimum timeout, so
  * that the session expires quickly even if the client lacks the credentials to
  * close it. */
-static void ask_for_ghost(struct corral *client, struct saved_session *ghost,
+static void request_stale_session(struct corral *client, struct saved_session *stale,
                           struct zk_connect_request *request)
 {
     if (client->guarded.own != NULL &&
-        own_sessions_ghost(client->guarded.own, ghost)) {
-        client->conn.link.ghost = ghost->id;
+        own_sessions_peek_stale(client->guarded.own, stale)) {
+        client->conn.link.stale_id = stale->id;
         request->timeout = 1;
-        request->session_id = ghost->id;
-        request->password = slice_make(ghost->password, PASSWORD_SIZE);
+        request->session_id = stale->id;
+        request->password = slice_make(stale->password, PASSWORD_SIZE);
     }
 }
 
-static void ghost_is_over(struct corral *client)
+static void finish_stale_session(struct corral *client)
 {
     struct conn *conn = &client->conn;
 
-    own_sessions_remove(client->guarded.own, conn->link.ghost);
-    conn->session.ghost_resumes = 0;
-    if (client->guarded.ghosts_only) {
-        conn_end(client, CORRAL_STATE_EXPIRED, CORRAL_SESSION_EXPIRED);
+    own_sessions_remove(client->guarded.own, conn->link.stale_id);
+    conn->session.stale_resumes = 0;
+    if (client->guarded.stale_only) {
+        conn_terminate(client, CORRAL_STATE_EXPIRED, CORRAL_SESSION_EXPIRED);
         return;
     }
-    conn_hang_up(client);
+    conn_close_socket(client);
     conn->phase = CONN_IDLE;
     conn->search.idle_until_ms = 0;
     conn->search.succeeded = true;
 }
 
-static void close_ghost(struct corral *client)
+static void close_stale_session(struct corral *client)
 {
     struct link *link = &client->conn.link;
-    const struct client_request request = {.xid = GHOST_XID,
+    const struct client_request request = {.xid = STALE_CLOSE_XID,
                                            .op = ZK_OP_CLOSE_SESSION};
 
     LIST_EACH (&client->conn.session.auths, at, after) {
@@ -67,45 +67,45 @@ static void close_ghost(struct corral *client)
                    buf_bytes(&LIST_ENTRY(at, struct auth, link)->frame));
     }
     client_request_encode(&request, &link->urgent);
-    link->ghost_closes = true;
+    link->closing_stale = true;
     link->attempt_until_ms = clock_boot_ms() + corral_timeout_ms(client) / 3;
     client->conn.phase = CONN_LOGIN;
 }
 
-static void take_ghost(struct corral *client, bool lives)
+static void on_stale_session_resumed(struct corral *client, bool alive)
 {
-    if (!lives || ++client->conn.session.ghost_resumes > GHOST_RESUMES_MAX) {
-        ghost_is_over(client);
+    if (!alive || ++client->conn.session.stale_resumes > STALE_RESUMES_MAX) {
+        finish_stale_session(client);
     } else if (client->conn.user != NULL) {
         login_begin(client);
     } else {
-        close_ghost(client);
+        close_stale_session(client);
     }
 }
 
-void handshake_ghost_answer(struct corral *client, struct slice frame)
+void handshake_on_stale_reply(struct corral *client, struct slice frame)
 {
     struct zk_reply_header header;
 
     if (client_reply_header_decode(frame, &header) != 0) {
-        conn_break(client, "a frame shorter than a header");
-    } else if (header.xid == GHOST_XID || header.err != ZK_OK) {
+        conn_disconnect(client, "a frame shorter than a header");
+    } else if (header.xid == STALE_CLOSE_XID || header.err != ZK_OK) {
         client_log(client,
                    header.err == ZK_OK ? CORRAL_LOG_INFO : CORRAL_LOG_WARN,
                    "the end of the last run's session 0x%" PRIx64 ": %s",
-                   client->conn.link.ghost, corral_code_text(header.err));
-        ghost_is_over(client);
+                   client->conn.link.stale_id, corral_code_text(header.err));
+        finish_stale_session(client);
     }
 }
 
 /* ---- the session --------------------------------------------------------- */
 
-void handshake_tell_helper(struct corral *client)
+void handshake_publish_session(struct corral *client)
 {
     struct buf frames = {0};
 
     if (client->conn.phase == CONN_UP && !client->conn.link.read_only &&
-        !guarded_keep(&client->guarded, &client->session,
+        !guarded_record_session(&client->guarded, &client->session,
                       corral_timeout_ms(client))) {
         client_log(client, CORRAL_LOG_WARN,
                    "state_file: %s; the next start will not know this session",
@@ -118,7 +118,7 @@ void handshake_tell_helper(struct corral *client)
         buf_append(&frames,
                    buf_bytes(&LIST_ENTRY(at, struct auth, link)->frame));
     }
-    helper_tell(client->guarded.helper, HELPER_AUTHS, buf_bytes(&frames));
+    helper_send(client->guarded.helper, HELPER_AUTHS, buf_bytes(&frames));
     buf_wipe(&frames);
 }
 
@@ -138,7 +138,7 @@ void handshake_begin(struct corral *client, int64_t now_ms)
         .read_only = client->options.read_only,
     };
     static const uint8_t nothing[PASSWORD_SIZE];
-    struct saved_session ghost;
+    struct saved_session stale;
 
     /* Resume the session only if a server with a quorum created it. A session
      * from a read-only server is unknown to the other servers. */
@@ -148,14 +148,14 @@ void handshake_begin(struct corral *client, int64_t now_ms)
         connect.request.password = slice_make(nothing, PASSWORD_SIZE);
     }
     if (client->guarded.session == 0) {
-        ask_for_ghost(client, &ghost, &connect.request);
+        request_stale_session(client, &stale, &connect.request);
     }
     conn->phase = CONN_HANDSHAKE;
     link->handshake_ms = now_ms;
     client_connect_encode(&connect, &link->urgent);
 }
 
-static void keep_session(struct corral *client,
+static void store_session(struct corral *client,
                          const struct zk_connect_response *response,
                          bool read_only)
 {
@@ -174,7 +174,7 @@ static void keep_session(struct corral *client,
     atomic_store(&client->timeout_ms, timeout_ms);
 }
 
-static void resend_auths(struct corral *client)
+static void resend_auths_and_watches(struct corral *client)
 {
     struct session *session = &client->conn.session;
     struct link *link = &client->conn.link;
@@ -195,15 +195,15 @@ static void resend_auths(struct corral *client)
                              &link->set_watches.bytes);
 }
 
-void handshake_done(struct corral *client)
+void handshake_complete(struct corral *client)
 {
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
     struct link *link = &conn->link;
     int64_t now_ms = clock_boot_ms();
 
-    if (link->ghost != 0) {
-        close_ghost(client);
+    if (link->stale_id != 0) {
+        close_stale_session(client);
         return;
     }
     if (!link->read_only) {
@@ -215,9 +215,9 @@ void handshake_done(struct corral *client)
     search->succeeded = true;
     link->probe.at_ms = now_ms;
     conn->session.begun = true;
-    hosts_succeeded(search->hosts);
-    handshake_tell_helper(client);
-    resend_auths(client);
+    hosts_reset_backoff(search->hosts);
+    handshake_publish_session(client);
+    resend_auths_and_watches(client);
     if (client->closing && client->close.ending == ENDING_CLOSE) {
         conn_send_close(client);
     }
@@ -225,7 +225,7 @@ void handshake_done(struct corral *client)
                                                 : CORRAL_STATE_CONNECTED);
 }
 
-void handshake_read(struct corral *client, struct slice frame)
+void handshake_handle_reply(struct corral *client, struct slice frame)
 {
     struct conn *conn = &client->conn;
     struct session *session = &conn->session;
@@ -233,47 +233,47 @@ void handshake_read(struct corral *client, struct slice frame)
     bool read_only;
 
     if (client_connect_decode_reply(frame, &response, &read_only) != 0) {
-        conn_break(client, "a handshake that does not parse");
+        conn_disconnect(client, "a handshake that does not parse");
         return;
     }
-    if (conn->link.ghost != 0) {
-        take_ghost(client, response.timeout > 0 && !read_only);
+    if (conn->link.stale_id != 0) {
+        on_stale_session_resumed(client, response.timeout > 0 && !read_only);
         return;
     }
     if (response.timeout <= 0 && session->seen_writable && !session->begun) {
         /* The session expired before SASL completed, so the application has
          * never seen it. Start over with a new session. */
         session->seen_writable = false;
-        conn_break(client, "the new session has expired already");
+        conn_disconnect(client, "the new session has expired already");
         return;
     }
     if (response.timeout <= 0) {
         client_log(client, CORRAL_LOG_WARN, "the session has expired");
-        guarded_forget(&client->guarded);
-        conn_end(client, CORRAL_STATE_EXPIRED, CORRAL_SESSION_EXPIRED);
+        guarded_remove_session(&client->guarded);
+        conn_terminate(client, CORRAL_STATE_EXPIRED, CORRAL_SESSION_EXPIRED);
         return;
     }
     if (response.password.len != PASSWORD_SIZE || response.session_id == 0) {
-        conn_break(client, "a handshake without a session");
+        conn_disconnect(client, "a handshake without a session");
         return;
     }
     if (read_only && !client->options.read_only) {
-        conn_break(client, "the server is read-only");
+        conn_disconnect(client, "the server is read-only");
         return;
     }
-    keep_session(client, &response, read_only);
+    store_session(client, &response, read_only);
     conn->link.read_only = read_only;
     session->seen_writable = session->seen_writable || !read_only;
     if (conn->user != NULL) {
         login_begin(client);
     } else {
-        handshake_done(client);
+        handshake_complete(client);
     }
 }
 
 /* ---- credentials --------------------------------------------------------- */
 
-struct auth *handshake_keep_auth(struct corral *client, struct slice frame,
+struct auth *handshake_store_auth(struct corral *client, struct slice frame,
                                  const struct pending *pending)
 {
     struct auth *auth = MEM_NEW(struct auth);
@@ -293,7 +293,7 @@ static void free_auth(struct auth *auth)
     mem_free(auth);
 }
 
-void handshake_answer_auth(struct auth *auth, int code)
+void handshake_complete_auth(struct auth *auth, int code)
 {
     struct corral_result result = {.code = code};
 
@@ -315,12 +315,12 @@ void handshake_fail_auths(struct corral *client, int code)
         struct auth *auth = LIST_ENTRY(auths->next, struct auth, link);
 
         list_remove(&auth->link);
-        handshake_answer_auth(auth, code);
+        handshake_complete_auth(auth, code);
         free_auth(auth);
     }
 }
 
-void handshake_drop_double(struct corral *client, struct auth *auth)
+void handshake_dedupe_auth(struct corral *client, struct auth *auth)
 {
     LIST_EACH (&client->conn.session.auths, at, after) {
         if (at == &auth->link) {
@@ -341,7 +341,7 @@ void handshake_expire_auths(struct corral *client, int64_t before_ms)
         struct auth *auth = LIST_ENTRY(at, struct auth, link);
 
         if (auth->asked_ms <= before_ms) {
-            handshake_answer_auth(auth, CORRAL_CONNECTION_LOSS);
+            handshake_complete_auth(auth, CORRAL_CONNECTION_LOSS);
         }
     }
 }

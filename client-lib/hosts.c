@@ -45,7 +45,7 @@ void hosts_destroy(struct hosts *hosts)
     mem_free(hosts);
 }
 
-static struct slice trimmed(struct slice text)
+static struct slice trim_spaces(struct slice text)
 {
     while (text.len > 0 && text.ptr[0] == ' ') {
         text = slice_after(text, 1);
@@ -102,7 +102,7 @@ static int split_host(struct slice text, struct slice *name, struct slice *port,
 static bool has_other_host(struct slice path)
 {
     for (size_t i = 0; i < path.len; i++) {
-        struct slice rest = trimmed(slice_after(path, i + 1));
+        struct slice rest = trim_spaces(slice_after(path, i + 1));
         size_t slash = parse_until(rest, '/').len;
         struct slice host = slice_make(rest.ptr, slash), name, port;
         bool bracketed;
@@ -132,7 +132,7 @@ static int parse_chroot(struct hosts *hosts, struct slice text,
     return 0;
 }
 
-static bool is_name(struct slice name)
+static bool is_valid_host_name(struct slice name)
 {
     for (size_t i = 0; i < name.len; i++) {
         if (name.ptr[i] <= ' ' || name.ptr[i] == 0x7f) {
@@ -144,7 +144,7 @@ static bool is_name(struct slice name)
 
 /* Returns true if name is a numeric IPv6 address. Accepts a zone, as in
  * "fe80::1%eth0", which link-local addresses require. */
-static bool is_address6(const char *name)
+static bool is_ipv6_address(const char *name)
 {
     struct slice text = slice_from_text(name);
     size_t percent = parse_until(text, '%').len;
@@ -181,13 +181,13 @@ static int parse_host(struct hosts *hosts, struct slice text,
         *reason = "a host's name is too long";
         return ERR_MALFORMED;
     }
-    if (!is_name(name)) {
+    if (!is_valid_host_name(name)) {
         *reason = "a host's name has a blank or a control character";
         return ERR_MALFORMED;
     }
     host.name = text_copy(name);
     host.is_address = bracketed || inet_pton(AF_INET, host.name, &four) == 1;
-    if (bracketed && !is_address6(host.name)) {
+    if (bracketed && !is_ipv6_address(host.name)) {
         *reason = "no IPv6 address in the brackets";
         mem_free(host.name);
         return ERR_MALFORMED;
@@ -202,7 +202,7 @@ static int parse_host(struct hosts *hosts, struct slice text,
  * extra commas. The chroot must follow the last host, or be repeated after
  * every host. A chroot after only the first host is an error, rather than a
  * znode named "app,host2". */
-static int parse(struct hosts *hosts, struct slice text, const char **reason)
+static int parse_connect_string(struct hosts *hosts, struct slice text, const char **reason)
 {
     struct slice chroot = SLICE_LITERAL("");
     /* counts of hosts with and without a chroot */
@@ -211,7 +211,7 @@ static int parse(struct hosts *hosts, struct slice text, const char **reason)
 
     while (err == 0 && text.len > 0) {
         size_t comma = parse_until(text, ',').len;
-        struct slice part = trimmed(slice_make(text.ptr, comma));
+        struct slice part = trim_spaces(slice_make(text.ptr, comma));
         size_t slash = parse_until(part, '/').len;
         struct slice path = slice_after(part, slash);
 
@@ -225,7 +225,7 @@ static int parse(struct hosts *hosts, struct slice text, const char **reason)
         }
         if (slash > 0) {
             err =
-                parse_host(hosts, trimmed(slice_make(part.ptr, slash)), reason);
+                parse_host(hosts, trim_spaces(slice_make(part.ptr, slash)), reason);
         }
         if (err == 0 && chroots > 0 &&
             (bare > 0 || !slice_equal(path, chroot))) {
@@ -255,7 +255,7 @@ int hosts_create(const char *text, bool keep_order, uint64_t entropy,
 
     made->keep_order = keep_order;
     prng_init(&made->prng, entropy);
-    err = parse(made, slice_from_text(text), reason);
+    err = parse_connect_string(made, slice_from_text(text), reason);
     if (err != 0) {
         hosts_destroy(made);
         made = NULL;
@@ -312,7 +312,7 @@ size_t hosts_resolve(const struct host_name *name, int family,
     return count;
 }
 
-static void shuffle(struct hosts *hosts)
+static void shuffle_addresses(struct hosts *hosts)
 {
     for (size_t left = hosts->round_count; left > 1; left--) {
         size_t other = (size_t)prng_below(&hosts->prng, left);
@@ -325,7 +325,7 @@ static void shuffle(struct hosts *hosts)
 
 /* Returns true if two socket addresses are equal. Compares individual fields,
  * because the padding may differ. */
-static bool is_same(const struct sockaddr *a, socklen_t a_len,
+static bool sockaddr_equal(const struct sockaddr *a, socklen_t a_len,
                     const struct sockaddr *b, socklen_t b_len)
 {
     if (a_len != b_len || a->sa_family != b->sa_family) {
@@ -352,23 +352,23 @@ static bool is_same(const struct sockaddr *a, socklen_t a_len,
 
 /* Returns the index of addr in the current round, or round_count if it is not
  * there. */
-static size_t find(const struct hosts *hosts, const struct sockaddr *addr,
+static size_t find_address(const struct hosts *hosts, const struct sockaddr *addr,
                    socklen_t len)
 {
     size_t at = 0;
 
     while (at < hosts->round_count &&
-           !is_same((const void *)&hosts->round[at].addr, hosts->round[at].len,
+           !sockaddr_equal((const void *)&hosts->round[at].addr, hosts->round[at].len,
                     addr, len)) {
         at++;
     }
     return at;
 }
 
-static void put_last(struct hosts *hosts)
+static void move_last_tried_to_end(struct hosts *hosts)
 {
     const struct sockaddr *addr = (const void *)&hosts->last.addr;
-    size_t at = find(hosts, addr, hosts->last.len);
+    size_t at = find_address(hosts, addr, hosts->last.len);
 
     if (at < hosts->round_count) {
         struct host_address moved = hosts->round[at];
@@ -388,15 +388,15 @@ void hosts_begin_round(struct hosts *hosts,
     for (size_t i = 0; i < count; i++) {
         const struct sockaddr *addr = (const void *)&addresses[i].addr;
 
-        if (find(hosts, addr, addresses[i].len) == hosts->round_count) {
+        if (find_address(hosts, addr, addresses[i].len) == hosts->round_count) {
             hosts->round[hosts->round_count++] = addresses[i];
         }
     }
     if (!hosts->keep_order) {
-        shuffle(hosts);
+        shuffle_addresses(hosts);
     }
     if (hosts->has_last) {
-        put_last(hosts);
+        move_last_tried_to_end(hosts);
     }
     hosts->at = 0;
     hosts->round_open = true;
@@ -441,12 +441,12 @@ bool hosts_other_family_left(const struct hosts *hosts)
     return false;
 }
 
-int hosts_pause_ms(const struct hosts *hosts)
+int hosts_backoff_ms(const struct hosts *hosts)
 {
     return hosts->pause_ms;
 }
 
-void hosts_succeeded(struct hosts *hosts)
+void hosts_reset_backoff(struct hosts *hosts)
 {
     hosts->step_ms = 0;
     hosts->pause_ms = 0;
@@ -455,7 +455,7 @@ void hosts_succeeded(struct hosts *hosts)
 bool hosts_contains(const struct hosts *hosts, const struct sockaddr *addr,
                     socklen_t len)
 {
-    return find(hosts, addr, len) < hosts->round_count;
+    return find_address(hosts, addr, len) < hosts->round_count;
 }
 
 bool hosts_contains_last(const struct hosts *hosts)

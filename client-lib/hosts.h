@@ -72,9 +72,9 @@ bool hosts_other_family_left(const struct hosts *hosts);
  * between half and all of a limit that starts at HOSTS_PAUSE_FIRST_MS and
  * doubles with each round up to HOSTS_PAUSE_MAX_MS. The value changes only when
  * a round ends. */
-int hosts_pause_ms(const struct hosts *hosts);
+int hosts_backoff_ms(const struct hosts *hosts);
 /* Resets the backoff after a successful connection. */
-void hosts_succeeded(struct hosts *hosts);
+void hosts_reset_backoff(struct hosts *hosts);
 /* Returns true if the current round includes addr. */
 bool hosts_contains(const struct hosts *hosts, const struct sockaddr *addr,
                     socklen_t len);

@@ -16,7 +16,7 @@
 /* Takes the inbox, the posted functions and any new host list, swapping
  * pointers to keep the critical section short. Returns true if a close has been
  * requested. */
-static bool swap(struct corral *client, struct hosts **hosts)
+static bool swap_inbox(struct corral *client, struct hosts **hosts)
 {
     struct inbox empty = client->work.taken;
     bool ends, drain;
@@ -36,7 +36,7 @@ static bool swap(struct corral *client, struct hosts **hosts)
         list_remove(first);
         list_push_back(&client->work.due, first);
     }
-    ends = client->close.ending != ENDING_NOT;
+    ends = client->close.ending != ENDING_NONE;
     (void)pthread_mutex_unlock(&client->lock);
     if (drain) {
         /* Ignore the result, because the eventfd may already be empty. */
@@ -46,7 +46,7 @@ static bool swap(struct corral *client, struct hosts **hosts)
 }
 
 /* Moves newly posted functions that have a delay to the sorted timer list. */
-static void take_posts(struct corral *client)
+static void schedule_delayed_posts(struct corral *client)
 {
     LIST_EACH (&client->work.due, at, after) {
         struct post *post = LIST_ENTRY(at, struct post, link);
@@ -65,7 +65,7 @@ static void take_posts(struct corral *client)
     }
 }
 
-static void append_bytes(struct conn *conn, struct inbox *taken)
+static void move_frames_to_outbox(struct conn *conn, struct inbox *taken)
 {
     struct outbox *outbox = &conn->outbox;
 
@@ -89,26 +89,26 @@ static void append_bytes(struct conn *conn, struct inbox *taken)
 
 /* Returns true if sending this removal to the server would also remove the
  * watch that `set` registers for a different watcher. */
-static bool covers(const struct extra *remove, const struct extra *set)
+static bool removal_affects_watch(const struct watch_action *remove, const struct watch_action *set)
 {
     return !remove->all &&
            (remove->watch.fn != set->watch.fn ||
             remove->watch.arg != set->watch.arg) &&
            slice_equal(slice_make(remove->path, remove->path_len),
                        slice_make(set->path, set->path_len)) &&
-           watches_are_of_kind((enum watch_table)set->what,
+           watches_table_matches_kind((enum watch_table)set->what,
                                remove->what & ~CORRAL_WATCHES_LOCAL);
 }
 
 /* Returns true if other watchers or pending requests still need the server-side
  * watch. */
-static bool must_stay(const struct conn *conn, const struct extra *remove)
+static bool server_watch_still_needed(const struct conn *conn, const struct watch_action *remove)
 {
     const struct outbox *outbox = &conn->outbox;
     const struct corral_watch *watch = remove->all ? NULL : &remove->watch;
     struct slice path = slice_make(remove->path, remove->path_len);
 
-    if (watches_would_leave(conn->session.watches, path,
+    if (watches_others_remain(conn->session.watches, path,
                             remove->what & ~CORRAL_WATCHES_LOCAL, watch)) {
         return true;
     }
@@ -116,10 +116,10 @@ static bool must_stay(const struct conn *conn, const struct extra *remove)
         return false;
     }
     for (size_t at = outbox->sent.head; at != outbox->sent.tail; at++) {
-        const struct extra *extra = sent_at(&outbox->sent, at)->extra;
+        const struct watch_action *extra = request_queue_at(&outbox->sent, at)->extra;
 
-        if (extra != NULL && extra->kind == EXTRA_WATCH &&
-            covers(remove, extra)) {
+        if (extra != NULL && extra->kind == WATCH_ACTION_SET &&
+            removal_affects_watch(remove, extra)) {
             return true;
         }
     }
@@ -129,26 +129,26 @@ static bool must_stay(const struct conn *conn, const struct extra *remove)
 /* Handles the bookkeeping for an auth or watch request. Converts a watch
  * removal to checkWatches if the server-side watch must be kept. Returns false
  * if the request must not be queued for sending. */
-static bool take_special(struct corral *client, struct pending *item,
+static bool prepare_special_request(struct corral *client, struct pending *item,
                          uint8_t *frame)
 {
     struct conn *conn = &client->conn;
 
     if (item->op == ZK_OP_AUTH) {
         struct auth *auth =
-            handshake_keep_auth(client, slice_make(frame, item->size), item);
+            handshake_store_auth(client, slice_make(frame, item->size), item);
 
         item->done = NULL;
         auth->awaiting = conn->phase == CONN_UP;
         if (!auth->awaiting) {
             /* The credentials will be sent after the next handshake. */
-            client_count_done(client, item);
+            client_count_completed(client, item);
         }
         return auth->awaiting;
     }
     if (item->extra != NULL) {
         conn->outbox.extras++;
-        if (item->extra->kind == EXTRA_REMOVE && must_stay(conn, item->extra)) {
+        if (item->extra->kind == WATCH_ACTION_REMOVE && server_watch_still_needed(conn, item->extra)) {
             item->op = ZK_OP_CHECK_WATCHES;
             bytes_store32(frame + TYPE_AT, (uint32_t)item->op);
         }
@@ -157,7 +157,7 @@ static bool take_special(struct corral *client, struct pending *item,
 }
 
 /* Frees the inbox's buffers if they have grown large during a burst. */
-static void shrink(struct inbox *inbox)
+static void shrink_inbox(struct inbox *inbox)
 {
     if (inbox->bytes.capacity > KEPT_BYTES) {
         buf_finish(&inbox->bytes);
@@ -169,58 +169,58 @@ static void shrink(struct inbox *inbox)
     }
 }
 
-static void take_items(struct corral *client)
+static void enqueue_requests(struct corral *client)
 {
     struct conn *conn = &client->conn;
     struct outbox *outbox = &conn->outbox;
     struct inbox *taken = &client->work.taken;
     int64_t now_ms = clock_boot_ms();
-    int code = client_end_code(client);
+    int code = client_state_error(client);
     size_t kept = 0, from = 0;
 
     if (code != CORRAL_OK) {
         for (size_t i = 0; i < taken->count; i++) {
-            client_answer_code(client, &taken->items[i], code);
+            client_fail_request(client, &taken->items[i], code);
         }
         taken->count = 0;
         buf_clear(&taken->bytes);
         return;
     }
-    sent_reserve(&outbox->sent, taken->count);
+    request_queue_reserve(&outbox->sent, taken->count);
     for (size_t i = 0; i < taken->count; i++) {
         struct pending *item = &taken->items[i];
         size_t size = item->size;
 
         item->at_ms = now_ms;
         if (!taken->special ||
-            take_special(client, item, taken->bytes.data + from)) {
+            prepare_special_request(client, item, taken->bytes.data + from)) {
             /* Close the gap if an earlier frame was dropped. */
             if (kept != from) {
                 memmove(taken->bytes.data + kept, taken->bytes.data + from,
                         size);
             }
             kept += size;
-            sent_push(&outbox->sent, item);
+            request_queue_push(&outbox->sent, item);
         }
         from += size;
     }
     taken->bytes.len = kept;
-    append_bytes(conn, taken);
+    move_frames_to_outbox(conn, taken);
     taken->count = 0;
     taken->special = false;
-    shrink(taken);
+    shrink_inbox(taken);
 }
 
 void client_take_inbox(struct corral *client)
 {
     struct hosts *hosts = NULL;
-    bool ends = swap(client, &hosts);
+    bool ends = swap_inbox(client, &hosts);
 
-    take_posts(client);
+    schedule_delayed_posts(client);
     /* Process the requests first, because the code below may call this function
      * recursively. */
     if (client->work.taken.count > 0) {
-        take_items(client);
+        enqueue_requests(client);
     }
     if (hosts != NULL) {
         conn_set_hosts(client, hosts);
@@ -231,14 +231,14 @@ void client_take_inbox(struct corral *client)
     }
 }
 
-bool client_inbox_settle(struct corral *client)
+bool client_prepare_to_sleep(struct corral *client)
 {
     bool nothing;
 
     (void)pthread_mutex_lock(&client->lock);
     nothing = client->inbox.count == 0 && list_empty(&client->posts) &&
               client->new_hosts == NULL && !client->wake.step_again &&
-              (client->close.ending == ENDING_NOT || client->closing);
+              (client->close.ending == ENDING_NONE || client->closing);
     if (nothing) {
         client->wake.awake = false;
     }
@@ -253,13 +253,13 @@ void client_finish(struct corral *client)
     struct conn *conn = &client->conn;
 
     (void)pthread_mutex_lock(&client->lock);
-    if (client->close.ending == ENDING_NOT) {
+    if (client->close.ending == ENDING_NONE) {
         client->close.ending = ENDING_LEAVE;
     }
     (void)pthread_mutex_unlock(&client->lock);
     client->closing = true;
     client_take_inbox(client);
-    conn_end(client, CORRAL_STATE_CLOSED, CORRAL_CLOSING);
+    conn_terminate(client, CORRAL_STATE_CLOSED, CORRAL_CLOSING);
     watches_drop_all(conn->session.watches);
     /* Run the functions that the final callbacks have posted. New delayed
      * functions are dropped, so periodic timers cannot keep this loop

@@ -16,7 +16,7 @@
 #define WINDOW_MIN 64
 #define CLOCK_EVERY 8 /* frames between checks of the clock */
 
-static const char *below_chroot(struct corral *client, struct slice path)
+static const char *strip_chroot(struct corral *client, struct slice path)
 {
     struct slice chroot = slice_make(client->chroot, client->chroot_len);
     char *text;
@@ -34,13 +34,13 @@ static const char *below_chroot(struct corral *client, struct slice path)
     return text;
 }
 
-static void ring_bells(struct corral *client, const char *path)
+static void notify_history_listeners(struct corral *client, const char *path)
 {
-    LIST_EACH (&client->conn.session.bells, at, after) {
-        struct history_bell *bell = LIST_ENTRY(at, struct history_bell, link);
+    LIST_EACH (&client->conn.session.history_listeners, at, after) {
+        struct history_listener *listener = LIST_ENTRY(at, struct history_listener, link);
 
-        if (strcmp(bell->path, path) == 0) {
-            bell->fn(bell->arg);
+        if (strcmp(listener->path, path) == 0) {
+            listener->fn(listener->arg);
         }
     }
 }
@@ -49,40 +49,40 @@ static void on_event(struct corral *client, struct slice frame)
 {
     struct conn *conn = &client->conn;
     struct zk_reply_header header;
-    struct zk_watcher_event told;
+    struct zk_watcher_event wire_event;
     struct corral_event event;
 
     if (client_reply_header_decode(frame, &header) != 0 ||
-        client_event_decode(slice_after(frame, ZK_REPLY_HEADER_SIZE), &told) !=
+        client_event_decode(slice_after(frame, ZK_REPLY_HEADER_SIZE), &wire_event) !=
             0) {
-        conn_break(client, "a notification that does not parse");
+        conn_disconnect(client, "a notification that does not parse");
         return;
     }
-    if (told.type == ZK_EVENT_CHANGES && !slice_is_absent(told.path)) {
-        ring_bells(client, below_chroot(client, told.path));
+    if (wire_event.type == ZK_EVENT_CHANGES && !slice_is_absent(wire_event.path)) {
+        notify_history_listeners(client, strip_chroot(client, wire_event.path));
         return;
     }
-    if (told.type < CORRAL_EVENT_CREATED || told.type > CORRAL_EVENT_CHILDREN ||
-        slice_is_absent(told.path)) {
+    if (wire_event.type < CORRAL_EVENT_CREATED || wire_event.type > CORRAL_EVENT_CHILDREN ||
+        slice_is_absent(wire_event.path)) {
         client_log(client, CORRAL_LOG_WARN, "a notification of unknown type %d",
-                   (int)told.type);
+                   (int)wire_event.type);
         return;
     }
     event = (struct corral_event){
-        .type = (enum corral_event_type)told.type,
+        .type = (enum corral_event_type)wire_event.type,
         .state = corral_state(client),
-        .path = below_chroot(client, told.path),
+        .path = strip_chroot(client, wire_event.path),
         .zxid = (int64_t)header.zxid > 0 ? (int64_t)header.zxid : -1,
     };
     reason_set(""); /* Clear the reason left by an earlier reply. */
-    watches_notify(conn->session.watches, told.path, &event);
+    watches_notify(conn->session.watches, wire_event.path, &event);
 }
 
 /* Records that the session was alive at sent_ms. Never moves the time backward,
  * because pings bypass the request queue and can be answered out of order.
  * Ignores replies from a read-only server, which cannot keep the session
  * alive. */
-static void alive_since(struct corral *client, int64_t sent_ms)
+static void record_session_alive(struct corral *client, int64_t sent_ms)
 {
     if (!client->conn.link.read_only &&
         sent_ms > atomic_load_explicit(&client->alive_since_ms,
@@ -92,7 +92,7 @@ static void alive_since(struct corral *client, int64_t sent_ms)
     }
 }
 
-static void on_pong(struct corral *client)
+static void on_ping_reply(struct corral *client)
 {
     struct link *link = &client->conn.link;
 
@@ -100,24 +100,24 @@ static void on_pong(struct corral *client)
         return;
     }
     if (--link->pings.count > 0) {
-        alive_since(client, link->pings.first_ms); /* a lower bound */
+        record_session_alive(client, link->pings.first_ms); /* a lower bound */
         return;
     }
-    alive_since(client, link->pings.last_ms);
+    record_session_alive(client, link->pings.last_ms);
     link->pings.first_ms = 0;
 }
 
 /* Removes auth requests from the head of the queue. They are queued only to
  * preserve the send order, and on_auth() handles their replies. */
-static void skip_auths(struct corral *client)
+static void pop_auth_requests(struct corral *client)
 {
     struct outbox *outbox = &client->conn.outbox;
 
-    while (sent_in_flight(&outbox->sent) > 0 &&
-           sent_at(&outbox->sent, outbox->sent.head)->op == ZK_OP_AUTH) {
-        struct pending auth = sent_pop(&outbox->sent);
+    while (request_queue_in_flight(&outbox->sent) > 0 &&
+           request_queue_at(&outbox->sent, outbox->sent.head)->op == ZK_OP_AUTH) {
+        struct pending auth = request_queue_pop(&outbox->sent);
 
-        client_count_done(client, &auth);
+        client_count_completed(client, &auth);
     }
 }
 
@@ -131,23 +131,23 @@ static void on_auth(struct corral *client, int32_t code)
             auth = LIST_ENTRY(at, struct auth, link);
         }
     }
-    skip_auths(client);
+    pop_auth_requests(client);
     if (auth == NULL) {
-        conn_break(client, "an answer to credentials that were not sent");
+        conn_disconnect(client, "an answer to credentials that were not sent");
         return;
     }
     auth->awaiting = false;
-    handshake_answer_auth(auth, code);
+    handshake_complete_auth(auth, code);
     if (code != ZK_OK) {
         client_log(client, CORRAL_LOG_WARN, "credentials were refused: %s",
                    corral_code_text(code));
         client_set_failure(client, "the server refused the credentials",
                            corral_code_text(code));
-        conn_end(client, CORRAL_STATE_AUTH_FAILED, CORRAL_AUTH_FAILED);
+        conn_terminate(client, CORRAL_STATE_AUTH_FAILED, CORRAL_AUTH_FAILED);
         return;
     }
-    handshake_drop_double(client, auth);
-    handshake_tell_helper(client);
+    handshake_dedupe_auth(client, auth);
+    handshake_publish_session(client);
 }
 
 /* The size of the error result and the end marker of a rejected multi. */
@@ -166,10 +166,10 @@ static void set_reason(const struct pending *pending, struct slice frame,
                              bytes_load32(frame.ptr + frame.len - 4),
                              "jute.maxbuffer of the server");
     } else if (code == CORRAL_QUOTA_EXCEEDED) {
-        reason_set(REASON_NO_ROOM);
+        reason_set(REASON_NO_SPACE);
     } else if (code == CORRAL_MARSHALLING_ERROR &&
                pending->parts > ZK_MULTI_PARTS_MAX) {
-        (void)reason_bad("too many operations in one multi: %u, but the server "
+        (void)reason_bad_arguments("too many operations in one multi: %u, but the server "
                          "accepts at most %d",
                          pending->parts, ZK_MULTI_PARTS_MAX);
     } else if (code == CORRAL_MARSHALLING_ERROR) {
@@ -185,7 +185,7 @@ static void set_reason(const struct pending *pending, struct slice frame,
     }
 }
 
-static void on_answer(struct corral *client, struct slice frame,
+static void on_reply(struct corral *client, struct slice frame,
                       const struct zk_reply_header *header)
 {
     struct conn *conn = &client->conn;
@@ -195,16 +195,16 @@ static void on_answer(struct corral *client, struct slice frame,
     struct client_reply reply;
     struct pending pending;
 
-    skip_auths(client);
-    if (sent_in_flight(&outbox->sent) == 0 ||
-        sent_at(&outbox->sent, outbox->sent.head)->xid != header->xid) {
-        conn_break(client, "an answer out of order");
+    pop_auth_requests(client);
+    if (request_queue_in_flight(&outbox->sent) == 0 ||
+        request_queue_at(&outbox->sent, outbox->sent.head)->xid != header->xid) {
+        conn_disconnect(client, "an answer out of order");
         return;
     }
-    pending = sent_pop(&outbox->sent);
-    skip_auths(client); /* auth replies may have arrived before this one */
+    pending = request_queue_pop(&outbox->sent);
+    pop_auth_requests(client); /* auth replies may have arrived before this one */
     conn->link.answered_ms = pending.at_ms;
-    alive_since(client, pending.at_ms);
+    record_session_alive(client, pending.at_ms);
     if ((int64_t)header->zxid > (int64_t)session->last_zxid) {
         session->last_zxid = header->zxid;
     }
@@ -219,14 +219,14 @@ static void on_answer(struct corral *client, struct slice frame,
                    "an answer that does not parse (op %d)", (int)pending.op);
     }
     if (pending.op == ZK_OP_CLOSE_SESSION) {
-        guarded_forget(&client->guarded);
+        guarded_remove_session(&client->guarded);
         client->close_until_ms = 0; /* the close can now finish */
         return;
     }
     if (result.code != CORRAL_OK) {
         set_reason(&pending, frame, result.code);
     }
-    client_answer(client, &pending, &result);
+    client_complete_request(client, &pending, &result);
 }
 
 static void on_frame(struct corral *client, struct slice frame)
@@ -236,19 +236,19 @@ static void on_frame(struct corral *client, struct slice frame)
     struct zk_reply_header header;
 
     if (conn->phase == CONN_HANDSHAKE) {
-        handshake_read(client, frame);
+        handshake_handle_reply(client, frame);
         return;
     }
-    if (link->ghost_closes) {
-        handshake_ghost_answer(client, frame);
+    if (link->closing_stale) {
+        handshake_on_stale_reply(client, frame);
         return;
     }
     if (conn->phase == CONN_LOGIN) {
-        login_answer(client, frame);
+        login_handle_reply(client, frame);
         return;
     }
     if (client_reply_header_decode(frame, &header) != 0) {
-        conn_break(client, "a frame shorter than a header");
+        conn_disconnect(client, "a frame shorter than a header");
         return;
     }
     switch (header.xid) {
@@ -256,7 +256,7 @@ static void on_frame(struct corral *client, struct slice frame)
             on_event(client, frame);
             return;
         case ZK_XID_PING:
-            on_pong(client);
+            on_ping_reply(client);
             return;
         case ZK_XID_AUTH:
             on_auth(client, header.err);
@@ -268,12 +268,12 @@ static void on_frame(struct corral *client, struct slice frame)
                            corral_code_text(header.err));
             }
             if (link->set_watches.sent_ms != 0) {
-                alive_since(client, link->set_watches.sent_ms);
+                record_session_alive(client, link->set_watches.sent_ms);
                 link->set_watches.sent_ms = 0;
             }
             return;
         default: /* the xid of an ordinary request */
-            on_answer(client, frame, &header);
+            on_reply(client, frame, &header);
             return;
     }
 }
@@ -283,7 +283,7 @@ static void on_frame(struct corral *client, struct slice frame)
  * slow server would look like a lost session. The window therefore allows only
  * as many requests as the server can answer in a fraction of the session
  * timeout. */
-static void learn_window(struct corral *client, int64_t now_ms)
+static void adjust_window(struct corral *client, int64_t now_ms)
 {
     struct outbox *outbox = &client->conn.outbox;
     struct link *link = &client->conn.link;
@@ -302,7 +302,7 @@ static void learn_window(struct corral *client, int64_t now_ms)
     link->answered_ms = 0;
 }
 
-void input_frames(struct corral *client)
+void input_process_frames(struct corral *client)
 {
     struct conn *conn = &client->conn;
     struct link *link = &conn->link;
@@ -322,7 +322,7 @@ void input_frames(struct corral *client)
             break;
         }
         switch (frame_next(bytes, (uint32_t)max, &frame, &used)) {
-            case FRAME_WHOLE:
+            case FRAME_COMPLETE:
                 link->in_at += used;
                 arena_reset(conn->arena);
                 on_frame(client, frame);
@@ -330,12 +330,12 @@ void input_frames(struct corral *client)
             case FRAME_MORE:
                 break;
             case FRAME_TOO_BIG:
-                conn_break(client, "a frame over the limit, or negative");
+                conn_disconnect(client, "a frame over the limit, or negative");
                 break;
         }
         break;
     }
     if (conn->phase == CONN_UP && link->answered_ms != 0) {
-        learn_window(client, clock_boot_ms());
+        adjust_window(client, clock_boot_ms());
     }
 }

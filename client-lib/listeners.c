@@ -19,7 +19,7 @@ void client_set_state(struct corral *client, enum corral_state state)
 
 /* Sets the reason for any error that a listener reports because of this
  * state. */
-static void explain_state(const struct corral *client, enum corral_state state)
+static void set_reason_for_state(const struct corral *client, enum corral_state state)
 {
     if (state == CORRAL_STATE_AUTH_FAILED) {
         client_report_failure(client);
@@ -47,7 +47,7 @@ static void notify_listeners(struct corral *client,
         }
         client->listeners.running = listener;
         (void)pthread_mutex_unlock(&client->lock);
-        explain_state(client, event->state);
+        set_reason_for_state(client, event->state);
         listener->fn(listener->arg, event);
         (void)pthread_mutex_lock(&client->lock);
         client->listeners.running = NULL;
@@ -67,7 +67,7 @@ void client_notify_state(struct corral *client)
                corral_state_text(event.state),
                (unsigned long long)corral_session(client).id);
     if (client->options.listener != NULL) {
-        explain_state(client, event.state);
+        set_reason_for_state(client, event.state);
         client->options.listener(client->options.listener_arg, &event);
     }
     notify_listeners(client, &event);
@@ -89,7 +89,7 @@ struct corral_listener *corral_listen(struct corral *client,
         return NULL;
     }
     if (fn == NULL) {
-        (void)reason_null("fn");
+        (void)reason_null_argument("fn");
         return NULL;
     }
     listener = MEM_NEW(struct corral_listener);
@@ -148,7 +148,7 @@ void corral_post(struct corral *client, int after_ms, void (*fn)(void *arg),
     (void)pthread_mutex_unlock(&client->lock);
 }
 
-static void collect_due(struct corral *client, int64_t now_ms)
+static void collect_due_timers(struct corral *client, int64_t now_ms)
 {
     while (!list_empty(&client->work.timers)) {
         struct post *post =
@@ -166,7 +166,7 @@ void client_run_posts(struct corral *client, int64_t now_ms)
 {
     struct list now;
 
-    collect_due(client, now_ms);
+    collect_due_timers(client, now_ms);
     list_init(&now);
     /* Run only the functions that are due now. Any functions that they post run
      * in a later iteration. */

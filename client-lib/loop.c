@@ -16,7 +16,7 @@ struct loop {
     short events; /* the EV_* flags of the socket event */
 };
 
-static void step(struct loop *loop, bool readable, bool writable);
+static void run_step(struct loop *loop, bool readable, bool writable);
 
 static void on_wake(evutil_socket_t fd, short what, void *arg)
 {
@@ -31,12 +31,12 @@ static void on_wake(evutil_socket_t fd, short what, void *arg)
         client->wake.signaled = true;
         (void)pthread_mutex_unlock(&client->lock);
     }
-    step(loop, false, false);
+    run_step(loop, false, false);
 }
 
 /* Removes the socket's event before the socket is closed, because the
  * descriptor number may be reused immediately. */
-static void fd_closing(void *arg)
+static void on_socket_closing(void *arg)
 {
     struct loop *loop = arg;
 
@@ -80,12 +80,12 @@ int loop_start(struct corral *client, struct event_base *base)
         return CORRAL_SYSTEM_ERROR;
     }
     client->loop = loop;
-    client->hooks.fd_closing = fd_closing;
+    client->hooks.fd_closing = on_socket_closing;
     client->hooks.arg = loop;
     return CORRAL_OK;
 }
 
-void loop_connect_by(struct corral *client, int (*fn)(void *arg), void *arg)
+void loop_set_connector(struct corral *client, int (*fn)(void *arg), void *arg)
 {
     client->hooks.connect = fn;
     client->hooks.connect_arg = arg;
@@ -107,10 +107,10 @@ void loop_abandon(struct corral *client, void (*closed)(void *arg), void *arg)
 static void on_socket(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
-    step(arg, (what & EV_READ) != 0, (what & EV_WRITE) != 0);
+    run_step(arg, (what & EV_READ) != 0, (what & EV_WRITE) != 0);
 }
 
-static void watch_socket(struct loop *loop, const struct drive_wants *wants)
+static void watch_socket(struct loop *loop, const struct drive_interest *wants)
 {
     short events = (short)((wants->read ? EV_READ : 0) |
                            (wants->write ? EV_WRITE : 0) | EV_PERSIST);
@@ -129,7 +129,7 @@ static void watch_socket(struct loop *loop, const struct drive_wants *wants)
     }
 }
 
-static void finish(struct loop *loop)
+static void destroy_closed_client(struct loop *loop)
 {
     struct corral *client = loop->client;
     void (*closed)(void *arg) = client->close.closed;
@@ -144,18 +144,18 @@ static void finish(struct loop *loop)
     }
 }
 
-static void step(struct loop *loop, bool readable, bool writable)
+static void run_step(struct loop *loop, bool readable, bool writable)
 {
-    struct drive_wants wants;
+    struct drive_interest wants;
 
     cancel_block();
     drive_step(loop->client, readable, writable);
     cancel_unblock();
     if (drive_closed(loop->client)) {
-        finish(loop);
+        destroy_closed_client(loop);
         return;
     }
-    drive_wants(loop->client, &wants);
+    drive_get_interest(loop->client, &wants);
     watch_socket(loop, &wants);
     if (wants.timeout_ms >= 0) {
         struct timeval wait = {wants.timeout_ms / 1000,

@@ -14,7 +14,7 @@ int loop_start(struct corral *client, struct event_base *base);
  * fn returns a connected socket, or -1. This is meant for clients of servers in
  * the same process. Call it on the loop's thread, after corral_open() and
  * before the loop's next iteration. */
-void loop_connect_by(struct corral *client, int (*fn)(void *arg), void *arg);
+void loop_set_connector(struct corral *client, int (*fn)(void *arg), void *arg);
 /* Closes the client immediately, without waiting for servers that no longer
  * respond. The session remains until it times out. closed is the last callback
  * to be invoked. Must be called on the loop's thread. */

@@ -8,7 +8,7 @@
 /* Limits the retries in case other clients keep deleting the ancestors. */
 #define STEPS_MAX 10000
 
-struct making {
+struct make_path_job {
     struct corral *client;
     char *path; /* includes the chroot, which may have to be created too */
     size_t full, len;
@@ -23,30 +23,30 @@ struct making {
     void *arg;
 };
 
-static int ask(struct making *making);
+static int send_next_request(struct make_path_job *job);
 
-static int begin(const struct making *given, const char *path)
+static int start_make_path(const struct make_path_job *given, const char *path)
 {
-    struct making *making;
+    struct make_path_job *job;
     struct full_path whole;
     int code = full_path_init(&whole, given->client, path, false);
 
     if (code != CORRAL_OK) {
         return code;
     }
-    making = MEM_NEW(struct making);
-    *making = *given;
-    making->full = making->len = whole.path.len;
-    making->path = mem_alloc(whole.path.len);
-    memcpy(making->path, whole.path.ptr, whole.path.len);
-    making->looking = whole.path.len == 1;
-    making->refusal = CORRAL_NO_AUTH;
-    making->steps_left = STEPS_MAX;
+    job = MEM_NEW(struct make_path_job);
+    *job = *given;
+    job->full = job->len = whole.path.len;
+    job->path = mem_alloc(whole.path.len);
+    memcpy(job->path, whole.path.ptr, whole.path.len);
+    job->looking = whole.path.len == 1;
+    job->refusal = CORRAL_NO_AUTH;
+    job->steps_left = STEPS_MAX;
     full_path_finish(&whole);
-    code = ask(making);
+    code = send_next_request(job);
     if (code != CORRAL_OK) {
-        mem_free(making->path);
-        mem_free(making);
+        mem_free(job->path);
+        mem_free(job);
     }
     return code;
 }
@@ -54,7 +54,7 @@ static int begin(const struct making *given, const char *path)
 int corral_make_path(struct corral *client, const char *path,
                      corral_done_fn *done, void *arg)
 {
-    return begin(&(struct making){.client = client,
+    return start_make_path(&(struct make_path_job){.client = client,
                                   .top = 1,
                                   .kind = CORRAL_PERSISTENT,
                                   .done = done,
@@ -62,11 +62,11 @@ int corral_make_path(struct corral *client, const char *path,
                  path);
 }
 
-int make_path_below(struct corral *client, const char *path,
+int make_path_within_chroot(struct corral *client, const char *path,
                     enum corral_kind kind, corral_done_fn *done, void *arg)
 {
-    return begin(
-        &(struct making){.client = client,
+    return start_make_path(
+        &(struct make_path_job){.client = client,
                          .top = client->chroot_len > 0 ? client->chroot_len : 1,
                          .kind = kind,
                          .done = done,
@@ -74,14 +74,14 @@ int make_path_below(struct corral *client, const char *path,
         path);
 }
 
-static void answer(struct making *making, int code)
+static void complete_make_path(struct make_path_job *job, int code)
 {
     struct corral_result result = {.code = code};
-    corral_done_fn *done = making->done;
-    void *arg = making->arg;
+    corral_done_fn *done = job->done;
+    void *arg = job->arg;
 
-    mem_free(making->path);
-    mem_free(making);
+    mem_free(job->path);
+    mem_free(job);
     if (done != NULL) {
         done(arg, &result);
     }
@@ -89,91 +89,91 @@ static void answer(struct making *making, int code)
 
 /* Moves to the parent of the current path. Returns false if the parent may not
  * be created or the retry limit has been reached. */
-static bool go_up(struct making *making)
+static bool move_to_parent(struct make_path_job *job)
 {
-    size_t len = making->len;
+    size_t len = job->len;
 
-    while (len > 0 && making->path[len - 1] != '/') {
+    while (len > 0 && job->path[len - 1] != '/') {
         len--;
     }
-    if (len <= making->top || making->steps_left-- == 0) {
+    if (len <= job->top || job->steps_left-- == 0) {
         return false;
     }
-    making->len = len - 1;
+    job->len = len - 1;
     return true;
 }
 
-static void go_down(struct making *making)
+static void move_to_child(struct make_path_job *job)
 {
-    size_t len = making->len + 1;
+    size_t len = job->len + 1;
 
-    while (len < making->full && making->path[len] != '/') {
+    while (len < job->full && job->path[len] != '/') {
         len++;
     }
-    making->len = len;
+    job->len = len;
 }
 
-static void on_answer(void *arg, const struct corral_result *result)
+static void on_reply(void *arg, const struct corral_result *result)
 {
-    struct making *making = arg;
+    struct make_path_job *job = arg;
     int code = result->code;
     bool again = false;
 
-    if (making->looking && code == CORRAL_NO_NODE) {
-        code = making->refusal;
-        reason_set(code == CORRAL_QUOTA_EXCEEDED ? REASON_NO_ROOM : "");
+    if (job->looking && code == CORRAL_NO_NODE) {
+        code = job->refusal;
+        reason_set(code == CORRAL_QUOTA_EXCEEDED ? REASON_NO_SPACE : "");
     } else if ((code == CORRAL_NO_AUTH || code == CORRAL_QUOTA_EXCEEDED) &&
-               !making->looking) {
+               !job->looking) {
         /* If the client lacks permission or the disk is full, the server
          * refuses the create even if the znode exists. Check whether it
          * exists. */
-        making->refusal = code;
-        making->looking = again = true;
+        job->refusal = code;
+        job->looking = again = true;
     } else if (code == CORRAL_UNIMPLEMENTED &&
-               making->kind == CORRAL_CONTAINER) {
-        making->kind = CORRAL_PERSISTENT;
+               job->kind == CORRAL_CONTAINER) {
+        job->kind = CORRAL_PERSISTENT;
         again = true;
     }
     if (again) {
-        code = ask(making);
+        code = send_next_request(job);
         if (code == CORRAL_OK) {
             return;
         }
     }
-    making->looking = false;
+    job->looking = false;
     if (code == CORRAL_NODE_EXISTS) {
         code = CORRAL_OK;
     }
-    if (code == CORRAL_OK && making->len < making->full) {
-        go_down(making);
-        code = ask(making);
-    } else if (code == CORRAL_NO_NODE && go_up(making)) {
-        code = ask(making);
+    if (code == CORRAL_OK && job->len < job->full) {
+        move_to_child(job);
+        code = send_next_request(job);
+    } else if (code == CORRAL_NO_NODE && move_to_parent(job)) {
+        code = send_next_request(job);
     } else {
-        answer(making, code);
+        complete_make_path(job, code);
         return;
     }
     if (code != CORRAL_OK) {
-        answer(making, code);
+        complete_make_path(job, code);
     }
 }
 
-static int ask(struct making *making)
+static int send_next_request(struct make_path_job *job)
 {
     static const struct zk_acl open_to_all = {
         .perms = ZK_PERM_ALL,
         .id = {{(const uint8_t *)"world", 5}, {(const uint8_t *)"anyone", 6}},
     };
-    struct completion asked = {.done = on_answer, .arg = making};
-    struct slice path = slice_make(making->path, making->len);
+    struct completion asked = {.done = on_reply, .arg = job};
+    struct slice path = slice_make(job->path, job->len);
     struct client_request request = {.op = ZK_OP_CREATE2};
 
-    if (making->looking) {
+    if (job->looking) {
         request.op = ZK_OP_EXISTS;
         request.path_watch.path = path;
         request.path_watch.watch = false;
     } else {
-        if (making->kind == CORRAL_CONTAINER && making->len > making->top) {
+        if (job->kind == CORRAL_CONTAINER && job->len > job->top) {
             request.op = ZK_OP_CREATE_CONTAINER;
             request.create.flags = CORRAL_CONTAINER;
         }
@@ -182,5 +182,5 @@ static int ask(struct making *making)
         request.create.acl = &open_to_all;
         request.create.acl_count = 1;
     }
-    return client_submit(making->client, &request, &asked);
+    return client_submit(job->client, &request, &asked);
 }

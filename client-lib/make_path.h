@@ -7,7 +7,7 @@
 
 #include <corral/corral.h>
 
-int make_path_below(struct corral *client, const char *path,
+int make_path_within_chroot(struct corral *client, const char *path,
                     enum corral_kind kind, corral_done_fn *done, void *arg);
 
 #endif

@@ -14,14 +14,14 @@ struct part {
 
 /* The caller's array of operations. Its element size depends on the release
  * that the caller was compiled against. */
-struct given {
+struct op_array {
     const struct corral_op *ops;
     size_t count, size;
 };
 
-SIZED_IS_FULL(struct corral_op, create);
+SIZED_ASSERT_NO_PADDING(struct corral_op, create);
 
-static int read_op(const struct given *given, size_t i, struct corral_op *op)
+static int read_op(const struct op_array *given, size_t i, struct corral_op *op)
 {
     return sized_copy(op, sizeof(*op),
                       (const char *)given->ops + i * given->size, given->size);
@@ -29,7 +29,7 @@ static int read_op(const struct given *given, size_t i, struct corral_op *op)
 
 /* Checks that the operations are either all reads or all writes, and that their
  * number and sizes are within the limits. */
-static int check_kinds(const struct corral *client, const struct given *given,
+static int validate_ops(const struct corral *client, const struct op_array *given,
                        bool *reads)
 {
     size_t max = client->options.request_size_max;
@@ -37,7 +37,7 @@ static int check_kinds(const struct corral *client, const struct given *given,
     *reads = false;
     if (given->count > ZK_MULTI_REPLY_PARTS_MAX) {
         /* The client could not decode a reply with this many results. */
-        return reason_bad("too many: %zu operations, at most %d", given->count,
+        return reason_bad_arguments("too many: %zu operations, at most %d", given->count,
                           ZK_MULTI_REPLY_PARTS_MAX);
     }
     for (size_t i = 0; i < given->count; i++) {
@@ -49,7 +49,7 @@ static int check_kinds(const struct corral *client, const struct given *given,
             return code;
         }
         if (i > 0 && read != *reads) {
-            return reason_bad("reads and writes in one multi");
+            return reason_bad_arguments("reads and writes in one multi");
         }
         *reads = read;
         if (op.len > max) {
@@ -59,7 +59,7 @@ static int check_kinds(const struct corral *client, const struct given *given,
     return CORRAL_OK;
 }
 
-static int make_create(struct corral *client, const struct corral_op *op,
+static int build_create_request(struct corral *client, const struct corral_op *op,
                        struct client_request *request, struct part *part)
 {
     int code = api_create_request(client, &op->create, request, &part->acl);
@@ -67,18 +67,18 @@ static int make_create(struct corral *client, const struct corral_op *op,
     if (code == CORRAL_OK) {
         part->has_acl = true;
         request->create.path = part->whole.path;
-        request->create.data = api_data(op->data, op->len);
+        request->create.data = api_data_slice(op->data, op->len);
     }
     return code;
 }
 
-static int make_check_stat(const struct corral_op *op,
+static int build_check_stat_request(const struct corral_op *op,
                            struct client_request *request, struct slice path)
 {
     const struct corral_stat *stat = op->data;
 
     if (stat == NULL || op->len != sizeof(*stat)) {
-        return reason_bad("the data of CHECK_STAT are no struct corral_stat");
+        return reason_bad_arguments("the data of CHECK_STAT are no struct corral_stat");
     }
     request->op = ZK_OP_CHECK_STAT;
     request->check_stat = (struct zk_check_stat_request){
@@ -86,7 +86,7 @@ static int make_check_stat(const struct corral_op *op,
     return CORRAL_OK;
 }
 
-static int make_part(struct corral *client, const struct corral_op *op,
+static int build_op_request(struct corral *client, const struct corral_op *op,
                      struct client_request *request, struct part *part)
 {
     bool sequential =
@@ -99,7 +99,7 @@ static int make_part(struct corral *client, const struct corral_op *op,
     part->has_path = true;
     switch (op->type) {
         case CORRAL_OP_CREATE:
-            return make_create(client, op, request, part);
+            return build_create_request(client, op, request, part);
         case CORRAL_OP_DELETE:
         case CORRAL_OP_CHECK:
             request->op =
@@ -108,11 +108,11 @@ static int make_part(struct corral *client, const struct corral_op *op,
             request->path_version.version = op->version;
             return CORRAL_OK;
         case CORRAL_OP_CHECK_STAT:
-            return make_check_stat(op, request, part->whole.path);
+            return build_check_stat_request(op, request, part->whole.path);
         case CORRAL_OP_SET:
             request->op = ZK_OP_SET_DATA;
             request->set_data.path = part->whole.path;
-            request->set_data.data = api_data(op->data, op->len);
+            request->set_data.data = api_data_slice(op->data, op->len);
             request->set_data.version = op->version;
             return CORRAL_OK;
         case CORRAL_OP_GET:
@@ -122,7 +122,7 @@ static int make_part(struct corral *client, const struct corral_op *op,
             request->path_watch.path = part->whole.path;
             return CORRAL_OK;
     }
-    return reason_bad("no operation: %d", (int)op->type);
+    return reason_bad_arguments("no operation: %d", (int)op->type);
 }
 
 static void finish_part(struct part *part)
@@ -139,7 +139,7 @@ int corral_multi_sized(struct corral *client, const struct corral_op *ops,
                        size_t count, corral_done_fn *done, void *arg,
                        size_t size)
 {
-    struct given given = {.ops = ops, .count = count, .size = size};
+    struct op_array given = {.ops = ops, .count = count, .size = size};
     struct client_request request = {.op = ZK_OP_MULTI};
     struct completion asked = {.done = done, .arg = arg};
     struct client_request *requests;
@@ -148,8 +148,8 @@ int corral_multi_sized(struct corral *client, const struct corral_op *ops,
     int code = client_check(client);
 
     if (code == CORRAL_OK) {
-        code = ops == NULL && count > 0 ? reason_null("ops")
-                                        : check_kinds(client, &given, &reads);
+        code = ops == NULL && count > 0 ? reason_null_argument("ops")
+                                        : validate_ops(client, &given, &reads);
     }
     if (code != CORRAL_OK) {
         return code;
@@ -159,8 +159,8 @@ int corral_multi_sized(struct corral *client, const struct corral_op *ops,
     for (size_t i = 0; i < count && code == CORRAL_OK; i++) {
         struct corral_op op;
 
-        (void)read_op(&given, i, &op); /* validated by check_kinds() */
-        code = make_part(client, &op, &requests[i], &parts[i]);
+        (void)read_op(&given, i, &op); /* validated by validate_ops() */
+        code = build_op_request(client, &op, &requests[i], &parts[i]);
     }
     if (code == CORRAL_OK) {
         request.op = reads ? ZK_OP_MULTI_READ : ZK_OP_MULTI;

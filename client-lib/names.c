@@ -13,7 +13,7 @@
 #define JOBS_MAX 16
 /* How long to wait for the other address family once every name has an address.
  * Both results usually arrive together. */
-#define FAMILY_PATIENCE_MS 50
+#define OTHER_FAMILY_WAIT_MS 50
 
 /* The lookup of one name for one address family. The families are resolved
  * separately, because a combined lookup can take seconds if DNS does not reply
@@ -38,7 +38,7 @@ struct names {
     size_t count;
     struct corral *client;
     size_t jobs, wanted;
-    int64_t patient_until_ms;
+    int64_t deadline_ms;
     /* The time from which the client may connect without waiting for the
      * remaining lookups, or 0 if that time has not been set yet. */
     int64_t enough_ms;
@@ -85,7 +85,7 @@ void names_destroy(struct names *names)
 
 /* Returns true if found contains the same addresses as the previous result.
  * Ignores the order, which DNS servers rotate. */
-static bool is_same(const struct lookup *lookup,
+static bool same_addresses(const struct lookup *lookup,
                     const struct host_address *found, size_t count)
 {
     size_t same = 0;
@@ -102,12 +102,12 @@ static bool is_same(const struct lookup *lookup,
     return same == count && count == lookup->known_count;
 }
 
-static struct lookup *first_of(struct lookup *lookup)
+static struct lookup *first_lookup_of_name(struct lookup *lookup)
 {
     return lookup->family == AF_INET6 ? lookup - 1 : lookup;
 }
 
-static struct lookup *other_family(struct lookup *lookup)
+static struct lookup *other_family_lookup(struct lookup *lookup)
 {
     switch (lookup->family) {
         case AF_INET:
@@ -122,7 +122,7 @@ static struct lookup *other_family(struct lookup *lookup)
 /* Returns true if error means that DNS was unavailable, in which case the old
  * addresses are kept. If the name does not exist, its old addresses must be
  * dropped, because they may now belong to another host. */
-static bool could_not_ask(int error)
+static bool is_resolver_failure(int error)
 {
     return error != 0 && error != EAI_NONAME && error != EAI_NODATA &&
            error != EAI_ADDRFAMILY;
@@ -130,15 +130,15 @@ static bool could_not_ask(int error)
 
 /* Records and logs a failed lookup, but only if both address families have
  * failed, because most names have only one. */
-static void note_failed(struct names *names, struct lookup *lookup, int error)
+static void record_lookup_failure(struct names *names, struct lookup *lookup, int error)
 {
-    struct lookup *other = other_family(lookup);
-    struct lookup *first = first_of(lookup);
+    struct lookup *other = other_family_lookup(lookup);
+    struct lookup *first = first_lookup_of_name(lookup);
 
     if (other != NULL && (other->known_count > 0 || other->error == 0)) {
         return; /* the other family has succeeded or is still pending */
     }
-    if (other != NULL && could_not_ask(other->error)) {
+    if (other != NULL && is_resolver_failure(other->error)) {
         error = other->error;
     }
     names->reason = gai_strerror(error);
@@ -149,19 +149,19 @@ static void note_failed(struct names *names, struct lookup *lookup, int error)
     }
 }
 
-static void keep(struct names *names, struct lookup *lookup,
+static void store_lookup_result(struct names *names, struct lookup *lookup,
                  const struct host_address *found, size_t count, int error)
 {
     if (count == 0) {
-        note_failed(names, lookup, error);
+        record_lookup_failure(names, lookup, error);
     } else {
-        first_of(lookup)->noted = 0;
+        first_lookup_of_name(lookup)->noted = 0;
     }
     lookup->error = error;
-    if (could_not_ask(error)) {
+    if (is_resolver_failure(error)) {
         return;
     }
-    if (!is_same(lookup, found, count)) {
+    if (!same_addresses(lookup, found, count)) {
         names->changes++;
     }
     mem_free(lookup->known);
@@ -173,7 +173,7 @@ static void keep(struct names *names, struct lookup *lookup,
     lookup->known_count = count;
 }
 
-static void start_wanted(struct names *names)
+static void start_queued_lookups(struct names *names)
 {
     for (size_t i = 0; i < names->count && names->wanted > 0; i++) {
         struct lookup *lookup = &names->items[i];
@@ -188,12 +188,12 @@ static void start_wanted(struct names *names)
             size_t count =
                 hosts_resolve(lookup->host, AF_UNSPEC, &found, 1, &error);
 
-            keep(names, lookup, &found, count, error);
+            store_lookup_result(names, lookup, &found, count, error);
         } else if (names->jobs < JOBS_MAX) {
             lookup->job =
-                find_by_name(names->client, lookup->host, lookup->family);
+                find_server_by_name(names->client, lookup->host, lookup->family);
             if (lookup->job == NULL) {
-                keep(names, lookup, NULL, 0, EAI_AGAIN);
+                store_lookup_result(names, lookup, NULL, 0, EAI_AGAIN);
                 names->reason = "no thread to resolve names";
             } else {
                 names->jobs++;
@@ -206,7 +206,7 @@ static void start_wanted(struct names *names)
     }
 }
 
-static void take_over(struct names *names, struct lookup *lookup)
+static void collect_finished_lookup(struct names *names, struct lookup *lookup)
 {
     const struct host_address *found;
     size_t count;
@@ -215,14 +215,14 @@ static void take_over(struct names *names, struct lookup *lookup)
     if (lookup->job == NULL || !blocking_job_is_done(lookup->job)) {
         return;
     }
-    found = find_result(lookup->job, &count, &error);
-    keep(names, lookup, found, count, error);
+    found = find_server_result(lookup->job, &count, &error);
+    store_lookup_result(names, lookup, found, count, error);
     blocking_job_destroy(lookup->job);
     lookup->job = NULL;
     names->jobs--;
 }
 
-static bool any_known(const struct names *names)
+static bool any_name_resolved(const struct names *names)
 {
     for (size_t i = 0; i < names->count; i++) {
         if (names->items[i].known_count > 0) {
@@ -232,49 +232,49 @@ static bool any_known(const struct names *names)
     return false;
 }
 
-void names_ask(struct names *names, struct corral *client, int64_t now_ms,
-               int patience_ms)
+void names_start_lookups(struct names *names, struct corral *client, int64_t now_ms,
+               int lookup_wait_ms)
 {
     names->client = client;
-    names->patient_until_ms = now_ms + patience_ms;
+    names->deadline_ms = now_ms + lookup_wait_ms;
     for (size_t i = 0; i < names->count; i++) {
         struct lookup *lookup = &names->items[i];
 
-        take_over(names, lookup);
+        collect_finished_lookup(names, lookup);
         if (lookup->job == NULL && !lookup->wanted) {
             lookup->wanted = true;
             names->wanted++;
         }
     }
     /* Allow connecting to already known addresses while the lookups run. */
-    names->enough_ms = any_known(names) ? now_ms : 0;
-    start_wanted(names);
+    names->enough_ms = any_name_resolved(names) ? now_ms : 0;
+    start_queued_lookups(names);
 }
 
-bool names_answered(struct names *names)
+bool names_all_lookups_done(struct names *names)
 {
     for (size_t i = 0; i < names->count; i++) {
-        take_over(names, &names->items[i]);
+        collect_finished_lookup(names, &names->items[i]);
     }
-    start_wanted(names);
+    start_queued_lookups(names);
     return names->jobs == 0;
 }
 
-static int64_t due_ms(const struct names *names)
+static int64_t ready_deadline_ms(const struct names *names)
 {
-    return names->enough_ms != 0 && names->enough_ms < names->patient_until_ms
+    return names->enough_ms != 0 && names->enough_ms < names->deadline_ms
                ? names->enough_ms
-               : names->patient_until_ms;
+               : names->deadline_ms;
 }
 
 static bool has_address(struct lookup *lookup)
 {
-    const struct lookup *other = other_family(lookup);
+    const struct lookup *other = other_family_lookup(lookup);
 
     return lookup->known_count > 0 || (other != NULL && other->known_count > 0);
 }
 
-static bool all_known(const struct names *names)
+static bool all_names_resolved(const struct names *names)
 {
     for (size_t i = 0; i < names->count; i++) {
         if (!has_address(&names->items[i])) {
@@ -286,23 +286,23 @@ static bool all_known(const struct names *names)
 
 bool names_ready(struct names *names, int64_t now_ms)
 {
-    bool answered = names_answered(names);
+    bool answered = names_all_lookups_done(names);
 
-    if (names->enough_ms == 0 && all_known(names)) {
-        names->enough_ms = now_ms + FAMILY_PATIENCE_MS;
+    if (names->enough_ms == 0 && all_names_resolved(names)) {
+        names->enough_ms = now_ms + OTHER_FAMILY_WAIT_MS;
     }
-    return answered || (any_known(names) && now_ms >= due_ms(names));
+    return answered || (any_name_resolved(names) && now_ms >= ready_deadline_ms(names));
 }
 
 int64_t names_due_ms(const struct names *names)
 {
-    return names->jobs > 0 && any_known(names) ? due_ms(names) : 0;
+    return names->jobs > 0 && any_name_resolved(names) ? ready_deadline_ms(names) : 0;
 }
 
-bool names_sure(const struct names *names)
+bool names_are_conclusive(const struct names *names)
 {
     for (size_t i = 0; i < names->count; i++) {
-        if (could_not_ask(names->items[i].error) &&
+        if (is_resolver_failure(names->items[i].error) &&
             !has_address(&names->items[i])) {
             return false;
         }
@@ -325,12 +325,12 @@ size_t names_addresses(const struct names *names,
     return count;
 }
 
-unsigned names_changes(const struct names *names)
+unsigned names_version(const struct names *names)
 {
     return names->changes;
 }
 
-const char *names_reason(const struct names *names)
+const char *names_last_error(const struct names *names)
 {
     return names->reason;
 }

@@ -18,17 +18,17 @@ void names_destroy(struct names *names); /* accepts NULL */
 /* Starts a lookup for each name that has none in progress. Each result wakes
  * the client. Addresses that are already known can be used immediately.
  * Otherwise, names_ready() waits for the first address, and waits for the
- * remaining lookups until patience_ms after this call. */
-void names_ask(struct names *names, struct corral *client, int64_t now_ms,
-               int patience_ms);
+ * remaining lookups until lookup_wait_ms after this call. */
+void names_start_lookups(struct names *names, struct corral *client, int64_t now_ms,
+               int lookup_wait_ms);
 /* Collects finished lookups, and returns true if all lookups have finished. */
-bool names_answered(struct names *names);
+bool names_all_lookups_done(struct names *names);
 /* Collects finished lookups, and returns true if a round of connection attempts
  * can start. */
 bool names_ready(struct names *names, int64_t now_ms);
 /* Returns true if every name either has an address or is known not to exist,
  * and false if a DNS failure left a name unresolved. */
-bool names_sure(const struct names *names);
+bool names_are_conclusive(const struct names *names);
 /* Returns the time at which names_ready() will become true even if no further
  * lookup finishes, or 0 if there is no such time. */
 int64_t names_due_ms(const struct names *names);
@@ -38,9 +38,9 @@ size_t names_addresses(const struct names *names,
                        struct host_address *addresses, size_t max);
 /* Returns a counter that increases whenever the result of names_addresses()
  * changes. */
-unsigned names_changes(const struct names *names);
+unsigned names_version(const struct names *names);
 /* Returns the static error message of the most recent failed lookup, or NULL if
  * none has failed. */
-const char *names_reason(const struct names *names);
+const char *names_last_error(const struct names *names);
 
 #endif

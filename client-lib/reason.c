@@ -16,7 +16,7 @@ const char *corral_reason(void)
     return reason;
 }
 
-int reason_bad(const char *format, ...)
+int reason_bad_arguments(const char *format, ...)
 {
     va_list args;
 
@@ -28,29 +28,29 @@ int reason_bad(const char *format, ...)
 
 int reason_too_big(size_t size, size_t max, const char *by)
 {
-    return reason_bad(TOO_BIG "%zu bytes, at most %zu (%s)", size, max, by);
+    return reason_bad_arguments(TOO_BIG "%zu bytes, at most %zu (%s)", size, max, by);
 }
 
-int reason_null(const char *argument)
+int reason_null_argument(const char *argument)
 {
-    return reason_bad("%s must not be NULL", argument);
+    return reason_bad_arguments("%s must not be NULL", argument);
 }
 
 int reason_check_data(const void *data, size_t len)
 {
     return data == NULL && len > 0
-               ? reason_bad("the data is NULL, but its length is %zu", len)
+               ? reason_bad_arguments("the data is NULL, but its length is %zu", len)
                : CORRAL_OK;
 }
 
-bool reason_is_size(void)
+bool reason_is_too_big(void)
 {
     return strncmp(reason, TOO_BIG, strlen(TOO_BIG)) == 0;
 }
 
 void reason_maybe_too_big(size_t size)
 {
-    (void)reason_bad(MAYBE_TOO_BIG "%zu bytes", size);
+    (void)reason_bad_arguments(MAYBE_TOO_BIG "%zu bytes", size);
 }
 
 bool reason_is_maybe_too_big(void)

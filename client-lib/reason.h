@@ -11,22 +11,22 @@
 #define REASON_NO_SERVER \
     "no server answered for two thirds of the session timeout"
 /* Servers return the same error code for both causes. */
-#define REASON_NO_ROOM "over a quota, or a server's disk is full"
+#define REASON_NO_SPACE "over a quota, or a server's disk is full"
 /* The default jute.maxbuffer of servers. */
 #define CLIENT_REQUEST_SIZE 1048575
 
 /* Sets the reason from a printf format, which may be "", and returns
  * CORRAL_BAD_ARGUMENTS. */
-int reason_bad(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* Like reason_bad(), for a size that exceeds max. `by` names the option or
+int reason_bad_arguments(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* Like reason_bad_arguments(), for a size that exceeds max. `by` names the option or
  * configuration key that sets the limit. */
 int reason_too_big(size_t size, size_t max, const char *by);
-/* Like reason_bad(), for a required argument that is NULL. */
-int reason_null(const char *argument);
+/* Like reason_bad_arguments(), for a required argument that is NULL. */
+int reason_null_argument(const char *argument);
 /* Returns OK, or BAD_ARGUMENTS if data is NULL although len is not 0. */
 int reason_check_data(const void *data, size_t len);
 /* Returns true if the current reason was set by reason_too_big(). */
-bool reason_is_size(void);
+bool reason_is_too_big(void);
 /* Sets the reason for a request that may have been too large. Apache ZooKeeper
  * refuses such a request by closing the connection. */
 void reason_maybe_too_big(size_t size);

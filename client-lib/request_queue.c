@@ -7,37 +7,37 @@
 #define FIRST_CAPACITY 64
 #define KEPT_CAPACITY 4096
 
-void sent_finish(struct sent *sent)
+void request_queue_finish(struct request_queue *queue)
 {
-    CHECK(sent_empty(sent));
-    mem_free(sent->items);
-    *sent = (struct sent){0};
+    CHECK(request_queue_empty(queue));
+    mem_free(queue->items);
+    *queue = (struct request_queue){0};
 }
 
-void sent_reserve(struct sent *sent, size_t more)
+void request_queue_reserve(struct request_queue *queue, size_t more)
 {
-    size_t count = sent->tail - sent->head;
-    size_t capacity = sent->capacity == 0 ? FIRST_CAPACITY : sent->capacity;
+    size_t count = queue->tail - queue->head;
+    size_t capacity = queue->capacity == 0 ? FIRST_CAPACITY : queue->capacity;
     struct pending *items;
 
     while (capacity < count + more) {
         capacity *= 2;
     }
-    if (capacity == sent->capacity) {
+    if (capacity == queue->capacity) {
         return;
     }
     items = MEM_ARRAY(struct pending, capacity);
-    for (size_t at = sent->head; at != sent->tail; at++) {
-        items[at & (capacity - 1)] = *sent_at(sent, at);
+    for (size_t at = queue->head; at != queue->tail; at++) {
+        items[at & (capacity - 1)] = *request_queue_at(queue, at);
     }
-    mem_free(sent->items);
-    sent->items = items;
-    sent->capacity = capacity;
+    mem_free(queue->items);
+    queue->items = items;
+    queue->capacity = capacity;
 }
 
-void sent_shrink(struct sent *sent)
+void request_queue_shrink(struct request_queue *queue)
 {
-    if (sent_empty(sent) && sent->capacity > KEPT_CAPACITY) {
-        sent_finish(sent);
+    if (request_queue_empty(queue) && queue->capacity > KEPT_CAPACITY) {
+        request_queue_finish(queue);
     }
 }

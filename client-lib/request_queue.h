@@ -2,17 +2,17 @@
  * flight come first, followed by the unsent requests. The queue is a growable
  * ring buffer that stores entries by value, so a request needs no allocation.
  * Only the client's thread uses it. */
-#ifndef CORRAL_CLIENT_SENT_H
-#define CORRAL_CLIENT_SENT_H
+#ifndef CORRAL_CLIENT_REQUEST_QUEUE_H
+#define CORRAL_CLIENT_REQUEST_QUEUE_H
 
 #include <corral/corral.h>
 
-struct extra;
+struct watch_action;
 
 struct pending {
     corral_done_fn *done;
     void *arg;
-    struct extra *extra; /* watch to set or remove, or NULL; owned */
+    struct watch_action *extra; /* watch to set or remove, or NULL; owned */
     int64_t at_ms;       /* when queued; updated when sent */
     uint32_t size;       /* frame size, including the length prefix */
     int32_t xid;
@@ -22,61 +22,61 @@ struct pending {
 
 /* The ring buffer. head, unsent and tail are ever-increasing indexes with head
  * <= unsent <= tail. capacity is a power of two. */
-struct sent {
+struct request_queue {
     struct pending *items;
     size_t capacity;
     size_t head, unsent, tail;
     size_t bytes; /* total size of the requests in flight */
 };
 
-void sent_finish(struct sent *sent); /* the queue must be empty */
-void sent_reserve(struct sent *sent, size_t more);
+void request_queue_finish(struct request_queue *queue); /* the queue must be empty */
+void request_queue_reserve(struct request_queue *queue, size_t more);
 /* Frees the buffer if the queue is empty and has grown large during a burst. */
-void sent_shrink(struct sent *sent);
+void request_queue_shrink(struct request_queue *queue);
 
-static inline size_t sent_in_flight(const struct sent *sent)
+static inline size_t request_queue_in_flight(const struct request_queue *queue)
 {
-    return sent->unsent - sent->head;
+    return queue->unsent - queue->head;
 }
 
-static inline bool sent_empty(const struct sent *sent)
+static inline bool request_queue_empty(const struct request_queue *queue)
 {
-    return sent->head == sent->tail;
+    return queue->head == queue->tail;
 }
 
-static inline struct pending *sent_at(const struct sent *sent, size_t number)
+static inline struct pending *request_queue_at(const struct request_queue *queue, size_t number)
 {
-    return &sent->items[number & (sent->capacity - 1)];
+    return &queue->items[number & (queue->capacity - 1)];
 }
 
 /* Appends a request. The caller must have reserved space with
- * sent_reserve(). */
-static inline void sent_push(struct sent *sent, const struct pending *pending)
+ * request_queue_reserve(). */
+static inline void request_queue_push(struct request_queue *queue, const struct pending *pending)
 {
-    *sent_at(sent, sent->tail++) = *pending;
+    *request_queue_at(queue, queue->tail++) = *pending;
 }
 
 /* Removes and returns the oldest request. The queue must not be empty. */
-static inline struct pending sent_pop(struct sent *sent)
+static inline struct pending request_queue_pop(struct request_queue *queue)
 {
-    struct pending oldest = *sent_at(sent, sent->head);
+    struct pending oldest = *request_queue_at(queue, queue->head);
 
-    if (sent->unsent == sent->head) {
-        sent->unsent++;
+    if (queue->unsent == queue->head) {
+        queue->unsent++;
     } else {
-        sent->bytes -= oldest.size;
+        queue->bytes -= oldest.size;
     }
-    sent->head++;
+    queue->head++;
     return oldest;
 }
 
 /* Marks the first unsent request as sent. */
-static inline void sent_mark(struct sent *sent, int64_t now_ms)
+static inline void request_queue_mark_sent(struct request_queue *queue, int64_t now_ms)
 {
-    struct pending *next = sent_at(sent, sent->unsent++);
+    struct pending *next = request_queue_at(queue, queue->unsent++);
 
     next->at_ms = now_ms;
-    sent->bytes += next->size;
+    queue->bytes += next->size;
 }
 
 #endif

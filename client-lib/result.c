@@ -7,7 +7,7 @@
 /* Converts the per-operation results of a multi. A failed write multi reports
  * errors only in these results, so the first error becomes the code of the
  * whole multi. */
-static void parts_of(const struct client_reply *reply, size_t chroot_len,
+static void convert_multi_results(const struct client_reply *reply, size_t chroot_len,
                      struct arena *arena, struct corral_result *result)
 {
     size_t count = reply->multi.count;
@@ -23,7 +23,7 @@ static void parts_of(const struct client_reply *reply, size_t chroot_len,
     result->parts_count = count;
 }
 
-const char *result_text(struct slice text, struct arena *arena)
+const char *result_copy_string(struct slice text, struct arena *arena)
 {
     char *copy = ARENA_NEW(arena, char, text.len + 1);
 
@@ -35,7 +35,7 @@ const char *result_text(struct slice text, struct arena *arena)
 }
 
 /* Removes the chroot from path. Returns a path outside the chroot unchanged. */
-static struct slice below(struct slice path, size_t chroot_len)
+static struct slice strip_chroot(struct slice path, size_t chroot_len)
 {
     if (chroot_len == 0 || path.len < chroot_len) {
         return path;
@@ -46,13 +46,13 @@ static struct slice below(struct slice path, size_t chroot_len)
     return path.ptr[chroot_len] == '/' ? slice_after(path, chroot_len) : path;
 }
 
-const char *result_path(struct slice path, size_t chroot_len,
+const char *result_convert_path(struct slice path, size_t chroot_len,
                         struct arena *arena)
 {
-    return result_text(below(path, chroot_len), arena);
+    return result_copy_string(strip_chroot(path, chroot_len), arena);
 }
 
-struct corral_stat result_stat(const struct zk_stat *stat)
+struct corral_stat result_convert_stat(const struct zk_stat *stat)
 {
     return (struct corral_stat){
         .czxid = (int64_t)stat->czxid,
@@ -69,28 +69,28 @@ struct corral_stat result_stat(const struct zk_stat *stat)
     };
 }
 
-static const struct corral_stat *stat_of(const struct zk_stat *stat,
+static const struct corral_stat *copy_stat(const struct zk_stat *stat,
                                          struct arena *arena)
 {
     struct corral_stat *copy = ARENA_NEW(arena, struct corral_stat, 1);
 
-    *copy = result_stat(stat);
+    *copy = result_convert_stat(stat);
     return copy;
 }
 
-static void data_of(struct slice data, struct corral_result *result)
+static void set_result_data(struct slice data, struct corral_result *result)
 {
     result->data = data.ptr;
     result->data_len = data.len;
 }
 
-static void names_of(const struct slice *names, size_t count,
+static void set_result_names(const struct slice *names, size_t count,
                      struct arena *arena, struct corral_result *result)
 {
     const char **texts = ARENA_NEW(arena, const char *, count);
 
     for (size_t i = 0; i < count; i++) {
-        texts[i] = result_text(names[i], arena);
+        texts[i] = result_copy_string(names[i], arena);
     }
     result->names = texts;
     result->names_count = count;
@@ -99,7 +99,7 @@ static void names_of(const struct slice *names, size_t count,
 /* Converts the paths of a getEphemerals reply, dropping those outside the
  * chroot. The server matches string prefixes, so for the chroot "/a" it also
  * returns paths below "/ab". */
-static void paths_of(const struct zk_strings_response *paths, size_t chroot_len,
+static void convert_ephemeral_paths(const struct zk_strings_response *paths, size_t chroot_len,
                      struct arena *arena, struct corral_result *result)
 {
     struct slice *inside = ARENA_NEW(arena, struct slice, paths->names_count);
@@ -110,13 +110,13 @@ static void paths_of(const struct zk_strings_response *paths, size_t chroot_len,
 
         if (chroot_len == 0 || path.len == chroot_len ||
             (path.len > chroot_len && path.ptr[chroot_len] == '/')) {
-            inside[count++] = below(path, chroot_len);
+            inside[count++] = strip_chroot(path, chroot_len);
         }
     }
-    names_of(inside, count, arena, result);
+    set_result_names(inside, count, arena, result);
 }
 
-const struct corral_acl *result_acl(const struct zk_acl *acl, size_t count,
+const struct corral_acl *result_convert_acl(const struct zk_acl *acl, size_t count,
                                     struct arena *arena)
 {
     struct corral_acl *items = ARENA_NEW(arena, struct corral_acl, count);
@@ -124,14 +124,14 @@ const struct corral_acl *result_acl(const struct zk_acl *acl, size_t count,
     for (size_t i = 0; i < count; i++) {
         items[i] = (struct corral_acl){
             .perms = acl[i].perms,
-            .scheme = result_text(acl[i].id.scheme, arena),
-            .id = result_text(acl[i].id.id, arena),
+            .scheme = result_copy_string(acl[i].id.scheme, arena),
+            .id = result_copy_string(acl[i].id.id, arena),
         };
     }
     return items;
 }
 
-static void infos_of(const struct zk_who_am_i_response *infos,
+static void convert_whoami_reply(const struct zk_who_am_i_response *infos,
                      struct arena *arena, struct corral_result *result)
 {
     struct corral_acl *items =
@@ -139,21 +139,21 @@ static void infos_of(const struct zk_who_am_i_response *infos,
 
     for (size_t i = 0; i < infos->infos_count; i++) {
         items[i] = (struct corral_acl){
-            .scheme = result_text(infos->infos[i].scheme, arena),
-            .id = result_text(infos->infos[i].user, arena),
+            .scheme = result_copy_string(infos->infos[i].scheme, arena),
+            .id = result_copy_string(infos->infos[i].user, arena),
         };
     }
     result->acl = items;
     result->acl_count = infos->infos_count;
 }
 
-static const void *bytes_of(const void *record, size_t size,
+static const void *copy_to_arena(const void *record, size_t size,
                             struct arena *arena)
 {
     return arena_copy(arena, slice_make(record, size)).ptr;
 }
 
-static void found_of(const struct zk_find_response *found, size_t chroot_len,
+static void convert_find_reply(const struct zk_find_response *found, size_t chroot_len,
                      struct arena *arena, struct corral_result *result)
 {
     const struct found_page page = {found->walk, found->visited,
@@ -166,15 +166,15 @@ static void found_of(const struct zk_find_response *found, size_t chroot_len,
         const struct found_node node = {from->kind, from->nodes, from->bytes};
 
         parts[i] = (struct corral_result){
-            .path = result_path(from->path, chroot_len, arena),
-            .stat = from->kind == 0 ? NULL : stat_of(&from->stat, arena),
-            .data = bytes_of(&node, sizeof(node), arena),
+            .path = result_convert_path(from->path, chroot_len, arena),
+            .stat = from->kind == 0 ? NULL : copy_stat(&from->stat, arena),
+            .data = copy_to_arena(&node, sizeof(node), arena),
             .data_len = sizeof(node),
         };
     }
     result->parts = parts;
     result->parts_count = found->nodes_count;
-    result->data = bytes_of(&page, sizeof(page), arena);
+    result->data = copy_to_arena(&page, sizeof(page), arena);
     result->data_len = sizeof(page);
 }
 
@@ -194,54 +194,54 @@ struct found_node found_node(const struct corral_result *part)
     return node;
 }
 
-static void body_of(const struct client_reply *reply, size_t chroot_len,
+static void convert_reply_body(const struct client_reply *reply, size_t chroot_len,
                     struct arena *arena, struct corral_result *result)
 {
     switch (reply->op) {
         case ZK_OP_GET_DATA:
         case ZK_OP_RECONFIG:
         case ZK_OP_MEMBERS:
-            data_of(reply->data.data, result);
-            result->stat = stat_of(&reply->data.stat, arena);
+            set_result_data(reply->data.data, result);
+            result->stat = copy_stat(&reply->data.stat, arena);
             return;
         case ZK_OP_EXISTS:
         case ZK_OP_SET_DATA:
         case ZK_OP_SET_ACL:
-            result->stat = stat_of(&reply->stat, arena);
+            result->stat = copy_stat(&reply->stat, arena);
             return;
         case ZK_OP_CREATE:
         case ZK_OP_SYNC:
-            result->path = result_path(reply->path.path, chroot_len, arena);
+            result->path = result_convert_path(reply->path.path, chroot_len, arena);
             return;
         case ZK_OP_CREATE2:
         case ZK_OP_CREATE_CONTAINER:
         case ZK_OP_CREATE_TTL:
             result->path =
-                result_path(reply->path_stat.path, chroot_len, arena);
-            result->stat = stat_of(&reply->path_stat.stat, arena);
+                result_convert_path(reply->path_stat.path, chroot_len, arena);
+            result->stat = copy_stat(&reply->path_stat.stat, arena);
             return;
         case ZK_OP_GET_CHILDREN:
-            names_of(reply->names.names, reply->names.names_count, arena,
+            set_result_names(reply->names.names, reply->names.names_count, arena,
                      result);
             return;
         case ZK_OP_GET_CHILDREN2:
-            names_of(reply->children2.names, reply->children2.names_count,
+            set_result_names(reply->children2.names, reply->children2.names_count,
                      arena, result);
-            result->stat = stat_of(&reply->children2.stat, arena);
+            result->stat = copy_stat(&reply->children2.stat, arena);
             return;
         case ZK_OP_CHILDREN_PAGE:
-            names_of(reply->page.names, reply->page.names_count, arena, result);
-            result->stat = stat_of(&reply->page.stat, arena);
+            set_result_names(reply->page.names, reply->page.names_count, arena, result);
+            result->stat = copy_stat(&reply->page.stat, arena);
             result->number = reply->page.left;
             return;
         case ZK_OP_FIND:
-            found_of(&reply->find, chroot_len, arena, result);
+            convert_find_reply(&reply->find, chroot_len, arena, result);
             return;
         case ZK_OP_HISTORY: /* converted to a page by history/history.c */
             result->data = &reply->history;
             return;
         case ZK_OP_BACKUP:
-            data_of(reply->backup.bytes, result);
+            set_result_data(reply->backup.bytes, result);
             result->number = reply->backup.last;
             return;
         case ZK_OP_RESTORE:
@@ -250,29 +250,29 @@ static void body_of(const struct client_reply *reply, size_t chroot_len,
             return;
         case ZK_OP_SESSIONS:
         case ZK_OP_LOAD:
-            data_of(reply->report.lines, result);
+            set_result_data(reply->report.lines, result);
             result->path = slice_is_absent(reply->report.next)
                                ? NULL
-                               : result_text(reply->report.next, arena);
+                               : result_copy_string(reply->report.next, arena);
             return;
         case ZK_OP_GET_EPHEMERALS:
-            paths_of(&reply->names, chroot_len, arena, result);
+            convert_ephemeral_paths(&reply->names, chroot_len, arena, result);
             return;
         case ZK_OP_GET_ACL:
             result->acl =
-                result_acl(reply->acl.acl, reply->acl.acl_count, arena);
+                result_convert_acl(reply->acl.acl, reply->acl.acl_count, arena);
             result->acl_count = reply->acl.acl_count;
-            result->stat = stat_of(&reply->acl.stat, arena);
+            result->stat = copy_stat(&reply->acl.stat, arena);
             return;
         case ZK_OP_WHO_AM_I:
-            infos_of(&reply->infos, arena, result);
+            convert_whoami_reply(&reply->infos, arena, result);
             return;
         case ZK_OP_GET_ALL_CHILDREN_NUMBER:
             result->number = reply->value.value;
             return;
         case ZK_OP_MULTI:
         case ZK_OP_MULTI_READ:
-            parts_of(reply, chroot_len, arena, result);
+            convert_multi_results(reply, chroot_len, arena, result);
             return;
         default: /* the reply has no body */
             return;
@@ -285,11 +285,11 @@ void result_from_reply(const struct client_reply *reply, size_t chroot_len,
     *result = (struct corral_result){.code = reply->code,
                                      .zxid = (int64_t)reply->zxid};
     if (reply->code == ZK_OK) {
-        body_of(reply, chroot_len, arena, result);
+        convert_reply_body(reply, chroot_len, arena, result);
     }
 }
 
-int result_of_state(enum corral_state state)
+int result_code_for_state(enum corral_state state)
 {
     switch (state) {
         case CORRAL_STATE_CONNECTING:

@@ -15,11 +15,11 @@ void result_from_reply(const struct client_reply *reply, size_t chroot_len,
                        struct arena *arena, struct corral_result *result);
 /* These functions convert individual fields in the same way as
  * result_from_reply(). */
-const char *result_text(struct slice text, struct arena *arena);
-const char *result_path(struct slice path, size_t chroot_len,
+const char *result_copy_string(struct slice text, struct arena *arena);
+const char *result_convert_path(struct slice path, size_t chroot_len,
                         struct arena *arena);
-struct corral_stat result_stat(const struct zk_stat *stat);
-const struct corral_acl *result_acl(const struct zk_acl *acl, size_t count,
+struct corral_stat result_convert_stat(const struct zk_stat *stat);
+const struct corral_acl *result_convert_acl(const struct zk_acl *acl, size_t count,
                                     struct arena *arena);
 /* Returns a deep copy of result in a single allocation. The caller must free it
  * with corral_result_free(). */
@@ -27,6 +27,6 @@ struct corral_result *result_copy(const struct corral_result *result);
 /* Returns the code with which all requests fail in the given state, or OK if
  * requests can succeed. Returns OK for LOST, because the client may still
  * reconnect. */
-int result_of_state(enum corral_state state);
+int result_code_for_state(enum corral_state state);
 
 #endif

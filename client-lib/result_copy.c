@@ -9,7 +9,7 @@ struct copier {
     size_t used;
 };
 
-static void copy(struct copier *copier, const struct corral_result *from,
+static void copy_result_fields(struct copier *copier, const struct corral_result *from,
                  struct corral_result *to);
 
 struct corral_result *result_copy(const struct corral_result *result)
@@ -18,12 +18,12 @@ struct corral_result *result_copy(const struct corral_result *result)
     struct corral_result measured, *made;
     size_t size;
 
-    copy(&copier, result, &measured);
+    copy_result_fields(&copier, result, &measured);
     size = copier.used;
     made = mem_alloc(size);
     copier =
         (struct copier){.memory = (uint8_t *)made, .used = sizeof(*result)};
-    copy(&copier, result, made);
+    copy_result_fields(&copier, result, made);
     CHECK(copier.used == size);
     return made;
 }
@@ -35,36 +35,36 @@ void corral_result_free(struct corral_result *result)
 
 /* Reserves size aligned bytes in the output and copies from into them. Returns
  * the copy, or NULL if from is NULL or this is the measuring pass. */
-static void *take(struct copier *copier, const void *from, size_t size,
+static void *copy_bytes(struct copier *copier, const void *from, size_t size,
                   size_t align)
 {
-    uint8_t *place;
+    uint8_t *dest;
 
     if (from == NULL) {
         return NULL;
     }
     copier->used = (copier->used + align - 1) & ~(align - 1);
-    place = copier->memory == NULL ? NULL : copier->memory + copier->used;
+    dest = copier->memory == NULL ? NULL : copier->memory + copier->used;
     copier->used += size;
-    if (place != NULL && size > 0) {
-        memcpy(place, from, size);
+    if (dest != NULL && size > 0) {
+        memcpy(dest, from, size);
     }
-    return place;
+    return dest;
 }
 
-static const char *take_text(struct copier *copier, const char *text)
+static const char *copy_string(struct copier *copier, const char *text)
 {
-    return text == NULL ? NULL : take(copier, text, strlen(text) + 1, 1);
+    return text == NULL ? NULL : copy_bytes(copier, text, strlen(text) + 1, 1);
 }
 
-static const char *const *take_names(struct copier *copier,
+static const char *const *copy_names(struct copier *copier,
                                      const char *const *names, size_t count)
 {
     const char **to =
-        take(copier, names, count * sizeof(*names), _Alignof(const char *));
+        copy_bytes(copier, names, count * sizeof(*names), _Alignof(const char *));
 
     for (size_t i = 0; i < count; i++) {
-        const char *name = take_text(copier, names[i]);
+        const char *name = copy_string(copier, names[i]);
 
         if (to != NULL) {
             to[i] = name;
@@ -74,14 +74,14 @@ static const char *const *take_names(struct copier *copier,
 }
 
 static const struct corral_acl *
-take_acl(struct copier *copier, const struct corral_acl *acl, size_t count)
+copy_acl(struct copier *copier, const struct corral_acl *acl, size_t count)
 {
     struct corral_acl *to =
-        take(copier, acl, count * sizeof(*acl), _Alignof(struct corral_acl));
+        copy_bytes(copier, acl, count * sizeof(*acl), _Alignof(struct corral_acl));
 
     for (size_t i = 0; i < count; i++) {
-        const char *scheme = take_text(copier, acl[i].scheme);
-        const char *id = take_text(copier, acl[i].id);
+        const char *scheme = copy_string(copier, acl[i].scheme);
+        const char *id = copy_string(copier, acl[i].id);
 
         if (to != NULL) {
             to[i].scheme = scheme;
@@ -91,31 +91,31 @@ take_acl(struct copier *copier, const struct corral_acl *acl, size_t count)
     return to;
 }
 
-static const struct corral_result *take_parts(struct copier *copier,
+static const struct corral_result *copy_parts(struct copier *copier,
                                               const struct corral_result *parts,
                                               size_t count)
 {
-    struct corral_result *to = take(copier, parts, count * sizeof(*parts),
+    struct corral_result *to = copy_bytes(copier, parts, count * sizeof(*parts),
                                     _Alignof(struct corral_result));
 
     for (size_t i = 0; i < count; i++) {
         struct corral_result measured;
 
         /* Parts are never nested, so the recursion is only one level deep. */
-        copy(copier, &parts[i], to == NULL ? &measured : &to[i]);
+        copy_result_fields(copier, &parts[i], to == NULL ? &measured : &to[i]);
     }
     return to;
 }
 
-static void copy(struct copier *copier, const struct corral_result *from,
+static void copy_result_fields(struct copier *copier, const struct corral_result *from,
                  struct corral_result *to)
 {
     *to = *from;
-    to->stat = take(copier, from->stat, sizeof(*from->stat),
+    to->stat = copy_bytes(copier, from->stat, sizeof(*from->stat),
                     _Alignof(struct corral_stat));
-    to->names = take_names(copier, from->names, from->names_count);
-    to->acl = take_acl(copier, from->acl, from->acl_count);
-    to->parts = take_parts(copier, from->parts, from->parts_count);
-    to->path = take_text(copier, from->path);
-    to->data = take(copier, from->data, from->data_len, 1);
+    to->names = copy_names(copier, from->names, from->names_count);
+    to->acl = copy_acl(copier, from->acl, from->acl_count);
+    to->parts = copy_parts(copier, from->parts, from->parts_count);
+    to->path = copy_string(copier, from->path);
+    to->data = copy_bytes(copier, from->data, from->data_len, 1);
 }

@@ -12,7 +12,7 @@ int sasl_user_create(const struct corral_options *options,
         options->sasl_keytab == NULL) {
         return CORRAL_OK;
     }
-    return reason_bad("cannot use SASL: this libcorral was built with "
+    return reason_bad_arguments("cannot use SASL: this libcorral was built with "
                       "--without-sasl (use a build with SASL support)");
 }
 
@@ -68,7 +68,7 @@ const char *sasl_reason(const struct sasl *sasl)
     UNREACHABLE();
 }
 
-struct blocking_work sasl_work(struct sasl *sasl)
+struct blocking_work sasl_create_step_work(struct sasl *sasl)
 {
     (void)sasl;
     UNREACHABLE();

@@ -13,12 +13,12 @@ int sized_copy(void *ours, size_t ours_size, const void *given, size_t size)
 
     memset(ours, 0, ours_size);
     if (given == NULL) {
-        return reason_null("options");
+        return reason_null_argument("options");
     }
     memcpy(ours, given, size < ours_size ? size : ours_size);
     for (size_t i = ours_size; i < size; i++) {
         if (bytes[i] != 0) {
-            return reason_bad("a field is set that release %s does not know",
+            return reason_bad_arguments("a field is set that release %s does not know",
                               corral_version());
         }
     }

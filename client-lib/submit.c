@@ -8,7 +8,7 @@
 /* The initial capacity of the inbox's item array. */
 #define FIRST_ITEMS 64
 
-static void put_item(struct inbox *inbox, const struct client_request *request,
+static void append_inbox_item(struct inbox *inbox, const struct client_request *request,
                      const struct completion *asked, size_t size)
 {
     if (inbox->count == inbox->capacity) {
@@ -33,7 +33,7 @@ static void put_item(struct inbox *inbox, const struct client_request *request,
     }
 }
 
-static int put(struct corral *client, struct client_request *request,
+static int enqueue_request_locked(struct corral *client, struct client_request *request,
                const struct completion *asked)
 {
     const struct corral_options *options = &client->options;
@@ -63,7 +63,7 @@ static int put(struct corral *client, struct client_request *request,
     client_request_encode(request, &inbox->bytes);
     client->asked.count++;
     client->asked.bytes += size;
-    put_item(inbox, request, asked, size);
+    append_inbox_item(inbox, request, asked, size);
     return CORRAL_OK;
 }
 
@@ -79,10 +79,10 @@ int client_submit(struct corral *client, struct client_request *request,
         return code;
     }
     (void)pthread_mutex_lock(&client->lock);
-    code = client->close.ending != ENDING_NOT ? CORRAL_CLOSING
-                                              : client_end_code(client);
+    code = client->close.ending != ENDING_NONE ? CORRAL_CLOSING
+                                              : client_state_error(client);
     if (code == CORRAL_OK) {
-        code = put(client, request, asked);
+        code = enqueue_request_locked(client, request, asked);
     } else {
         reason_set(code == CORRAL_AUTH_FAILED ? client->failure : "");
     }
@@ -104,12 +104,12 @@ int client_submit(struct corral *client, struct client_request *request,
 
 /* ---- watches attached to requests ---------------------------------------- */
 
-struct extra *extra_create(enum extra_kind kind, int what, struct slice path,
+struct watch_action *watch_action_create(enum watch_action_kind kind, int what, struct slice path,
                            const struct corral_watch *watch)
 {
-    struct extra *extra;
+    struct watch_action *extra;
 
-    if (watch == NULL && kind == EXTRA_WATCH) {
+    if (watch == NULL && kind == WATCH_ACTION_SET) {
         return NULL;
     }
     extra = mem_zalloc(sizeof(*extra) + path.len + 1);
@@ -124,12 +124,12 @@ struct extra *extra_create(enum extra_kind kind, int what, struct slice path,
     return extra;
 }
 
-void extra_destroy(struct extra *extra)
+void watch_action_destroy(struct watch_action *extra)
 {
     if (extra == NULL) {
         return;
     }
-    if (extra->kind == EXTRA_WATCH && extra->watch.release != NULL) {
+    if (extra->kind == WATCH_ACTION_SET && extra->watch.release != NULL) {
         extra->watch.release(extra->watch.arg);
     }
     mem_free(extra);
@@ -156,7 +156,7 @@ int full_path_init(struct full_path *whole, const struct corral *client,
     }
     if (!(sequential ? path_is_valid_sequential(given)
                      : path_is_valid(given))) {
-        return reason_bad("not a path");
+        return reason_bad_arguments("not a path");
     }
     if (client->chroot_len == 0) {
         whole->path = given;

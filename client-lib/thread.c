@@ -8,9 +8,9 @@
 #include "client-lib/sized.h"
 #include "io/tls/tls.h"
 
-SIZED_IS_FULL(struct corral_options, helper);
+SIZED_ASSERT_NO_PADDING(struct corral_options, helper);
 
-static void *run(void *arg)
+static void *client_thread_main(void *arg)
 {
     struct corral *client = arg;
     void (*closed)(void *arg);
@@ -44,7 +44,7 @@ static int start_thread(struct corral *client)
     bool started;
 
     (void)pthread_mutex_lock(&client->lock);
-    started = thread_try(&client->thread, run, client);
+    started = thread_try_start(&client->thread, client_thread_main, client);
     (void)pthread_mutex_unlock(&client->lock);
     if (!started) {
         reason_set("cannot start the client's thread");
@@ -89,7 +89,7 @@ int corral_open_sized(const struct corral_options *options,
     int code;
 
     if (client == NULL) {
-        return reason_null("client");
+        return reason_null_argument("client");
     }
     cancel_block();
     code = open_client(options, client, size);
@@ -97,7 +97,7 @@ int corral_open_sized(const struct corral_options *options,
     return code;
 }
 
-static void stop(struct corral *client, enum ending ending)
+static void close_and_join(struct corral *client, enum ending ending)
 {
     client_request_close(client, &(struct close_request){.ending = ending});
     (void)pthread_join(client->thread, NULL);
@@ -107,7 +107,7 @@ static void stop(struct corral *client, enum ending ending)
  * through fork(), because the session, the helper process and the state file
  * belong to the parent, and the child may have reused the file descriptor
  * numbers. */
-static void end(struct corral *client, enum ending ending)
+static void shut_down_client(struct corral *client, enum ending ending)
 {
     if (!client_usable(client)) {
         return;
@@ -117,13 +117,13 @@ static void end(struct corral *client, enum ending ending)
         /* Remove the session from the state file and the helper now. On the
          * client's own thread the close is deferred, and the process may exit
          * before it completes. */
-        guarded_forget(&client->guarded);
+        guarded_remove_session(&client->guarded);
     }
     if (corral_on_thread(client)) {
         client_request_close(client, &(struct close_request){
                                          .ending = ending, .free_self = true});
     } else {
-        stop(client, ending);
+        close_and_join(client, ending);
         client_destroy(client);
     }
     cancel_unblock();
@@ -131,17 +131,17 @@ static void end(struct corral *client, enum ending ending)
 
 void corral_close(struct corral *client)
 {
-    end(client, ENDING_CLOSE);
+    shut_down_client(client, ENDING_CLOSE);
 }
 
 void corral_leave(struct corral *client)
 {
-    end(client, ENDING_LEAVE);
+    shut_down_client(client, ENDING_LEAVE);
 }
 
 void client_stop(struct corral *client)
 {
-    stop(client, ENDING_CLOSE);
+    close_and_join(client, ENDING_CLOSE);
 }
 
 void corral_close_notify(struct corral *client, void (*closed)(void *arg),

@@ -24,11 +24,11 @@ static void unlock_client(void *arg)
  * caller must hold the client's lock. */
 static int wait_until_connected(struct corral *client, int timeout_ms)
 {
-    struct timespec until = clock_after(timeout_ms);
+    struct timespec until = clock_deadline_after(timeout_ms);
 
     for (;;) {
         enum corral_state state = corral_state(client);
-        int code = result_of_state(state);
+        int code = result_code_for_state(state);
 
         if (code != CORRAL_OK || state == CORRAL_STATE_CONNECTED ||
             state == CORRAL_STATE_READ_ONLY) {
@@ -135,7 +135,7 @@ int corral_children_page_wait(struct corral *client, const char *path,
              corral_children_page(client, path, after, waiter_done, waiting));
 }
 
-static int ask_wait(struct corral *client, struct client_request *request,
+static int submit_and_wait(struct corral *client, struct client_request *request,
                     struct corral_result **result)
 {
     WAIT_FOR(result, client_submit(client, request,
@@ -149,7 +149,7 @@ int client_backup_wait(struct corral *client, int32_t number,
     struct client_request request = {.op = ZK_OP_BACKUP,
                                      .backup.number = number};
 
-    return ask_wait(client, &request, result);
+    return submit_and_wait(client, &request, result);
 }
 
 int client_find_wait(struct corral *client, const char *path,
@@ -165,7 +165,7 @@ int client_restore_wait(struct corral *client, enum zk_restore_step step,
     struct client_request request = {.op = ZK_OP_RESTORE,
                                      .restore = {(int32_t)step, records}};
 
-    return ask_wait(client, &request, result);
+    return submit_and_wait(client, &request, result);
 }
 
 int client_report_wait(struct corral *client, enum zk_op op, const char *query,
@@ -179,7 +179,7 @@ int client_report_wait(struct corral *client, enum zk_op op, const char *query,
     if (after != NULL) {
         request.report.after = slice_from_text(after);
     }
-    return ask_wait(client, &request, result);
+    return submit_and_wait(client, &request, result);
 }
 
 int client_end_session_wait(struct corral *client, int64_t id)
@@ -187,7 +187,7 @@ int client_end_session_wait(struct corral *client, int64_t id)
     struct client_request request = {.op = ZK_OP_END_SESSION,
                                      .session.session_id = (uint64_t)id};
 
-    return ask_wait(client, &request, NULL);
+    return submit_and_wait(client, &request, NULL);
 }
 
 int corral_get_acl_wait(struct corral *client, const char *path,

@@ -23,7 +23,7 @@ struct waiter {
     char reason[REASON_SIZE]; /* the error message, if code is not OK */
 };
 
-static void unref(void *arg)
+static void release_waiter(void *arg)
 {
     struct waiter *waiter = arg;
 
@@ -66,7 +66,7 @@ int waiter_begin(struct waiter **waiter, const struct corral *client,
     return client_may_wait(client);
 }
 
-void waiter_value(void *arg, int code, void *value,
+void waiter_complete_with_value(void *arg, int code, void *value,
                   void (*discard)(void *value))
 {
     struct waiter *waiter = arg;
@@ -79,7 +79,7 @@ void waiter_value(void *arg, int code, void *value,
         (void)snprintf(waiter->reason, REASON_SIZE, "%s", corral_reason());
     }
     (void)sem_post(&waiter->done);
-    unref(waiter);
+    release_waiter(waiter);
 }
 
 static void discard_result(void *result)
@@ -91,19 +91,19 @@ void waiter_done(void *arg, const struct corral_result *result)
 {
     const struct waiter *waiter = arg;
 
-    waiter_value(arg, result->code,
+    waiter_complete_with_value(arg, result->code,
                  waiter->wants_result ? result_copy(result) : NULL,
                  discard_result);
 }
 
-void waiter_code(void *arg, int code)
+void waiter_complete_with_code(void *arg, int code)
 {
     waiter_done(arg, &(struct corral_result){.code = code});
 }
 
-static void block(struct waiter *waiter)
+static void wait_for_completion(struct waiter *waiter)
 {
-    pthread_cleanup_push(unref, waiter);
+    pthread_cleanup_push(release_waiter, waiter);
     while (sem_wait(&waiter->done) != 0) {
         CHECK(errno == EINTR);
     }
@@ -115,7 +115,7 @@ int waiter_end(struct waiter *waiter, int code, void **value)
     if (code != CORRAL_OK) {
         atomic_store(&waiter->refs, 1); /* no callback will follow */
     } else {
-        block(waiter);
+        wait_for_completion(waiter);
         code = waiter->code;
         if (code != CORRAL_OK) {
             reason_set(waiter->reason);
@@ -125,7 +125,7 @@ int waiter_end(struct waiter *waiter, int code, void **value)
         *value = waiter->value;
         waiter->value = NULL;
     }
-    unref(waiter);
+    release_waiter(waiter);
     return code;
 }
 
@@ -149,10 +149,10 @@ static int safe_wait_ms(const struct corral *client, int timeout_ms)
     return timeout_ms < max_ms ? timeout_ms : max_ms;
 }
 
-int waiter_end_within(struct waiter *waiter, struct corral *client, int code,
+int waiter_end_with_timeout(struct waiter *waiter, struct corral *client, int code,
                       int timeout_ms)
 {
-    struct timespec until = clock_after(safe_wait_ms(client, timeout_ms));
+    struct timespec until = clock_deadline_after(safe_wait_ms(client, timeout_ms));
     int err;
 
     if (code != CORRAL_OK) {
@@ -167,7 +167,7 @@ int waiter_end_within(struct waiter *waiter, struct corral *client, int code,
         corral_post(client, 0, set_responsive, client);
     }
     code = err == 0 ? waiter->code : CORRAL_OPERATION_TIMEOUT;
-    unref(waiter);
+    release_waiter(waiter);
     return code;
 }
 

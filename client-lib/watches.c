@@ -9,7 +9,7 @@
 #include "proto/client.h"
 
 /* A watched path. The entry is freed when its last watcher is removed. */
-struct watched {
+struct watched_path {
     struct map_link link;
     /* The path's watchers from all tables, in the order in which they were
      * set. */
@@ -23,7 +23,7 @@ struct watched {
  * last reference. */
 struct watcher {
     struct list link;
-    struct watched *at; /* the watched path; NULL once removed */
+    struct watched_path *at; /* the watched path; NULL once removed */
     struct corral_watch watch;
     uint64_t order;
     uint32_t refs;
@@ -46,10 +46,10 @@ struct notification {
     /* Event type that watches_remove() reports. */
     enum corral_event_type removed;
     bool one_shot;
-    bool twice;
+    bool duplicate;
 };
 
-struct round {
+struct notification_list {
     struct notification *items;
     size_t count, capacity;
 };
@@ -72,9 +72,9 @@ struct watches *watches_create(uint64_t entropy)
 
 /* Removes a watcher from its path's list and drops the list's reference. The
  * caller must hold another reference. */
-static void take_off(struct watches *watches, struct watcher *watcher)
+static void unlink_watcher(struct watches *watches, struct watcher *watcher)
 {
-    struct watched *at = watcher->at;
+    struct watched_path *at = watcher->at;
 
     CHECK(at != NULL);
     CHECK(watcher->refs > 1);
@@ -107,16 +107,16 @@ void watches_drop_all(struct watches *watches)
 {
     for (;;) {
         struct map_link *first = map_first(&watches->paths);
-        struct watched *at;
+        struct watched_path *at;
         struct watcher *watcher;
 
         if (first == NULL) {
             return;
         }
-        at = MAP_ENTRY(first, struct watched, link);
+        at = MAP_ENTRY(first, struct watched_path, link);
         watcher = LIST_ENTRY(at->watchers.next, struct watcher, link);
         watcher->refs++;
-        take_off(watches, watcher);
+        unlink_watcher(watches, watcher);
         unref_watcher(watcher);
     }
 }
@@ -130,16 +130,16 @@ void watches_destroy(struct watches *watches)
     }
 }
 
-static struct watched *find(const struct watches *watches, struct slice path)
+static struct watched_path *find_watched_path(const struct watches *watches, struct slice path)
 {
     struct map_link *link = map_find_bytes(&watches->paths, path);
 
-    return link == NULL ? NULL : MAP_ENTRY(link, struct watched, link);
+    return link == NULL ? NULL : MAP_ENTRY(link, struct watched_path, link);
 }
 
-static struct watched *find_or_add(struct watches *watches, struct slice path)
+static struct watched_path *find_or_add_path(struct watches *watches, struct slice path)
 {
-    struct watched *at = find(watches, path);
+    struct watched_path *at = find_watched_path(watches, path);
 
     if (at == NULL) {
         at = mem_alloc(sizeof(*at) + path.len);
@@ -154,18 +154,18 @@ static struct watched *find_or_add(struct watches *watches, struct slice path)
     return at;
 }
 
-static bool is_same(const struct corral_watch *a, const struct corral_watch *b)
+static bool same_watcher(const struct corral_watch *a, const struct corral_watch *b)
 {
     return a->fn == b->fn && a->arg == b->arg;
 }
 
-static struct watcher *find_in(const struct watched *at, enum watch_table table,
+static struct watcher *find_watcher(const struct watched_path *at, enum watch_table table,
                                const struct corral_watch *watch)
 {
     LIST_EACH (&at->watchers, link, after) {
         struct watcher *watcher = LIST_ENTRY(link, struct watcher, link);
 
-        if (watcher->table == table && is_same(&watcher->watch, watch)) {
+        if (watcher->table == table && same_watcher(&watcher->watch, watch)) {
             return watcher;
         }
     }
@@ -175,8 +175,8 @@ static struct watcher *find_in(const struct watched *at, enum watch_table table,
 void watches_add(struct watches *watches, enum watch_table table,
                  struct slice path, const struct corral_watch *watch)
 {
-    struct watched *at = find_or_add(watches, path);
-    struct watcher *watcher = find_in(at, table, watch);
+    struct watched_path *at = find_or_add_path(watches, path);
+    struct watcher *watcher = find_watcher(at, table, watch);
 
     if (watcher != NULL) {
         if (watch->session_events && !watcher->watch.session_events) {
@@ -210,7 +210,7 @@ static bool is_one_shot(enum watch_table table)
     return table == WATCH_DATA || table == WATCH_EXISTS || table == WATCH_CHILD;
 }
 
-static void hears(struct round *round, struct watcher *watcher)
+static void add_notification(struct notification_list *round, struct watcher *watcher)
 {
     round->items = mem_grow(round->items, &round->capacity, round->count + 1,
                             sizeof(*round->items));
@@ -221,7 +221,7 @@ static void hears(struct round *round, struct watcher *watcher)
     watcher->refs++;
 }
 
-static bool is_of_event(enum watch_table table, enum corral_event_type type)
+static bool table_matches_event(enum watch_table table, enum corral_event_type type)
 {
     switch (type) {
         case CORRAL_EVENT_CREATED:
@@ -243,17 +243,17 @@ static bool is_of_event(enum watch_table table, enum corral_event_type type)
 /* Adds the recursive watches on the ancestors of path to round. Skips ancestors
  * longer than the longest recursively watched path, to bound the work for a
  * path supplied by the server. */
-static void above_hear(const struct watches *watches, struct slice path,
-                       struct round *round)
+static void add_ancestor_watchers(const struct watches *watches, struct slice path,
+                       struct notification_list *round)
 {
     for (size_t at = 0; at < path.len && at <= watches->recursive_len_max;
          at++) {
-        const struct watched *above;
+        const struct watched_path *above;
 
         if (path.ptr[at] != '/' || path.len == 1) {
             continue;
         }
-        above = find(watches, slice_make(path.ptr, at == 0 ? 1 : at));
+        above = find_watched_path(watches, slice_make(path.ptr, at == 0 ? 1 : at));
         if (above == NULL) {
             continue;
         }
@@ -261,13 +261,13 @@ static void above_hear(const struct watches *watches, struct slice path,
             struct watcher *watcher = LIST_ENTRY(link, struct watcher, link);
 
             if (watcher->table == WATCH_RECURSIVE) {
-                hears(round, watcher);
+                add_notification(round, watcher);
             }
         }
     }
 }
 
-static int by_order(const void *left, const void *right)
+static int compare_by_set_order(const void *left, const void *right)
 {
     const struct notification *a = left, *b = right;
 
@@ -277,7 +277,7 @@ static int by_order(const void *left, const void *right)
 /* Orders notifications so that duplicates are adjacent. One-shot watchers sort
  * first and are thus the ones called, because they cannot be removed during the
  * dispatch. */
-static int by_identity(const void *left, const void *right)
+static int compare_by_watcher(const void *left, const void *right)
 {
     const struct notification *a = left, *b = right;
     uintptr_t fn_a = (uintptr_t)a->watcher->watch.fn;
@@ -297,57 +297,57 @@ static int by_identity(const void *left, const void *right)
     if (a->one_shot != b->one_shot) {
         return a->one_shot ? -1 : 1;
     }
-    return by_order(left, right);
+    return compare_by_set_order(left, right);
 }
 
 /* Marks duplicate notifications, and sorts the notifications in the order in
  * which their watches were set. */
-static void drop_duplicates(struct round *round)
+static void mark_duplicates(struct notification_list *round)
 {
     if (round->count < 2) {
         return;
     }
-    qsort(round->items, round->count, sizeof(*round->items), by_identity);
+    qsort(round->items, round->count, sizeof(*round->items), compare_by_watcher);
     for (size_t i = 1; i < round->count; i++) {
         const struct notification *before = &round->items[i - 1];
-        struct notification *told = &round->items[i];
+        struct notification *notification = &round->items[i];
 
-        told->twice = told->removed == before->removed &&
-                      is_same(&told->watcher->watch, &before->watcher->watch);
+        notification->duplicate = notification->removed == before->removed &&
+                      same_watcher(&notification->watcher->watch, &before->watcher->watch);
     }
-    qsort(round->items, round->count, sizeof(*round->items), by_order);
+    qsort(round->items, round->count, sizeof(*round->items), compare_by_set_order);
 }
 
 void watches_notify(struct watches *watches, struct slice path,
                     const struct corral_event *event)
 {
-    struct watched *at = find(watches, path);
-    struct round round = {.items = NULL};
+    struct watched_path *at = find_watched_path(watches, path);
+    struct notification_list round = {.items = NULL};
 
     if (at != NULL) {
         LIST_EACH (&at->watchers, link, after) {
             struct watcher *watcher = LIST_ENTRY(link, struct watcher, link);
 
-            if (is_of_event(watcher->table, event->type)) {
-                hears(&round, watcher);
+            if (table_matches_event(watcher->table, event->type)) {
+                add_notification(&round, watcher);
             }
         }
     }
     if (watches->recursive_count > 0 &&
-        is_of_event(WATCH_RECURSIVE, event->type)) {
-        above_hear(watches, path, &round);
+        table_matches_event(WATCH_RECURSIVE, event->type)) {
+        add_ancestor_watchers(watches, path, &round);
     }
-    drop_duplicates(&round);
+    mark_duplicates(&round);
     for (size_t i = 0; i < round.count; i++) {
         if (round.items[i].one_shot) {
-            take_off(watches, round.items[i].watcher);
+            unlink_watcher(watches, round.items[i].watcher);
         }
     }
     for (size_t i = 0; i < round.count; i++) {
-        const struct notification *told = &round.items[i];
-        struct watcher *watcher = told->watcher;
+        const struct notification *notification = &round.items[i];
+        struct watcher *watcher = notification->watcher;
 
-        if (!told->twice && (told->one_shot || watcher->at != NULL)) {
+        if (!notification->duplicate && (notification->one_shot || watcher->at != NULL)) {
             watcher->watch.fn(watcher->watch.arg, event);
         }
         unref_watcher(watcher);
@@ -358,28 +358,28 @@ void watches_notify(struct watches *watches, struct slice path,
 void watches_notify_session(struct watches *watches,
                             const struct corral_event *event)
 {
-    struct round round = {.items = NULL};
+    struct notification_list round = {.items = NULL};
 
     if (watches->session_count == 0) {
         return;
     }
     for (struct map_link *entry = map_first(&watches->paths); entry != NULL;
          entry = map_next(&watches->paths, entry)) {
-        struct watched *at = MAP_ENTRY(entry, struct watched, link);
+        struct watched_path *at = MAP_ENTRY(entry, struct watched_path, link);
 
         LIST_EACH (&at->watchers, link, after) {
             struct watcher *watcher = LIST_ENTRY(link, struct watcher, link);
 
             if (watcher->watch.session_events) {
-                hears(&round, watcher);
+                add_notification(&round, watcher);
             }
         }
     }
-    drop_duplicates(&round);
+    mark_duplicates(&round);
     for (size_t i = 0; i < round.count; i++) {
         struct watcher *watcher = round.items[i].watcher;
 
-        if (!round.items[i].twice && watcher->at != NULL) {
+        if (!round.items[i].duplicate && watcher->at != NULL) {
             watcher->watch.fn(watcher->watch.arg, event);
         }
         unref_watcher(watcher);
@@ -387,7 +387,7 @@ void watches_notify_session(struct watches *watches,
     mem_free(round.items);
 }
 
-bool watches_are_of_kind(enum watch_table table, int kind)
+bool watches_table_matches_kind(enum watch_table table, int kind)
 {
     switch (kind) {
         case CORRAL_WATCHES_CHILD:
@@ -408,23 +408,23 @@ bool watches_are_of_kind(enum watch_table table, int kind)
 static bool is_removed_by(const struct watcher *watcher, int kind,
                           const struct corral_watch *watch)
 {
-    return watches_are_of_kind(watcher->table, kind) &&
-           (watch == NULL || is_same(&watcher->watch, watch));
+    return watches_table_matches_kind(watcher->table, kind) &&
+           (watch == NULL || same_watcher(&watcher->watch, watch));
 }
 
 /* Returns true if path has a watch of the given kind that a removal would
  * remove (if taken is true) or would keep (if taken is false). */
-static bool has(const struct watches *watches, struct slice path, int kind,
+static bool has_matching_watch(const struct watches *watches, struct slice path, int kind,
                 const struct corral_watch *watch, bool taken)
 {
-    const struct watched *at = find(watches, path);
+    const struct watched_path *at = find_watched_path(watches, path);
 
     if (at != NULL) {
         LIST_EACH (&at->watchers, link, after) {
             const struct watcher *watcher =
                 LIST_ENTRY(link, struct watcher, link);
 
-            if (watches_are_of_kind(watcher->table, kind) &&
+            if (watches_table_matches_kind(watcher->table, kind) &&
                 is_removed_by(watcher, kind, watch) == taken) {
                 return true;
             }
@@ -436,16 +436,16 @@ static bool has(const struct watches *watches, struct slice path, int kind,
 bool watches_has(const struct watches *watches, struct slice path, int kind,
                  const struct corral_watch *watch)
 {
-    return has(watches, path, kind, watch, true);
+    return has_matching_watch(watches, path, kind, watch, true);
 }
 
-bool watches_would_leave(const struct watches *watches, struct slice path,
+bool watches_others_remain(const struct watches *watches, struct slice path,
                          int kind, const struct corral_watch *watch)
 {
-    return has(watches, path, kind, watch, false);
+    return has_matching_watch(watches, path, kind, watch, false);
 }
 
-static enum corral_event_type removed_event(enum watch_table table)
+static enum corral_event_type removal_event_type(enum watch_table table)
 {
     switch (table) {
         case WATCH_DATA:
@@ -466,8 +466,8 @@ void watches_remove(struct watches *watches, struct slice path, int kind,
                     const struct corral_watch *watch, enum corral_state state,
                     const char *event_path)
 {
-    struct watched *at = find(watches, path);
-    struct round round = {.items = NULL};
+    struct watched_path *at = find_watched_path(watches, path);
+    struct notification_list round = {.items = NULL};
 
     if (at == NULL) {
         return;
@@ -476,15 +476,15 @@ void watches_remove(struct watches *watches, struct slice path, int kind,
         struct watcher *watcher = LIST_ENTRY(link, struct watcher, link);
 
         if (is_removed_by(watcher, kind, watch)) {
-            hears(&round, watcher);
+            add_notification(&round, watcher);
             round.items[round.count - 1].removed =
-                removed_event(watcher->table);
+                removal_event_type(watcher->table);
         }
     }
-    drop_duplicates(&round);
+    mark_duplicates(&round);
     for (size_t i = 0; i < round.count; i++) {
         /* This also frees the path's entry after its last watcher. */
-        take_off(watches, round.items[i].watcher);
+        unlink_watcher(watches, round.items[i].watcher);
     }
     for (size_t i = 0; i < round.count; i++) {
         struct watcher *watcher = round.items[i].watcher;
@@ -493,7 +493,7 @@ void watches_remove(struct watches *watches, struct slice path, int kind,
                                      .path = event_path,
                                      .zxid = -1};
 
-        if (!round.items[i].twice) {
+        if (!round.items[i].duplicate) {
             watcher->watch.fn(watcher->watch.arg, &event);
         }
         unref_watcher(watcher);
@@ -501,7 +501,7 @@ void watches_remove(struct watches *watches, struct slice path, int kind,
     mem_free(round.items);
 }
 
-static void chunk_add(struct chunk *chunk, enum watch_table table,
+static void add_path_to_chunk(struct chunk *chunk, enum watch_table table,
                       struct slice path)
 {
     size_t *count = &chunk->counts[table];
@@ -515,7 +515,7 @@ static void chunk_add(struct chunk *chunk, enum watch_table table,
 
 /* Encodes the chunk as one setWatches frame and resets the chunk. Empty path
  * lists need a non-NULL pointer to be encoded as empty rather than null. */
-static void chunk_write(struct chunk *chunk, int64_t relative_zxid,
+static void encode_set_watches_chunk(struct chunk *chunk, int64_t relative_zxid,
                         struct buf *out)
 {
     static const struct slice none;
@@ -555,7 +555,7 @@ size_t watches_encode_set(const struct watches *watches, int64_t relative_zxid,
 
     for (struct map_link *entry = map_first(&watches->paths); entry != NULL;
          entry = map_next(&watches->paths, entry)) {
-        const struct watched *at = MAP_ENTRY(entry, struct watched, link);
+        const struct watched_path *at = MAP_ENTRY(entry, struct watched_path, link);
         struct slice path = slice_make(at->text, at->len);
         bool tables[WATCH_TABLES] = {false};
 
@@ -567,14 +567,14 @@ size_t watches_encode_set(const struct watches *watches, int64_t relative_zxid,
                 continue;
             }
             if (chunk.bytes > 0 && chunk.bytes + path.len + 4 > bytes_max) {
-                chunk_write(&chunk, relative_zxid, out);
+                encode_set_watches_chunk(&chunk, relative_zxid, out);
                 frames++;
             }
-            chunk_add(&chunk, (enum watch_table)i, path);
+            add_path_to_chunk(&chunk, (enum watch_table)i, path);
         }
     }
     if (chunk.bytes > 0) {
-        chunk_write(&chunk, relative_zxid, out);
+        encode_set_watches_chunk(&chunk, relative_zxid, out);
         frames++;
     }
     for (int i = 0; i < WATCH_TABLES; i++) {

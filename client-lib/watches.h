@@ -50,14 +50,14 @@ void watches_notify_session(struct watches *watches,
 
 /* Returns true if a removeWatches request for kind (an enum corral_watch_kind
  * without the LOCAL flag) applies to the watches in table. */
-bool watches_are_of_kind(enum watch_table table, int kind);
+bool watches_table_matches_kind(enum watch_table table, int kind);
 /* Returns true if path has a matching watch. kind is an enum corral_watch_kind
  * without the LOCAL flag. A NULL watch matches any watcher. */
 bool watches_has(const struct watches *watches, struct slice path, int kind,
                  const struct corral_watch *watch);
 /* Returns true if other watches of the same kind would remain on path after
  * this removal, in which case the server-side watch must be kept. */
-bool watches_would_leave(const struct watches *watches, struct slice path,
+bool watches_others_remain(const struct watches *watches, struct slice path,
                          int kind, const struct corral_watch *watch);
 /* Removes and releases the matching watches. Each watcher receives one
  * *_WATCH_REMOVED event per watch type, with event_path as its path. */

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static int run(struct corral *client, const char *path, int count)
+static int enter_and_leave(struct corral *client, const char *path, int count)
 {
     struct corral_double_barrier *barrier;
     int code = corral_double_barrier_create(client, path, count, &barrier);
@@ -41,7 +41,7 @@ int main(int argc, char **argv)
     setvbuf(stdout, NULL, _IOLBF, 0);
     int code = corral_connect(argv[1], 10000, &client);
     if (code == CORRAL_OK) {
-        code = run(client, argv[2], count);
+        code = enter_and_leave(client, argv[2], count);
         corral_close(client);
     }
     if (code)

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <time.h>
 
-static const char *const words[] = {
+static const char *const change_names[] = {
     [CORRAL_CACHE_ADDED] = "added",
     [CORRAL_CACHE_CHANGED] = "changed",
     [CORRAL_CACHE_REMOVED] = "removed",
@@ -23,15 +23,15 @@ static const char *const words[] = {
     [CORRAL_CACHE_STALE] = "no connection: what is in memory may be old",
 };
 
-static void changed(void *arg, enum corral_cache_change change,
+static void on_cache_change(void *arg, enum corral_cache_change change,
                     const char *path, const void *data, size_t len,
                     const struct corral_stat *stat)
 {
     (void)arg, (void)data, (void)len, (void)stat;
-    printf("%s%s%s\n", words[change], path ? ": " : "", path ? path : "");
+    printf("%s%s%s\n", change_names[change], path ? ": " : "", path ? path : "");
 }
 
-static int is_on(const struct corral_cache *cache, const char *path)
+static int flag_is_on(const struct corral_cache *cache, const char *path)
 {
     struct corral_result *result = NULL;
     int on = corral_cache_get(cache, path, &result) == CORRAL_OK &&
@@ -42,13 +42,13 @@ static int is_on(const struct corral_cache *cache, const char *path)
 
 /* Checks the flag every 10 ms and prints each change, until a signal
  * arrives. */
-static void work(const struct corral_cache *cache, const char *path,
+static void poll_flag(const struct corral_cache *cache, const char *path,
                  const sigset_t *signals)
 {
     const struct timespec piece = {.tv_nsec = 10000000};
     int before = -1;
     while (sigtimedwait(signals, NULL, &piece) < 0) {
-        int on = is_on(cache, path);
+        int on = flag_is_on(cache, path);
         if (on != before)
             printf("from now on with %s %s\n", path, on ? "on" : "off");
         before = on;
@@ -77,11 +77,11 @@ int main(int argc, char **argv)
         fprintf(stderr, "%s: %s\n", argv[1], corral_code_text(code));
         return 1;
     }
-    code = corral_cache_create(client, argv[2], changed, NULL, &cache);
+    code = corral_cache_create(client, argv[2], on_cache_change, NULL, &cache);
     if (code == CORRAL_OK)
         code = corral_cache_wait(cache, 30000);
     if (code == CORRAL_OK)
-        work(cache, path, &signals);
+        poll_flag(cache, path, &signals);
     else
         fprintf(stderr, "%s: %s\n", argv[2], corral_code_text(code));
     corral_cache_destroy(cache);

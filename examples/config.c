@@ -17,39 +17,39 @@
 static struct corral *client;
 static const char *path;
 
-static void read_it(void);
+static void read_config(void);
 
-static void changed(void *arg, const struct corral_event *event)
+static void on_config_changed(void *arg, const struct corral_event *event)
 {
     (void)arg, (void)event;
-    read_it();
+    read_config();
 }
-static const struct corral_watch watch = {.fn = changed};
+static const struct corral_watch watch = {.fn = on_config_changed};
 
 /* Handles a failed read. After a connection loss, retries the read, which waits
  * for the next connection. Exits on any permanent error. */
-static void failed(int code)
+static void handle_read_error(int code)
 {
     if (code == CORRAL_CONNECTION_LOSS) {
-        read_it();
+        read_config();
     } else if (code != CORRAL_CLOSING) {
         fprintf(stderr, "%s: %s\n", path, corral_code_text(code));
         kill(getpid(), SIGTERM); /* wake main(), which then exits */
     }
 }
 
-static void looked(void *arg, const struct corral_result *result)
+static void on_exists(void *arg, const struct corral_result *result)
 {
     (void)arg;
     if (result->code == CORRAL_NO_NODE)
         printf("nothing there yet\n"); /* the watch is still set */
     else if (result->code == CORRAL_OK)
-        read_it(); /* the znode was created in the meantime */
+        read_config(); /* the znode was created in the meantime */
     else
-        failed(result->code);
+        handle_read_error(result->code);
 }
 
-static void got(void *arg, const struct corral_result *result)
+static void on_data(void *arg, const struct corral_result *result)
 {
     int code = result->code;
     (void)arg;
@@ -58,16 +58,16 @@ static void got(void *arg, const struct corral_result *result)
                (int)result->data_len,
                result->data ? (const char *)result->data : "");
     else if (code == CORRAL_NO_NODE)
-        code = corral_exists(client, path, &watch, looked, NULL);
+        code = corral_exists(client, path, &watch, on_exists, NULL);
     if (code)
-        failed(code);
+        handle_read_error(code);
 }
 
-static void read_it(void)
+static void read_config(void)
 {
-    int code = corral_get(client, path, &watch, got, NULL);
+    int code = corral_get(client, path, &watch, on_data, NULL);
     if (code)
-        failed(code);
+        handle_read_error(code);
 }
 
 int main(int argc, char **argv)
@@ -87,7 +87,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "%s: %s\n", hosts, corral_code_text(code));
         return 1;
     }
-    read_it();
+    read_config();
     sigwait(&signals, &number);
     corral_close(client);
     return 0;

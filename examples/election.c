@@ -13,14 +13,14 @@
 #include <string.h>
 #include <unistd.h>
 
-static struct corral_claim *place; /* shared by main() and the callbacks */
+static struct corral_claim *candidate; /* shared by main() and the callbacks */
 
 static void campaign(void);
 
 /* Handles the result of a campaign. Campaigns again if the position in the wait
  * queue was lost. Exits on a permanent error, such as an expired session or
  * missing permissions. */
-static void elected(void *arg, int code)
+static void on_campaign_result(void *arg, int code)
 {
     (void)arg;
     if (code == CORRAL_OK) {
@@ -36,7 +36,7 @@ static void elected(void *arg, int code)
 /* Handles the loss of leadership. A real leader must stop its work immediately,
  * because the servers may expire its session and let another process lead after
  * only one more third of the session timeout. */
-static void changed(void *arg, int code)
+static void on_leadership_change(void *arg, int code)
 {
     (void)arg;
     if (code != CORRAL_LOST)
@@ -47,9 +47,9 @@ static void changed(void *arg, int code)
 
 static void campaign(void)
 {
-    int code = corral_claim_acquire(place, -1, elected, NULL);
+    int code = corral_claim_acquire(candidate, -1, on_campaign_result, NULL);
     if (code)
-        elected(NULL, code);
+        on_campaign_result(NULL, code);
 }
 
 int main(int argc, char **argv)
@@ -70,15 +70,15 @@ int main(int argc, char **argv)
     struct corral_claim_options options = {.kind = CORRAL_LEADER,
                                            .data = argv[3],
                                            .data_len = strlen(argv[3]),
-                                           .changed = changed};
+                                           .changed = on_leadership_change};
     int code = corral_connect(argv[1], 10000, &client);
     if (code == CORRAL_OK) {
-        code = corral_claim_create(client, argv[2], &options, &place);
+        code = corral_claim_create(client, argv[2], &options, &candidate);
         if (code == CORRAL_OK) {
             campaign();
             sigwait(&signals, &number);
             /* Resign, so that the next candidate takes over immediately. */
-            corral_claim_destroy(place);
+            corral_claim_destroy(candidate);
         }
         corral_close(client);
     }

@@ -17,7 +17,7 @@
  * fencing token with every write to its data store. If the store rejects tokens
  * smaller than the largest that it has seen, the data is safe even if a former
  * holder was paused in the middle of a step. */
-static int work(const struct corral_claim *lock, int steps)
+static int do_locked_work(const struct corral_claim *lock, int steps)
 {
     for (int step = 1; step <= steps; step++) {
         if (!corral_claim_held(lock)) { /* a cheap, local check */
@@ -32,20 +32,20 @@ static int work(const struct corral_claim *lock, int steps)
 }
 
 /* Runs on the client's thread as soon as the lock is lost or revoked. It only
- * prints a message, because work() checks the lock before each step. */
-static void changed(void *arg, int code)
+ * prints a message, because do_locked_work() checks the lock before each step. */
+static void on_lock_change(void *arg, int code)
 {
     (void)arg;
     fprintf(stderr, "the lock: %s\n", corral_code_text(code));
 }
 
-static int run(struct corral *client, const char *path, int steps)
+static int run_with_lock(struct corral *client, const char *path, int steps)
 {
     struct corral_claim_options options = {
         .kind = CORRAL_LOCK,
         .data = "examples/lock", /* shown to operators by `corral line` */
         .data_len = strlen("examples/lock"),
-        .changed = changed,
+        .changed = on_lock_change,
     };
     struct corral_claim *lock;
     int code = corral_claim_create(client, path, &options, &lock);
@@ -54,7 +54,7 @@ static int run(struct corral *client, const char *path, int steps)
     code = corral_claim_acquire_wait(lock, 60000);
     if (code == CORRAL_OK) {
         printf("held\n");
-        code = work(lock, steps);
+        code = do_locked_work(lock, steps);
     }
     if (code == CORRAL_OK)
         code = corral_claim_release_wait(lock);
@@ -72,7 +72,7 @@ int main(int argc, char **argv)
     setvbuf(stdout, NULL, _IOLBF, 0);
     int code = corral_connect(hosts, 10000, &client);
     if (code == CORRAL_OK) {
-        code = run(client, path, argc > 3 ? atoi(argv[3]) : 4);
+        code = run_with_lock(client, path, argc > 3 ? atoi(argv[3]) : 4);
         corral_close(client);
     }
     if (code)

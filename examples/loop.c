@@ -20,20 +20,20 @@ struct program {
     int rounds;
 };
 
-static void closed(void *arg)
+static void on_closed(void *arg)
 {
     event_base_loopbreak(((struct program *)arg)->base);
 }
 
-/* Starts closing the client. The event loop must keep running until closed() is
+/* Starts closing the client. The event loop must keep running until on_closed() is
  * called. */
-static void finish(struct program *p)
+static void close_client(struct program *p)
 {
     event_del(p->timer);
-    corral_close_notify(p->client, closed, p);
+    corral_close_notify(p->client, on_closed, p);
 }
 
-static void done(void *arg, const struct corral_result *result)
+static void on_write_done(void *arg, const struct corral_result *result)
 {
     struct program *p = arg;
     if (result->code == CORRAL_CLOSING)
@@ -45,15 +45,15 @@ static void done(void *arg, const struct corral_result *result)
     else
         printf("added\n");
     if (++p->rounds == 4)
-        finish(p);
+        close_client(p);
 }
 
-static void got(void *arg, const struct corral_result *result)
+static void on_read_done(void *arg, const struct corral_result *result)
 {
     struct program *p = arg;
     char text[24];
     if (result->code && result->code != CORRAL_NO_NODE) {
-        done(p, result);
+        on_write_done(p, result);
         return;
     }
     snprintf(text, sizeof(text), "%.*s", (int)result->data_len,
@@ -62,21 +62,21 @@ static void got(void *arg, const struct corral_result *result)
     int len = snprintf(text, sizeof(text), "%lld", value + 1);
     if (result->code == CORRAL_OK)
         corral_set(p->client, p->path, text, (size_t)len, result->stat->version,
-                   done, p);
+                   on_write_done, p);
     else
-        corral_create(p->client, p->path, text, (size_t)len, NULL, done, p);
+        corral_create(p->client, p->path, text, (size_t)len, NULL, on_write_done, p);
 }
 
-static void tick(evutil_socket_t fd, short what, void *arg)
+static void on_timer(evutil_socket_t fd, short what, void *arg)
 {
     struct program *p = arg;
     (void)fd, (void)what;
-    int code = corral_get(p->client, p->path, NULL, got, p);
+    int code = corral_get(p->client, p->path, NULL, on_read_done, p);
     /* The session is over. A call that fails immediately never invokes its
      * callback, so shut down here. */
     if (code) {
         fprintf(stderr, "%s: %s\n", p->path, corral_code_text(code));
-        finish(p);
+        close_client(p);
     }
 }
 
@@ -92,7 +92,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "%s: %s\n", options.hosts, corral_code_text(code));
         return 1;
     }
-    p.timer = event_new(p.base, -1, EV_PERSIST, tick, &p);
+    p.timer = event_new(p.base, -1, EV_PERSIST, on_timer, &p);
     event_add(p.timer, &(struct timeval){.tv_usec = 500000});
     event_base_dispatch(p.base);
     event_free(p.timer);

@@ -14,7 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-static void seen(void *arg, enum corral_member_change change, const char *name,
+static void on_group_change(void *arg, enum corral_member_change change, const char *name,
                  const void *data, size_t len)
 {
     static const char *const words[] = {"joined", "left", "changed", "all"};
@@ -28,32 +28,32 @@ static void seen(void *arg, enum corral_member_change change, const char *name,
 
 /* Prints changes to this process's own membership. CORRAL_LOST needs no action,
  * because the library rejoins automatically while the session is alive. */
-static void changed(void *arg, int code)
+static void on_membership_change(void *arg, int code)
 {
     (void)arg;
     printf("we are %s\n", code == CORRAL_OK ? "in" : corral_code_text(code));
 }
 
 /* The list of members is no longer updated, so the program exits. */
-static void failed(void *arg, int code)
+static void on_watch_failed(void *arg, int code)
 {
     (void)arg;
     fprintf(stderr, "cannot watch the group: %s\n", corral_code_text(code));
     kill(getpid(), SIGTERM);
 }
 
-static int run(struct corral *client, char **argv, const sigset_t *signals)
+static int join_and_watch(struct corral *client, char **argv, const sigset_t *signals)
 {
     struct corral_group *group = NULL;
     struct corral_member *member = NULL;
     int number;
     int code = corral_member_join(client, argv[2], argv[3], argv[4],
-                                  strlen(argv[4]), changed, NULL, &member);
+                                  strlen(argv[4]), on_membership_change, NULL, &member);
     if (code == CORRAL_OK)
         code = corral_member_wait(member, 30000);
     if (code == CORRAL_OK)
         code =
-            corral_group_subscribe(client, argv[2], seen, failed, NULL, &group);
+            corral_group_subscribe(client, argv[2], on_group_change, on_watch_failed, NULL, &group);
     if (code == CORRAL_OK)
         sigwait(signals, &number);
     corral_group_destroy(group);
@@ -63,7 +63,7 @@ static int run(struct corral *client, char **argv, const sigset_t *signals)
 
 /* Exits when the session expires. An expired session cannot be resumed, so this
  * program relies on its supervisor to restart it. */
-static void state(void *arg, const struct corral_event *event)
+static void on_session_event(void *arg, const struct corral_event *event)
 {
     (void)arg;
     fprintf(stderr, "session: %s\n", corral_state_text(event->state));
@@ -85,12 +85,12 @@ int main(int argc, char **argv)
     sigaddset(&signals, SIGTERM);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
-    struct corral_options options = {.hosts = argv[1], .listener = state};
+    struct corral_options options = {.hosts = argv[1], .listener = on_session_event};
     int code = corral_open(&options, &client);
     if (code == CORRAL_OK) {
         code = corral_connect_wait(client, 10000);
         if (code == CORRAL_OK)
-            code = run(client, argv, &signals);
+            code = join_and_watch(client, argv, &signals);
         corral_close(client);
     }
     if (code)

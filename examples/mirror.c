@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-static void changed(void *arg, enum corral_cache_change change,
+static void on_cache_change(void *arg, enum corral_cache_change change,
                     const char *path, const void *data, size_t len,
                     const struct corral_stat *stat)
 {
@@ -58,9 +58,9 @@ int main(int argc, char **argv)
         cache = NULL;
         code = corral_open(&options, &client);
         if (code == CORRAL_OK && old == NULL)
-            code = corral_cache_create(client, argv[2], changed, NULL, &cache);
+            code = corral_cache_create(client, argv[2], on_cache_change, NULL, &cache);
         else if (code == CORRAL_OK)
-            code = corral_cache_create_from(client, old, changed, NULL, &cache);
+            code = corral_cache_create_from(client, old, on_cache_change, NULL, &cache);
         if (code != CORRAL_OK)
             fprintf(stderr, "%s: %s\n", corral_code_text(code),
                     corral_reason());

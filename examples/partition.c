@@ -18,7 +18,7 @@ enum { SHARES = 8 };
 /* True for each partition that this process has been asked to release. */
 static atomic_bool asked[SHARES];
 
-static void changed(void *arg, enum corral_share_change change, int share)
+static void on_partition_change(void *arg, enum corral_share_change change, int share)
 {
     static const char *const words[] = {"ours", "asked for", "lost"};
     (void)arg;
@@ -28,7 +28,7 @@ static void changed(void *arg, enum corral_share_change change, int share)
 
 /* Exits after a permanent error, such as an expired session. A supervisor is
  * expected to restart the program. */
-static void ended(void *arg, int code)
+static void on_membership_ended(void *arg, int code)
 {
     (void)arg;
     fprintf(stderr, "%s\n", corral_code_text(code));
@@ -38,7 +38,7 @@ static void ended(void *arg, int code)
 /* Performs one unit of work on each held partition in turn, until a signal
  * arrives. Partitions are released only between units of work, and ownership is
  * checked before each unit. */
-static void work(struct corral_partition *partition, const sigset_t *signals)
+static void process_partitions(struct corral_partition *partition, const sigset_t *signals)
 {
     const struct timespec pause = {.tv_nsec = 200000000};
     do {
@@ -55,7 +55,7 @@ static void work(struct corral_partition *partition, const sigset_t *signals)
 int main(int argc, char **argv)
 {
     struct corral_partition_options options = {
-        .count = SHARES, .changed = changed, .ended = ended};
+        .count = SHARES, .changed = on_partition_change, .ended = on_membership_ended};
     struct corral_partition *partition;
     struct corral *client;
     sigset_t signals;
@@ -73,7 +73,7 @@ int main(int argc, char **argv)
     if (code == CORRAL_OK) {
         code = corral_partition_join(client, argv[2], &options, &partition);
         if (code == CORRAL_OK) {
-            work(partition, &signals);
+            process_partitions(partition, &signals);
             corral_partition_leave(partition);
         }
         corral_close(client);

@@ -24,7 +24,7 @@ static int put_all(struct corral_queue *queue, char **texts, int count)
 }
 
 /* Processes items until the queue has been empty for two seconds. */
-static int work(struct corral_queue *queue)
+static int consume_items(struct corral_queue *queue)
 {
     for (;;) {
         struct corral_item *item;
@@ -65,7 +65,7 @@ int main(int argc, char **argv)
             if (strcmp(argv[3], "put") == 0)
                 code = put_all(queue, argv + 4, argc - 4);
             else
-                code = work(queue);
+                code = consume_items(queue);
             corral_queue_destroy(queue);
         }
         corral_close(client);

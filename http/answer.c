@@ -109,12 +109,12 @@ static void append_challenge(const struct http_request *request,
                              struct buf *out)
 {
     buf_printf(out, "WWW-Authenticate: %s realm=\"Corral\"\r\n",
-               http_header(request, GUARD_HEADER) == NULL ? "Basic" : "Corral");
+               http_header(request, CSRF_TOKEN_HEADER) == NULL ? "Basic" : "Corral");
 }
 
 /* Writes the status line and the headers. length is the size of the body, or -1
  * for a streamed body. */
-static void begin(struct http_request *request, int status, const char *type,
+static void write_response_head(struct http_request *request, int status, const char *type,
                   int64_t length)
 {
     struct http_conn *conn = request->conn;
@@ -162,7 +162,7 @@ static void begin(struct http_request *request, int status, const char *type,
     buf_finish(&out);
 }
 
-static void finish(struct http_request *request)
+static void finish_response(struct http_request *request)
 {
     struct http_conn *conn = request->conn;
 
@@ -176,11 +176,11 @@ static void finish(struct http_request *request)
 void http_answer(struct http_request *request, int status, const char *type,
                  struct slice body)
 {
-    begin(request, status, type, (int64_t)body.len);
+    write_response_head(request, status, type, (int64_t)body.len);
     if (request->conn != NULL && !request->bodyless && body.len > 0) {
         http_conn_append(request->conn, body);
     }
-    finish(request);
+    finish_response(request);
 }
 
 void http_error(struct http_request *request, int status, const char *name,
@@ -214,9 +214,9 @@ void http_refuse_method(struct http_request *request, const char *allowed,
     }
 }
 
-void http_begin(struct http_request *request, int status, const char *type)
+void http_begin_stream(struct http_request *request, int status, const char *type)
 {
-    begin(request, status, type, -1);
+    write_response_head(request, status, type, -1);
 }
 
 void http_write(struct http_request *request, struct slice piece)
@@ -229,7 +229,7 @@ void http_write(struct http_request *request, struct slice piece)
         return;
     }
     if (request->drained == NULL &&
-        http_waiting(request) > 10 * HTTP_WAITING_MAX) {
+        http_unsent_bytes(request) > 10 * HTTP_UNSENT_MAX) {
         conn->failed = true;
         http_conn_wake(conn);
         return;
@@ -244,11 +244,11 @@ void http_write(struct http_request *request, struct slice piece)
     }
 }
 
-void http_end(struct http_request *request)
+void http_end_stream(struct http_request *request)
 {
     CHECK(request->begun);
     if (request->conn != NULL && request->chunked && !request->bodyless) {
         http_conn_append(request->conn, SLICE_LITERAL("0\r\n\r\n"));
     }
-    finish(request);
+    finish_response(request);
 }

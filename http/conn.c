@@ -17,9 +17,9 @@ enum {
     TLS_HANDSHAKE = 0x16, /* the first byte of a TLS connection */
 };
 
-static void watch(struct http_conn *conn);
+static void update_socket_events(struct http_conn *conn);
 
-static void address_text(const struct sockaddr_storage *address,
+static void format_ip_address(const struct sockaddr_storage *address,
                          char text[ADDRESS_TEXT_MAX])
 {
     const struct sockaddr_in *four = (const void *)address;
@@ -48,12 +48,12 @@ void http_conn_create(struct http *http, int fd,
     conn->http = http;
     conn->stream.fd = fd;
     conn->address = *address;
-    address_text(address, conn->client);
+    format_ip_address(address, conn->client);
     conn->undecided = http->settings.speaks != HTTP_PLAIN;
     conn->since_ms = clock_monotonic_ms();
     list_push_back(&http->conns, &conn->link);
     http->conns_count++;
-    watch(conn);
+    update_socket_events(conn);
 }
 
 void http_conn_destroy(struct http_conn *conn)
@@ -73,7 +73,7 @@ void http_conn_destroy(struct http_conn *conn)
     mem_free(conn);
     if (request != NULL) {
         request->conn = NULL;
-        http_request_leave(request);
+        http_request_disconnected(request);
     }
 }
 
@@ -82,7 +82,7 @@ static bool has_unsent(const struct http_conn *conn)
     return conn->out.len > conn->out_at || stream_has_output(&conn->stream);
 }
 
-void http_conn_check_time(struct http_conn *conn, int64_t now_ms)
+void http_conn_check_timeout(struct http_conn *conn, int64_t now_ms)
 {
     int64_t limit = 0;
 
@@ -124,13 +124,13 @@ void http_conn_append(struct http_conn *conn, struct slice bytes)
         conn->since_ms = clock_monotonic_ms();
     }
     buf_append(&conn->out, bytes);
-    http_memory_of_conn(conn);
+    http_account_conn_memory(conn);
     http_conn_wake(conn);
 }
 
 /* Peeks at the first byte to detect whether the client uses TLS, and starts TLS
  * if it does. */
-static void decide(struct http_conn *conn)
+static void detect_tls(struct http_conn *conn)
 {
     struct http *http = conn->http;
     uint8_t first;
@@ -150,13 +150,13 @@ static void decide(struct http_conn *conn)
     }
 }
 
-static void receive(struct http_conn *conn)
+static void read_input(struct http_conn *conn)
 {
     size_t room = IN_MAX - conn->in.len, before = conn->in.len;
     ssize_t got;
 
     if (conn->undecided) {
-        decide(conn);
+        detect_tls(conn);
     }
     if (room == 0 || conn->undecided || conn->failed) {
         return;
@@ -172,7 +172,7 @@ static void receive(struct http_conn *conn)
     }
 }
 
-void http_accept_more(struct http *http)
+void http_resume_accepting(struct http *http)
 {
     if (!http->stopping) {
         (void)event_add(http->accept, NULL);
@@ -187,7 +187,7 @@ static void drop_input(struct http_conn *conn, size_t count)
 
 /* Stores the ID from the client's certificate, if there is one. Request data
  * has already been received, so the TLS handshake is complete. */
-static void identify(struct http_conn *conn)
+static void store_certificate_id(struct http_conn *conn)
 {
     if (conn->stream.tls != NULL && conn->id.len == 0 &&
         tls_peer_id(conn->stream.tls, conn->http->settings.ids, &conn->id)) {
@@ -197,7 +197,7 @@ static void identify(struct http_conn *conn)
 
 /* Sends an error response and closes the connection, without reading the rest
  * of the request. */
-static void refuse(struct http_conn *conn, int status, const char *why)
+static void reject_request(struct http_conn *conn, int status, const char *why)
 {
     conn->closing = true;
     conn->state = CONN_ANSWER;
@@ -206,7 +206,7 @@ static void refuse(struct http_conn *conn, int status, const char *why)
 
 /* Parses the request line and headers from the input buffer. Returns false if
  * they are incomplete or the request was rejected. */
-static bool take_head(struct http_conn *conn)
+static bool parse_request_head(struct http_conn *conn)
 {
     size_t len = http_head_length(buf_bytes(&conn->in));
     const char *why = "the URL and headers exceed 16 KiB: split the request";
@@ -216,7 +216,7 @@ static bool take_head(struct http_conn *conn)
     if (len == 0 && conn->in.len <= HTTP_HEAD_MAX) {
         return false;
     }
-    identify(conn);
+    store_certificate_id(conn);
     request = http_request_create(conn);
     if (len > 0 && len <= HTTP_HEAD_MAX) {
         status =
@@ -224,7 +224,7 @@ static bool take_head(struct http_conn *conn)
         drop_input(conn, len);
     }
     if (status != 0) {
-        refuse(conn, status, why);
+        reject_request(conn, status, why);
         return false;
     }
     conn->closing = !request->head.keep_alive;
@@ -238,19 +238,19 @@ static bool take_head(struct http_conn *conn)
 
 /* Moves input into the request body. Returns true if the request is complete
  * and has been dispatched. */
-static bool take_body(struct http_conn *conn)
+static bool read_request_body(struct http_conn *conn)
 {
     struct http_request *request = conn->request;
     const char *why = "the body's chunks do not parse";
-    ssize_t used = http_request_take_body(request, buf_bytes(&conn->in));
+    ssize_t used = http_request_append_body(request, buf_bytes(&conn->in));
     int status = used < 0 ? 400 : 0;
 
     if (status == 0) {
         drop_input(conn, (size_t)used);
-        status = http_request_reserve(request, request->body.len, &why);
+        status = http_request_reserve_body(request, request->body.len, &why);
     }
     if (status != 0) {
-        refuse(conn, status, why);
+        reject_request(conn, status, why);
         return false;
     }
     if (!http_request_is_complete(request)) {
@@ -264,7 +264,7 @@ static bool take_body(struct http_conn *conn)
 
 /* Removes sent bytes from the output buffer, and frees a large buffer once it
  * is empty. */
-static void drop_output(struct http_conn *conn)
+static void compact_output(struct http_conn *conn)
 {
     struct buf *out = &conn->out;
 
@@ -302,7 +302,7 @@ static bool send_output(struct http_conn *conn)
         errno != EAGAIN && errno != EINTR) {
         conn->failed = true;
     }
-    drop_output(conn);
+    compact_output(conn);
     if (conn->failed || has_unsent(conn)) {
         return false;
     }
@@ -316,7 +316,7 @@ static bool send_output(struct http_conn *conn)
 /* Shuts down the sending side and waits for the client to close first. Closing
  * a socket that has unread input resets the connection, and the client could
  * lose the response. */
-static void linger(struct http_conn *conn)
+static void start_lingering_close(struct http_conn *conn)
 {
     tls_stream_destroy(conn->stream.tls);
     conn->stream.tls = NULL;
@@ -326,23 +326,23 @@ static void linger(struct http_conn *conn)
 }
 
 /* Runs the state machine until the connection would block. */
-static void advance(struct http_conn *conn)
+static void run_state_machine(struct http_conn *conn)
 {
     bool more = true;
 
     conn->advancing = true;
     while (more && !conn->failed) {
-        more = (conn->state == CONN_HEAD && take_head(conn)) ||
-               (conn->state == CONN_BODY && take_body(conn));
+        more = (conn->state == CONN_HEAD && parse_request_head(conn)) ||
+               (conn->state == CONN_BODY && read_request_body(conn));
         if (send_output(conn) && conn->state == CONN_SENT) {
             if (conn->closing) {
-                linger(conn);
+                start_lingering_close(conn);
             } else {
                 conn->state = CONN_HEAD;
                 conn->since_ms = clock_monotonic_ms();
                 /* The connection is now idle, so the listener can evict it to
                  * accept a new one. */
-                http_accept_more(conn->http);
+                http_resume_accepting(conn->http);
                 more = true;
             }
         }
@@ -356,7 +356,7 @@ static void advance(struct http_conn *conn)
      * unnoticed. */
     if (conn->ended && conn->state != CONN_SENT &&
         (conn->state != CONN_ANSWER || conn->request->begun ||
-         conn->request->lasts)) {
+         conn->request->long_lived)) {
         conn->failed = true;
     }
     conn->advancing = false;
@@ -369,9 +369,9 @@ static void on_ready(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     do {
         if ((what & EV_READ) != 0) {
-            receive(conn);
+            read_input(conn);
         }
-        advance(conn);
+        run_state_machine(conn);
         /* Repeat while the TLS layer has buffered input, because the socket
          * will not become readable for it. */
     } while (!conn->failed && stream_has_input(&conn->stream) &&
@@ -379,27 +379,27 @@ static void on_ready(evutil_socket_t fd, short what, void *arg)
     if (conn->in.len == 0) {
         buf_finish(&conn->in);
     }
-    http_memory_of_conn(conn);
+    http_account_conn_memory(conn);
     if (conn->failed) {
         http_conn_destroy(conn);
     } else {
-        watch(conn);
+        update_socket_events(conn);
     }
 }
 
-static void watch(struct http_conn *conn)
+static void update_socket_events(struct http_conn *conn)
 {
     short events =
         (short)((!conn->ended && conn->in.len < IN_MAX ? EV_READ : 0) |
                 (has_unsent(conn) ? EV_WRITE : 0));
     int priority =
-        conn->request != NULL && conn->request->asked ? HTTP_LATER : HTTP_SOON;
+        conn->request != NULL && conn->request->in_handler ? HTTP_PRIORITY_LOW : HTTP_PRIORITY_HIGH;
 
     if (conn->event == NULL) {
         conn->event = event_new(conn->http->base, conn->stream.fd, EV_PERSIST,
                                 on_ready, conn);
         CHECK(conn->event != NULL &&
-              event_priority_set(conn->event, HTTP_SOON) == 0);
+              event_priority_set(conn->event, HTTP_PRIORITY_HIGH) == 0);
     }
     if (events == conn->events && priority == conn->priority) {
         return;

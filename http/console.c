@@ -49,7 +49,7 @@ static void on_request(void *arg, struct http_request *request)
     }
 }
 
-void console_route(struct http *http)
+void console_add_route(struct http *http)
 {
     http_route(http, "/", 0, on_request, NULL);
 }

@@ -18,6 +18,6 @@ struct console_file {
 extern const struct console_file console_files[];
 
 /* Registers the console at "/". Must be called before http_start(). */
-void console_route(struct http *http);
+void console_add_route(struct http *http);
 
 #endif

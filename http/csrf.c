@@ -14,10 +14,10 @@
 
 #define PERIOD_MS ((int64_t)12 * 3600 * 1000)
 
-void guard_make_token(char token[GUARD_TOKEN_SIZE])
+void csrf_make_token(char token[CSRF_TOKEN_SIZE])
 {
     static const char digits[] = "0123456789abcdef";
-    uint8_t bytes[GUARD_TOKEN_SIZE / 2];
+    uint8_t bytes[CSRF_TOKEN_SIZE / 2];
 
     CHECK(getrandom(bytes, sizeof(bytes), 0) == (ssize_t)sizeof(bytes));
     for (size_t i = 0; i < sizeof(bytes); i++) {
@@ -27,35 +27,35 @@ void guard_make_token(char token[GUARD_TOKEN_SIZE])
     token[2 * sizeof(bytes)] = '\0';
 }
 
-void guard_init(struct guard *guard, const char *names, int64_t now_ms)
+void csrf_init(struct csrf *csrf, const char *names, int64_t now_ms)
 {
-    memset(guard, 0, sizeof(*guard));
-    guard->names = names == NULL ? NULL : mem_copy_text(names);
-    if (gethostname(guard->machine, sizeof(guard->machine) - 1) != 0) {
-        guard->machine[0] = '\0';
+    memset(csrf, 0, sizeof(*csrf));
+    csrf->names = names == NULL ? NULL : mem_copy_text(names);
+    if (gethostname(csrf->machine, sizeof(csrf->machine) - 1) != 0) {
+        csrf->machine[0] = '\0';
     }
-    guard_make_token(guard->token);
-    guard_make_token(guard->old_token);
-    guard->renewed_ms = now_ms;
+    csrf_make_token(csrf->token);
+    csrf_make_token(csrf->old_token);
+    csrf->renewed_ms = now_ms;
 }
 
-void guard_finish(struct guard *guard)
+void csrf_finish(struct csrf *csrf)
 {
-    mem_free(guard->names);
-    guard->names = NULL;
+    mem_free(csrf->names);
+    csrf->names = NULL;
 }
 
-void guard_tick(struct guard *guard, int64_t now_ms)
+void csrf_rotate_token_if_due(struct csrf *csrf, int64_t now_ms)
 {
-    if (now_ms - guard->renewed_ms >= PERIOD_MS) {
-        memcpy(guard->old_token, guard->token, sizeof(guard->token));
-        guard_make_token(guard->token);
-        guard->renewed_ms = now_ms;
+    if (now_ms - csrf->renewed_ms >= PERIOD_MS) {
+        memcpy(csrf->old_token, csrf->token, sizeof(csrf->token));
+        csrf_make_token(csrf->token);
+        csrf->renewed_ms = now_ms;
     }
 }
 
 /* Copies the host part of "name:port" or "[address]:port" into name. */
-static void cut_port(const char *host, char *name, size_t size)
+static void strip_port(const char *host, char *name, size_t size)
 {
     size_t len = *host == '[' ? strcspn(++host, "]") : strcspn(host, ":");
 
@@ -64,7 +64,7 @@ static void cut_port(const char *host, char *name, size_t size)
     name[len] = '\0';
 }
 
-bool guard_host(const struct guard *guard, const char *host)
+bool csrf_host_is_allowed(const struct csrf *csrf, const char *host)
 {
     char name[256];
     uint8_t address[sizeof(struct in6_addr)];
@@ -74,15 +74,15 @@ bool guard_host(const struct guard *guard, const char *host)
     if (host == NULL) {
         return true;
     }
-    cut_port(host, name, sizeof(name));
+    strip_port(host, name, sizeof(name));
     /* IP addresses cannot be rebound, and an attacker cannot publish a DNS name
      * that has no dot, so both are always safe. */
     return strchr(name, '.') == NULL ||
            inet_pton(AF_INET, name, address) == 1 ||
            inet_pton(AF_INET6, name, address) == 1 ||
-           strcasecmp(name, guard->machine) == 0 ||
-           text_has_token(guard->names, "*") ||
-           text_has_token(guard->names, name);
+           strcasecmp(name, csrf->machine) == 0 ||
+           text_has_word_nocase(csrf->names, "*") ||
+           text_has_word_nocase(csrf->names, name);
 }
 
 /* Returns the "name:port" part of an Origin header such as "http://name:port",
@@ -103,20 +103,20 @@ static bool is_other_site(const char *site)
            strcmp(site, "none") != 0;
 }
 
-bool guard_same_token(const char *token, const char *given)
+bool csrf_tokens_equal(const char *token, const char *given)
 {
     int different = 0;
 
-    if (strlen(given) != GUARD_TOKEN_SIZE - 1) {
+    if (strlen(given) != CSRF_TOKEN_SIZE - 1) {
         return false;
     }
-    for (size_t i = 0; i < GUARD_TOKEN_SIZE; i++) {
+    for (size_t i = 0; i < CSRF_TOKEN_SIZE; i++) {
         different |= token[i] ^ given[i];
     }
     return different == 0;
 }
 
-bool guard_is_cross_site(const struct http_fields *headers)
+bool csrf_is_cross_site(const struct http_fields *headers)
 {
     const char *origin = http_find_header(headers, "Origin");
     const char *site = http_find_header(headers, "Sec-Fetch-Site");
@@ -133,30 +133,30 @@ bool guard_is_cross_site(const struct http_fields *headers)
  * must carry a token, which only the console can read. The origin must also be
  * an allowed name, because an attacker could point another name at the
  * proxy. */
-static bool is_behind_proxy(const struct guard *guard,
+static bool is_behind_proxy(const struct csrf *csrf,
                             const struct http_fields *headers)
 {
     const char *origin = http_find_header(headers, "Origin");
     const char *name = origin == NULL ? NULL : origin_host(origin);
 
     return !is_other_site(http_find_header(headers, "Sec-Fetch-Site")) &&
-           http_find_header(headers, GUARD_HEADER) != NULL && name != NULL &&
-           guard_host(guard, name);
+           http_find_header(headers, CSRF_TOKEN_HEADER) != NULL && name != NULL &&
+           csrf_host_is_allowed(csrf, name);
 }
 
-const char *guard_write(const struct guard *guard,
+const char *csrf_check_write_request(const struct csrf *csrf,
                         const struct http_fields *headers)
 {
     const char *origin = http_find_header(headers, "Origin");
     const char *site = http_find_header(headers, "Sec-Fetch-Site");
-    const char *token = http_find_header(headers, GUARD_HEADER);
+    const char *token = http_find_header(headers, CSRF_TOKEN_HEADER);
 
-    if (guard_is_cross_site(headers) && !is_behind_proxy(guard, headers)) {
+    if (csrf_is_cross_site(headers) && !is_behind_proxy(csrf, headers)) {
         return "CROSS_SITE";
     }
     if (token == NULL ? origin != NULL || site != NULL
-                      : !guard_same_token(guard->token, token) &&
-                            !guard_same_token(guard->old_token, token)) {
+                      : !csrf_tokens_equal(csrf->token, token) &&
+                            !csrf_tokens_equal(csrf->old_token, token)) {
         return "TOKEN";
     }
     return NULL;

@@ -18,38 +18,38 @@
 #include "http/parse.h"
 
 /* The header that carries the token. */
-#define GUARD_HEADER "Corral-Token"
+#define CSRF_TOKEN_HEADER "Corral-Token"
 
-enum { GUARD_TOKEN_SIZE = 33 }; /* hexadecimal digits and a NUL */
+enum { CSRF_TOKEN_SIZE = 33 }; /* hexadecimal digits and a NUL */
 
-struct guard {
+struct csrf {
     char *names; /* Additional allowed host names, or NULL. */
     char machine[256];
     /* The current and the previous token. Both are accepted, so a token stays
      * valid for one to two rotation periods. */
-    char token[GUARD_TOKEN_SIZE], old_token[GUARD_TOKEN_SIZE];
+    char token[CSRF_TOKEN_SIZE], old_token[CSRF_TOKEN_SIZE];
     int64_t renewed_ms;
 };
 
-void guard_init(struct guard *guard, const char *names, int64_t now_ms);
-void guard_finish(struct guard *guard);
+void csrf_init(struct csrf *csrf, const char *names, int64_t now_ms);
+void csrf_finish(struct csrf *csrf);
 /* Rotates the token when its period has elapsed. Must be called
  * periodically. */
-void guard_tick(struct guard *guard, int64_t now_ms);
+void csrf_rotate_token_if_due(struct csrf *csrf, int64_t now_ms);
 
 /* Generates a random hexadecimal token. */
-void guard_make_token(char token[GUARD_TOKEN_SIZE]);
+void csrf_make_token(char token[CSRF_TOKEN_SIZE]);
 /* Compares two tokens in constant time. */
-bool guard_same_token(const char *token, const char *given);
+bool csrf_tokens_equal(const char *token, const char *given);
 
 /* Returns true if requests with this Host header are allowed. */
-bool guard_host(const struct guard *guard, const char *host);
+bool csrf_host_is_allowed(const struct csrf *csrf, const char *host);
 /* Returns true if the browser's headers show that the request comes from
  * another site. */
-bool guard_is_cross_site(const struct http_fields *headers);
+bool csrf_is_cross_site(const struct http_fields *headers);
 /* Checks a state-changing request. Returns NULL if it is allowed, or else the
  * error name "CROSS_SITE" or "TOKEN". */
-const char *guard_write(const struct guard *guard,
+const char *csrf_check_write_request(const struct csrf *csrf,
                         const struct http_fields *headers);
 
 #endif

@@ -5,10 +5,10 @@
  * listener's thread and must not block. To do work on another thread, a handler
  * passes the work to that thread, which delivers the result with http_post().
  *
- * A request remains valid until http_answer(), http_error() or http_end() frees
+ * A request remains valid until http_answer(), http_error() or http_end_stream() frees
  * it, or until http_stop(). If the client disconnects earlier, further output
  * is discarded, but the handler must still complete the response. A handler
- * that wants to stop early can register a callback with http_on_gone().
+ * that wants to stop early can register a callback with http_on_disconnect().
  *
  * Before it calls a handler, the listener enforces size limits and timeouts,
  * checks the Host header, and rejects state-changing requests from other sites
@@ -30,7 +30,7 @@ struct tls_id_rule;
 
 /* ---- the listener -------------------------------------------------------- */
 
-enum http_speaks { HTTP_PLAIN, HTTP_TLS, HTTP_EITHER };
+enum http_transport { HTTP_PLAIN, HTTP_TLS, HTTP_EITHER };
 
 /* Listener settings. Every field except port can be left zero. */
 struct http_settings {
@@ -41,11 +41,11 @@ struct http_settings {
      * dot (such as "localhost") and the machine's own name are always
      * allowed. */
     const char *names;
-    enum http_speaks speaks;
+    enum http_transport speaks;
     /* The TLS context, which HTTP_PLAIN does not use. See also
      * http_set_tls(). */
     const struct tls_context *tls;
-    /* The rule by which http_certificate() derives an ID from a certificate. */
+    /* The rule by which http_certificate_id() derives an ID from a certificate. */
     const struct tls_id_rule *ids;
     int nice;               /* increment to the thread's nice value */
     int idle_ms;            /* idle connection timeout; default 60 s */
@@ -65,7 +65,7 @@ int http_open(const struct http_settings *settings, struct http **opened,
               struct buf *why);
 /* Stops the thread if it is running, and frees the listener. Completed
  * responses get up to one second to be sent. For all other requests, the
- * http_on_gone() callback is called, and the request must not be used
+ * http_on_disconnect() callback is called, and the request must not be used
  * afterwards. No thread may call http_post() any more. http may be NULL. */
 void http_stop(struct http *http);
 
@@ -85,14 +85,14 @@ void http_start(struct http *http);
 uint16_t http_port(const struct http *http);
 /* Returns the listener's event base, to which handlers can add events. After
  * http_start(), it may be used only on the listener's thread. */
-struct event_base *http_base(const struct http *http);
+struct event_base *http_event_base(const struct http *http);
 /* Schedules fn to run on the listener's thread. Can be called from any thread.
  * Callbacks run in the order in which they were posted, and all callbacks
  * posted before http_stop() have run by the time it returns. */
 void http_post(struct http *http, void (*fn)(void *arg), void *arg);
 /* Returns the CSRF token that browsers must send in the Corral-Token header.
  * Must be called on the listener's thread. */
-const char *http_token(const struct http *http);
+const char *http_csrf_token(const struct http *http);
 /* Sets the TLS context for new connections. Can be called from any thread. The
  * old context may be destroyed once this function returns. */
 void http_set_tls(struct http *http, const struct tls_context *tls);
@@ -142,7 +142,7 @@ const struct sockaddr_storage *
 http_local_address(const struct http_request *request);
 /* Returns the x509 ID that the rule in http_settings.ids derives from the
  * client's certificate, or NULL. */
-const char *http_certificate(const struct http_request *request);
+const char *http_certificate_id(const struct http_request *request);
 bool http_is_tls(const struct http_request *request);
 /* Returns true if the request comes from a page of another site. The listener
  * already checks POST, PUT, PATCH and DELETE requests, so only a GET handler
@@ -150,14 +150,14 @@ bool http_is_tls(const struct http_request *request);
 bool http_is_cross_site(const struct http_request *request);
 
 /* Records how many bytes the handler currently holds for the response. If the
- * total exceeds memory_max, the connection that uses the most memory is
+ * total exceeds http_memory_limit, the connection that uses the most memory is
  * closed. */
-void http_hold(struct http_request *request, size_t bytes);
+void http_set_handler_memory(struct http_request *request, size_t bytes);
 /* Marks the request as long-lived, meaning that the response continues until
  * the client disconnects. Returns false if long-lived requests already use half
  * of the connection limit, in which case the handler must reject the
  * request. */
-bool http_may_last(struct http_request *request);
+bool http_try_mark_long_lived(struct http_request *request);
 
 /* ---- responses ---- */
 
@@ -181,19 +181,19 @@ void http_refuse_method(struct http_request *request, const char *allowed,
 void http_error(struct http_request *request, int status, const char *name,
                 const char *format, ...) __attribute__((format(printf, 4, 5)));
 
-/* Stream a response: call http_begin(), then http_write() for each piece, and
- * finally http_end(). The pieces are sent once the handler returns to the event
+/* Stream a response: call http_begin_stream(), then http_write() for each piece, and
+ * finally http_end_stream(). The pieces are sent once the handler returns to the event
  * loop. */
-void http_begin(struct http_request *request, int status, const char *type);
+void http_begin_stream(struct http_request *request, int status, const char *type);
 void http_write(struct http_request *request, struct slice piece);
-void http_end(struct http_request *request);
-/* http_waiting() returns the number of response bytes that are not yet sent. A
- * handler with a large response should pause at HTTP_WAITING_MAX and resume in
+void http_end_stream(struct http_request *request);
+/* http_unsent_bytes() returns the number of response bytes that are not yet sent. A
+ * handler with a large response should pause at HTTP_UNSENT_MAX and resume in
  * its http_on_drained() callback. If there is no such callback, the client is
  * disconnected at ten times this limit. A client that reads nothing for 30 s is
  * always disconnected. */
-#define HTTP_WAITING_MAX ((size_t)256 * 1024)
-size_t http_waiting(const struct http_request *request);
+#define HTTP_UNSENT_MAX ((size_t)256 * 1024)
+size_t http_unsent_bytes(const struct http_request *request);
 /* Sets a callback that runs whenever all pending output has been sent. */
 void http_on_drained(struct http_request *request, void (*fn)(void *arg),
                      void *arg);
@@ -201,8 +201,8 @@ void http_on_drained(struct http_request *request, void (*fn)(void *arg),
 /* Sets a callback that runs once if the client disconnects before the response
  * is complete. The handler must still complete the response, either then or
  * later. Pass NULL to remove the callback. */
-void http_on_gone(struct http_request *request, void (*fn)(void *arg),
+void http_on_disconnect(struct http_request *request, void (*fn)(void *arg),
                   void *arg);
-bool http_is_gone(const struct http_request *request);
+bool http_is_disconnected(const struct http_request *request);
 
 #endif

@@ -30,9 +30,9 @@ enum {
 };
 
 /* Event priorities. Connections that a handler is serving, and events that
- * handlers add, use HTTP_LATER and run only when no new request is waiting.
+ * handlers add, use HTTP_PRIORITY_LOW and run only when no new request is waiting.
  * This keeps health checks from queuing behind other responses. */
-enum { HTTP_SOON, HTTP_LATER, HTTP_PRIORITIES };
+enum { HTTP_PRIORITY_HIGH, HTTP_PRIORITY_LOW, HTTP_PRIORITIES };
 
 struct http_route {
     const char *prefix;
@@ -46,7 +46,7 @@ struct http {
     struct http_settings settings;
     struct http_route routes[HTTP_ROUTES_MAX];
     size_t routes_count;
-    struct guard guard;
+    struct csrf csrf;
     struct event_base *base;
     int fd;
     struct event *accept, *sweep, *wake;
@@ -58,8 +58,8 @@ struct http {
     size_t held;   /* memory used by all connections and requests */
     /* Number of requests that handlers are processing, excluding HTTP_ANY_NAME
      * routes. */
-    size_t asked;
-    size_t lasting; /* number of long-lived requests */
+    size_t in_handler;
+    size_t long_lived_count; /* number of long-lived requests */
     uint16_t port;
     bool started, stopping;
     int64_t stop_ms; /* deadline for sending responses during shutdown */
@@ -122,7 +122,7 @@ struct http_request {
     size_t kept;    /* memory reported by the handler, included in held */
     /* Whether the request is counted in http->asked and in http->lasting,
      * respectively. */
-    bool asked, lasts;
+    bool in_handler, long_lived;
     struct buf headers; /* response headers added by the handler */
     bool begun, chunked, bodyless, has_caching;
     void (*gone)(void *arg);
@@ -137,10 +137,10 @@ void http_conn_create(struct http *http, int fd,
                       const struct sockaddr_storage *address);
 void http_conn_destroy(struct http_conn *conn);
 /* Destroys the connection if the timeout of its current state has expired. */
-void http_conn_check_time(struct http_conn *conn, int64_t now_ms);
+void http_conn_check_timeout(struct http_conn *conn, int64_t now_ms);
 /* Re-enables the accept event, unless the listener is stopping. At the
  * connection limit, accepting a new connection may evict an existing one. */
-void http_accept_more(struct http *http);
+void http_resume_accepting(struct http *http);
 /* http_conn_append() buffers output and then calls http_conn_wake(), which
  * schedules the connection's state machine to run. */
 void http_conn_append(struct http_conn *conn, struct slice bytes);
@@ -156,19 +156,19 @@ int http_request_parse(struct http_request *request, struct slice head,
                        const char **why);
 /* Accounts for a body of size bytes. Returns 0, or an HTTP error status if that
  * would exceed a limit. */
-int http_request_reserve(struct http_request *request, uint64_t size,
+int http_request_reserve_body(struct http_request *request, uint64_t size,
                          const char **why);
 /* Appends input to the request body. Returns the number of bytes consumed, or
  * ERR_MALFORMED. */
-ssize_t http_request_take_body(struct http_request *request,
+ssize_t http_request_append_body(struct http_request *request,
                                struct slice bytes);
 bool http_request_is_complete(const struct http_request *request);
 /* Checks a complete request, and either passes it to its route's handler or
  * sends an error response. */
 void http_request_handle(struct http_request *request);
-/* Records that the client has disconnected, and calls the http_on_gone()
+/* Records that the client has disconnected, and calls the http_on_disconnect()
  * callback. */
-void http_request_leave(struct http_request *request);
+void http_request_disconnected(struct http_request *request);
 
 /* answer.c */
 /* Returns the error name that http_error() uses for a status, such as
@@ -177,7 +177,7 @@ const char *http_status_name(int status);
 
 /* memory.c. These functions update the memory accounting, and must be called
  * after a buffer has changed size. */
-void http_memory_of_conn(struct http_conn *conn);
-void http_memory_of_request(struct http_request *request);
+void http_account_conn_memory(struct http_conn *conn);
+void http_account_request_memory(struct http_request *request);
 
 #endif

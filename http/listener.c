@@ -21,8 +21,8 @@ enum {
     ACCEPTS_MAX = 64, /* connections accepted per wake-up */
     POSTS_MAX = 64,   /* posted callbacks run per wake-up */
     SWEEP_MS = 500,   /* interval between timeout checks */
-    GOODBYE_MS = 1000,
-    /* Number of HTTP_LATER callbacks to run before polling for new events. */
+    SHUTDOWN_GRACE_MS = 1000,
+    /* Number of HTTP_PRIORITY_LOW callbacks to run before polling for new events. */
     LATER_MAX = 8,
 };
 
@@ -84,7 +84,7 @@ static int bind_port(const struct http_settings *settings, struct buf *why)
  * nothing, 1 for an incomplete request and 2 for a response that it is not
  * reading. Returns -1 if the connection must stay open because a handler is
  * working on it. */
-static int cost_of(const struct http_conn *conn)
+static int eviction_cost(const struct http_conn *conn)
 {
     switch (conn->state) {
         case CONN_LINGER:
@@ -103,17 +103,17 @@ static int cost_of(const struct http_conn *conn)
 /* Closes the connection with the lowest cost, choosing the one that has been
  * inactive longest in case of a tie. Returns false if handlers are working on
  * all connections. */
-static bool make_room(struct http *http)
+static bool evict_connection(struct http *http)
 {
     struct http_conn *chosen = NULL;
 
     LIST_EACH (&http->conns, at, after) {
         struct http_conn *conn = LIST_ENTRY(at, struct http_conn, link);
-        int cost = cost_of(conn);
+        int cost = eviction_cost(conn);
 
         if (cost >= 0 &&
-            (chosen == NULL || cost < cost_of(chosen) ||
-             (cost == cost_of(chosen) && conn->since_ms < chosen->since_ms))) {
+            (chosen == NULL || cost < eviction_cost(chosen) ||
+             (cost == eviction_cost(chosen) && conn->since_ms < chosen->since_ms))) {
             chosen = conn;
         }
     }
@@ -139,8 +139,8 @@ static void on_accept(evutil_socket_t fd, short what, void *arg)
                  * if the socket becomes readable again. */
                 return;
             }
-            if (!make_room(http)) {
-                /* Pause until http_accept_more() is called. */
+            if (!evict_connection(http)) {
+                /* Pause until http_resume_accepting() is called. */
                 (void)event_del(http->accept);
                 return;
             }
@@ -162,7 +162,7 @@ static void on_accept(evutil_socket_t fd, short what, void *arg)
 /* Closes connections during shutdown. A connection that is sending a complete
  * response stays open until the deadline. Exits the event loop when no
  * connections remain. */
-static void end_conns(struct http *http)
+static void close_conns_for_shutdown(struct http *http)
 {
     bool late = clock_monotonic_ms() >= http->stop_ms;
 
@@ -178,26 +178,26 @@ static void end_conns(struct http *http)
     }
 }
 
-static void on_sweep(evutil_socket_t fd, short what, void *arg)
+static void on_timeout_sweep(evutil_socket_t fd, short what, void *arg)
 {
     struct http *http = arg;
     int64_t now_ms = clock_monotonic_ms();
 
     (void)fd;
     (void)what;
-    guard_tick(&http->guard, now_ms);
+    csrf_rotate_token_if_due(&http->csrf, now_ms);
     LIST_EACH (&http->conns, at, after) {
-        http_conn_check_time(LIST_ENTRY(at, struct http_conn, link), now_ms);
+        http_conn_check_timeout(LIST_ENTRY(at, struct http_conn, link), now_ms);
     }
     if (http->stopping) {
-        end_conns(http);
+        close_conns_for_shutdown(http);
     } else {
-        http_accept_more(http);
+        http_resume_accepting(http);
     }
 }
 
 /* Runs the next posted callback. Returns false if there is none. */
-static bool run_post(struct http *http)
+static bool run_posted_callback(struct http *http)
 {
     struct list *link = mailbox_take(&http->posts);
     struct post *post;
@@ -215,7 +215,7 @@ static void on_posts(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
     (void)what;
-    for (int i = 0; i < POSTS_MAX && run_post(arg); i++) {
+    for (int i = 0; i < POSTS_MAX && run_posted_callback(arg); i++) {
     }
 }
 
@@ -234,7 +234,7 @@ int http_open(const struct http_settings *settings, struct http **opened,
     set_defaults(&http->settings);
     http->fd = fd;
     http->port = socket_port(fd);
-    guard_init(&http->guard, settings->names, clock_monotonic_ms());
+    csrf_init(&http->csrf, settings->names, clock_monotonic_ms());
     list_init(&http->conns);
     list_init(&http->orphans);
     mailbox_init(&http->posts);
@@ -244,20 +244,20 @@ int http_open(const struct http_settings *settings, struct http **opened,
     CHECK(config != NULL &&
           event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK) == 0 &&
           event_config_set_max_dispatch_interval(config, NULL, LATER_MAX,
-                                                 HTTP_LATER) == 0);
+                                                 HTTP_PRIORITY_LOW) == 0);
     http->base = event_base_new_with_config(config);
     event_config_free(config);
     CHECK(http->base != NULL &&
           event_base_priority_init(http->base, HTTP_PRIORITIES) == 0);
     http->accept =
         event_new(http->base, fd, EV_READ | EV_PERSIST, on_accept, http);
-    http->sweep = event_new(http->base, -1, EV_PERSIST, on_sweep, http);
+    http->sweep = event_new(http->base, -1, EV_PERSIST, on_timeout_sweep, http);
     http->wake = event_new(http->base, http->posts.fd, EV_READ | EV_PERSIST,
                            on_posts, http);
     CHECK(http->accept != NULL && http->sweep != NULL && http->wake != NULL);
-    CHECK(event_priority_set(http->accept, HTTP_SOON) == 0 &&
-          event_priority_set(http->sweep, HTTP_SOON) == 0 &&
-          event_priority_set(http->wake, HTTP_SOON) == 0);
+    CHECK(event_priority_set(http->accept, HTTP_PRIORITY_HIGH) == 0 &&
+          event_priority_set(http->sweep, HTTP_PRIORITY_HIGH) == 0 &&
+          event_priority_set(http->wake, HTTP_PRIORITY_HIGH) == 0);
     *opened = http;
     return 0;
 }
@@ -278,7 +278,7 @@ void http_route(struct http *http, const char *prefix, int flags,
     };
 }
 
-static void *run(void *arg)
+static void *listener_thread_main(void *arg)
 {
     struct http *http = arg;
 
@@ -299,7 +299,7 @@ void http_start(struct http *http)
     CHECK(event_add(http->accept, NULL) == 0 &&
           event_add(http->sweep, &often) == 0 &&
           event_add(http->wake, NULL) == 0);
-    thread_start(&http->thread, run, http);
+    thread_start(&http->thread, listener_thread_main, http);
 }
 
 /* ---- calls from other threads ---- */
@@ -320,9 +320,9 @@ void http_set_tls(struct http *http, const struct tls_context *tls)
     CHECK(pthread_mutex_unlock(&http->tls_mutex) == 0);
 }
 
-const char *http_token(const struct http *http)
+const char *http_csrf_token(const struct http *http)
 {
-    return http->guard.token;
+    return http->csrf.token;
 }
 
 uint16_t http_port(const struct http *http)
@@ -330,21 +330,21 @@ uint16_t http_port(const struct http *http)
     return http->port;
 }
 
-struct event_base *http_base(const struct http *http)
+struct event_base *http_event_base(const struct http *http)
 {
     return http->base;
 }
 
 /* ---- shutdown ---- */
 
-static void begin_end(void *arg)
+static void begin_shutdown(void *arg)
 {
     struct http *http = arg;
 
     http->stopping = true;
-    http->stop_ms = clock_monotonic_ms() + GOODBYE_MS;
+    http->stop_ms = clock_monotonic_ms() + SHUTDOWN_GRACE_MS;
     (void)event_del(http->accept);
-    on_sweep(-1, 0, http);
+    on_timeout_sweep(-1, 0, http);
 }
 
 void http_stop(struct http *http)
@@ -353,9 +353,9 @@ void http_stop(struct http *http)
         return;
     }
     if (http->started) {
-        http_post(http, begin_end, http);
+        http_post(http, begin_shutdown, http);
         CHECK(pthread_join(http->thread, NULL) == 0);
-        while (run_post(http)) {
+        while (run_posted_callback(http)) {
         }
     }
     LIST_EACH (&http->orphans, at, after) {
@@ -365,7 +365,7 @@ void http_stop(struct http *http)
     event_free(http->sweep);
     event_free(http->wake);
     event_base_free(http->base);
-    guard_finish(&http->guard);
+    csrf_finish(&http->csrf);
     mailbox_finish(&http->posts);
     (void)close(http->fd);
     CHECK(pthread_mutex_destroy(&http->tls_mutex) == 0);

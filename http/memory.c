@@ -14,49 +14,49 @@
 #define MOVING_MS 1000
 #define MOVING_SHARE 16
 
-static size_t held_by(const struct http_conn *conn)
+static size_t conn_memory_usage(const struct http_conn *conn)
 {
     return conn->held + (conn->request == NULL ? 0 : conn->request->held);
 }
 
 /* Returns the connection that uses the most memory, or NULL if there is none.
  * Stores the total usage of all connections that have not failed in *held. */
-static struct http_conn *find_greediest(const struct http *http, size_t *held)
+static struct http_conn *find_largest_conn(const struct http *http, size_t *held)
 {
     int64_t now_ms = clock_monotonic_ms();
-    struct http_conn *greediest = NULL;
+    struct http_conn *largest = NULL;
     size_t most = 0;
 
     *held = 0;
     LIST_EACH (&http->conns, at, after) {
         struct http_conn *conn = LIST_ENTRY(at, struct http_conn, link);
-        size_t own = conn->failed ? 0 : held_by(conn);
+        size_t own = conn->failed ? 0 : conn_memory_usage(conn);
 
         *held += own;
         own /= now_ms - conn->since_ms < MOVING_MS ? MOVING_SHARE : 1;
         if (own > most) {
             most = own;
-            greediest = conn;
+            largest = conn;
         }
     }
-    return greediest;
+    return largest;
 }
 
-static void log_end_of(const struct http_conn *conn)
+static void log_memory_eviction(const struct http_conn *conn)
 {
     struct log_line line;
 
     log_begin(&line, LOG_WARN, "http_memory");
     log_text(&line, "reason", "holds most of what HTTP clients may hold");
     log_text(&line, "address", conn->client);
-    log_int(&line, "bytes", (int64_t)held_by(conn));
+    log_int(&line, "bytes", (int64_t)conn_memory_usage(conn));
     log_int(&line, "limit", (int64_t)conn->http->settings.memory_max);
     log_end(&line);
 }
 
 /* Changes the memory usage recorded in *counted to held, and closes connections
  * if an increase exceeds the limit. */
-static void count(struct http *http, size_t *counted, size_t held)
+static void update_memory_usage(struct http *http, size_t *counted, size_t held)
 {
     bool more = held > *counted;
 
@@ -64,31 +64,31 @@ static void count(struct http *http, size_t *counted, size_t held)
     *counted = held;
     while (more && http->held > http->settings.memory_max) {
         size_t all;
-        struct http_conn *greediest = find_greediest(http, &all);
+        struct http_conn *largest = find_largest_conn(http, &all);
 
-        if (greediest == NULL || all <= http->settings.memory_max) {
+        if (largest == NULL || all <= http->settings.memory_max) {
             /* The excess belongs to connections that are already closing. */
             return;
         }
-        log_end_of(greediest);
-        greediest->failed = true;
-        http_conn_wake(greediest);
+        log_memory_eviction(largest);
+        largest->failed = true;
+        http_conn_wake(largest);
     }
 }
 
-void http_memory_of_conn(struct http_conn *conn)
+void http_account_conn_memory(struct http_conn *conn)
 {
-    count(conn->http, &conn->held, conn->in.capacity + conn->out.capacity);
+    update_memory_usage(conn->http, &conn->held, conn->in.capacity + conn->out.capacity);
 }
 
-void http_memory_of_request(struct http_request *request)
+void http_account_request_memory(struct http_request *request)
 {
-    count(request->http, &request->held,
+    update_memory_usage(request->http, &request->held,
           sizeof(*request) + request->body.capacity + request->kept);
 }
 
-void http_hold(struct http_request *request, size_t bytes)
+void http_set_handler_memory(struct http_request *request, size_t bytes)
 {
     request->kept = bytes;
-    http_memory_of_request(request);
+    http_account_request_memory(request);
 }

@@ -22,7 +22,7 @@ size_t http_head_length(struct slice bytes)
 
 /* Returns the line at *at without its CRLF, and advances *at to the next
  * line. */
-static char *take_line(char **at)
+static char *next_line(char **at)
 {
     char *line = *at, *end = strstr(line, "\r\n");
 
@@ -31,7 +31,7 @@ static char *take_line(char **at)
     return line;
 }
 
-bool http_decode(char *text, bool plus)
+bool http_percent_decode(char *text, bool plus)
 {
     char *to = text;
 
@@ -83,7 +83,7 @@ static const char *parse_query(char *text, struct http_query *query)
         if (query->count == HTTP_QUERY_MAX) {
             return "the query has more than 1000 parameters: split the request";
         }
-        if (!http_decode(pair, true) || !http_decode(value, true)) {
+        if (!http_percent_decode(pair, true) || !http_percent_decode(value, true)) {
             return "the query does not parse";
         }
         query->offsets[query->count].name = (uint16_t)(pair - text);
@@ -116,7 +116,7 @@ static int parse_target(char *target, struct http_head *head, const char **why)
             return 400;
         }
     }
-    if (!http_decode(target, false)) {
+    if (!http_percent_decode(target, false)) {
         *why = "the path does not parse";
         return 400;
     }
@@ -124,7 +124,7 @@ static int parse_target(char *target, struct http_head *head, const char **why)
     return 0;
 }
 
-static bool has_control(const char *text)
+static bool has_control_chars(const char *text)
 {
     for (; *text != '\0'; text++) {
         if (((unsigned char)*text < ' ' && *text != '\t') || *text == 0x7f) {
@@ -134,7 +134,7 @@ static bool has_control(const char *text)
     return false;
 }
 
-static int parse_line(char *line, struct http_head *head, const char **why)
+static int parse_request_line(char *line, struct http_head *head, const char **why)
 {
     static const char *const methods[] = {
         [HTTP_GET] = "GET",         [HTTP_HEAD] = "HEAD",
@@ -152,7 +152,7 @@ static int parse_line(char *line, struct http_head *head, const char **why)
                "protocol must leave it out";
         return 400;
     }
-    if (version == NULL || has_control(line)) {
+    if (version == NULL || has_control_chars(line)) {
         *why = "not an HTTP request";
         return 400;
     }
@@ -198,7 +198,7 @@ static int parse_headers(char *at, struct http_head *head, const char **why)
     struct http_fields *headers = &head->headers;
 
     while (*at != '\0') {
-        char *name = take_line(&at), *value = strchr(name, ':'), *end;
+        char *name = next_line(&at), *value = strchr(name, ':'), *end;
 
         if (headers->count == HTTP_FIELDS_MAX) {
             *why = "the request has more than 100 headers";
@@ -215,7 +215,7 @@ static int parse_headers(char *at, struct http_head *head, const char **why)
             end--;
         }
         *end = '\0';
-        if (!is_token(name) || has_control(value)) {
+        if (!is_token(name) || has_control_chars(value)) {
             *why = "a header does not parse";
             return 400;
         }
@@ -253,7 +253,7 @@ static bool parse_length(const char *text, uint64_t *length)
 
 /* Validates the headers that determine the length of the body and whether the
  * connection is kept alive. Returns 0 or an HTTP error status. */
-static int read_framing(struct http_head *head, const char **why)
+static int parse_framing_headers(struct http_head *head, const char **why)
 {
     const struct http_fields *headers = &head->headers;
     const char *length = http_find_header(headers, "Content-Length");
@@ -278,7 +278,7 @@ static int read_framing(struct http_head *head, const char **why)
         return 501;
     }
     head->chunked = coding != NULL;
-    head->keep_alive = !head->old && !text_has_token(connection, "close");
+    head->keep_alive = !head->old && !text_has_word_nocase(connection, "close");
     head->expects_continue =
         !head->old && expect != NULL && strcasecmp(expect, "100-continue") == 0;
     return 0;
@@ -296,11 +296,11 @@ int http_head_parse(char *text, size_t len, struct http_head *head,
         return 400;
     }
     text[len - 2] = '\0'; /* Cut off the final empty line. */
-    status = parse_line(take_line(&at), head, why);
+    status = parse_request_line(next_line(&at), head, why);
     if (status == 0) {
         status = parse_headers(at, head, why);
     }
-    return status == 0 ? read_framing(head, why) : status;
+    return status == 0 ? parse_framing_headers(head, why) : status;
 }
 
 /* Parses a chunk size line such as "1a;extension". Returns false if it is
@@ -320,7 +320,7 @@ static bool parse_chunk_size(struct slice line, uint64_t *size)
                      line.ptr[i] == ' ' || line.ptr[i] == '\t');
 }
 
-ssize_t http_chunks_take(struct http_chunks *chunks, struct slice bytes,
+ssize_t http_chunks_decode(struct http_chunks *chunks, struct slice bytes,
                          struct buf *body)
 {
     size_t used = 0;

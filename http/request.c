@@ -33,8 +33,8 @@ void http_request_destroy(struct http_request *request)
     list_remove(&request->orphan);
     request->http->bodies -= request->counted;
     request->http->held -= request->held;
-    request->http->asked -= request->asked;
-    request->http->lasting -= request->lasts;
+    request->http->in_handler -= request->in_handler;
+    request->http->long_lived_count -= request->long_lived;
     buf_finish(&request->body);
     buf_finish(&request->headers);
     mem_free(request->text);
@@ -42,7 +42,7 @@ void http_request_destroy(struct http_request *request)
     mem_free(request);
 }
 
-static int check_length(const struct http_request *request, uint64_t size,
+static int check_body_length(const struct http_request *request, uint64_t size,
                         const char **why)
 {
     if (size <= request->http->settings.body_max) {
@@ -67,14 +67,14 @@ int http_request_parse(struct http_request *request, struct slice head,
     }
     /* Check only the declared length here. The body counts toward the memory
      * limits when it arrives. */
-    return check_length(request, request->head.length, why);
+    return check_body_length(request, request->head.length, why);
 }
 
-int http_request_reserve(struct http_request *request, uint64_t size,
+int http_request_reserve_body(struct http_request *request, uint64_t size,
                          const char **why)
 {
     struct http *http = request->http;
-    int status = check_length(request, size, why);
+    int status = check_body_length(request, size, why);
 
     if (status != 0 || size <= request->counted) {
         return status;
@@ -85,16 +85,16 @@ int http_request_reserve(struct http_request *request, uint64_t size,
     }
     http->bodies += (size_t)size - request->counted;
     request->counted = (size_t)size;
-    http_memory_of_request(request);
+    http_account_request_memory(request);
     return 0;
 }
 
-ssize_t http_request_take_body(struct http_request *request, struct slice bytes)
+ssize_t http_request_append_body(struct http_request *request, struct slice bytes)
 {
     size_t left;
 
     if (request->head.chunked) {
-        return http_chunks_take(&request->chunks, bytes, &request->body);
+        return http_chunks_decode(&request->chunks, bytes, &request->body);
     }
     left = (size_t)request->head.length - request->body.len;
     bytes.len = min_size(bytes.len, left);
@@ -108,7 +108,7 @@ bool http_request_is_complete(const struct http_request *request)
                                  : request->body.len == request->head.length;
 }
 
-static bool is_below(const char *path, const struct http_route *route)
+static bool path_matches_route(const char *path, const struct http_route *route)
 {
     return strncmp(path, route->prefix, route->len) == 0 &&
            (path[route->len] == '\0' || path[route->len] == '/');
@@ -122,7 +122,7 @@ static const struct http_route *find_route(const struct http *http,
     for (size_t i = 0; i < http->routes_count; i++) {
         const struct http_route *route = &http->routes[i];
 
-        if (is_below(path, route) && (best == NULL || route->len > best->len)) {
+        if (path_matches_route(path, route) && (best == NULL || route->len > best->len)) {
             best = route;
         }
     }
@@ -131,18 +131,18 @@ static const struct http_route *find_route(const struct http *http,
 
 /* Returns true if another ordinary request can be admitted. Some connections
  * and memory are reserved for health and metrics requests. */
-static bool takes_one_more(const struct http *http)
+static bool can_admit_request(const struct http *http)
 {
     size_t max = http->settings.connections_max;
 
-    return http->asked < max - max / 4 &&
+    return http->in_handler < max - max / 4 &&
            http->held <= http->settings.memory_max;
 }
 
 void http_request_handle(struct http_request *request)
 {
     const struct http_fields *headers = &request->head.headers;
-    const struct guard *guard = &request->http->guard;
+    const struct csrf *csrf = &request->http->csrf;
     const char *wrong = NULL;
 
     request->route = find_route(request->http, request->head.path);
@@ -151,7 +151,7 @@ void http_request_handle(struct http_request *request)
         return;
     }
     if ((request->route->flags & HTTP_ANY_NAME) == 0 &&
-        !guard_host(guard, http_find_header(headers, "Host"))) {
+        !csrf_host_is_allowed(csrf, http_find_header(headers, "Host"))) {
         http_error(request, 421, "HOST",
                    "this listener is not known by the name in the Host header: "
                    "use an address, or configure the name");
@@ -159,30 +159,30 @@ void http_request_handle(struct http_request *request)
     }
     if (request->head.method != HTTP_GET && request->head.method != HTTP_HEAD &&
         request->head.method != HTTP_OPTIONS) {
-        wrong = guard_write(guard, headers);
+        wrong = csrf_check_write_request(csrf, headers);
     }
     if (wrong != NULL) {
         http_error(request, 403, wrong,
                    strcmp(wrong, "TOKEN") == 0
-                       ? "a browser's request needs a valid " GUARD_HEADER
+                       ? "a browser's request needs a valid " CSRF_TOKEN_HEADER
                          " header"
                        : "a page of another site is behind this request, or a "
                          "proxy under a name that is not configured");
         return;
     }
     if ((request->route->flags & HTTP_ANY_NAME) == 0) {
-        if (!takes_one_more(request->http)) {
+        if (!can_admit_request(request->http)) {
             http_add_header(request, "Retry-After", "1");
             http_error(request, 503, "BUSY", "too many requests at once");
             return;
         }
-        request->asked = true;
-        request->http->asked++;
+        request->in_handler = true;
+        request->http->in_handler++;
     }
     request->route->fn(request->route->arg, request);
 }
 
-void http_request_leave(struct http_request *request)
+void http_request_disconnected(struct http_request *request)
 {
     void (*gone)(void *arg) = request->gone;
 
@@ -272,7 +272,7 @@ http_local_address(const struct http_request *request)
     return &request->local_address;
 }
 
-const char *http_certificate(const struct http_request *request)
+const char *http_certificate_id(const struct http_request *request)
 {
     return request->certificate;
 }
@@ -284,29 +284,29 @@ bool http_is_tls(const struct http_request *request)
 
 bool http_is_cross_site(const struct http_request *request)
 {
-    return guard_is_cross_site(&request->head.headers);
+    return csrf_is_cross_site(&request->head.headers);
 }
 
-bool http_may_last(struct http_request *request)
+bool http_try_mark_long_lived(struct http_request *request)
 {
     struct http *http = request->http;
 
-    if (http->lasting * 2 >= http->settings.connections_max) {
+    if (http->long_lived_count * 2 >= http->settings.connections_max) {
         return false;
     }
-    request->lasts = true;
-    http->lasting++;
+    request->long_lived = true;
+    http->long_lived_count++;
     return true;
 }
 
-void http_on_gone(struct http_request *request, void (*fn)(void *arg),
+void http_on_disconnect(struct http_request *request, void (*fn)(void *arg),
                   void *arg)
 {
     request->gone = fn;
     request->gone_arg = arg;
 }
 
-bool http_is_gone(const struct http_request *request)
+bool http_is_disconnected(const struct http_request *request)
 {
     return request->conn == NULL;
 }
@@ -318,7 +318,7 @@ void http_on_drained(struct http_request *request, void (*fn)(void *arg),
     request->drained_arg = arg;
 }
 
-size_t http_waiting(const struct http_request *request)
+size_t http_unsent_bytes(const struct http_request *request)
 {
     const struct http_conn *conn = request->conn;
 

@@ -7,7 +7,7 @@
 #include "base/err.h"
 #include "io/socket.h"
 
-static int wait_for(const struct stream *stream, short events,
+static int wait_for_socket(const struct stream *stream, short events,
                     struct wait_limit limit)
 {
     struct pollfd fds[] = {{.fd = limit.stop_fd, .events = POLLIN},
@@ -33,7 +33,7 @@ static int wait_for(const struct stream *stream, short events,
 static int wait_to_retry(const struct stream *stream, short events,
                          struct wait_limit limit)
 {
-    return errno == EAGAIN || errno == EINTR ? wait_for(stream, events, limit)
+    return errno == EAGAIN || errno == EINTR ? wait_for_socket(stream, events, limit)
                                              : ERR_IO;
 }
 
@@ -47,7 +47,7 @@ int blocking_connect(struct stream *stream, const void *address, socklen_t len,
         errno = -fd;
         return ERR_IO;
     }
-    err = wait_for(stream, POLLOUT, limit);
+    err = wait_for_socket(stream, POLLOUT, limit);
     if (err != 0) {
         return err;
     }
@@ -60,7 +60,7 @@ int blocking_handshake(struct stream *stream, struct wait_limit limit)
     int err;
 
     while ((err = tls_handshake(stream->tls)) == ERR_BUSY) {
-        err = wait_for(stream,
+        err = wait_for_socket(stream,
                        stream_has_output(stream) ? POLLIN | POLLOUT : POLLIN,
                        limit);
         if (err != 0) {

@@ -35,7 +35,7 @@ static atomic_int lookups; /* number of lookup threads that are running */
 
 /* Releases a reference, and frees the lookup if it was the last. The caller
  * must hold the mutex, which this function unlocks. */
-static void leave(struct lookup *lookup)
+static void unlock_and_release(struct lookup *lookup)
 {
     bool last = --lookup->users == 0;
 
@@ -52,7 +52,7 @@ static void leave(struct lookup *lookup)
     mem_free(lookup);
 }
 
-static void *run(void *arg)
+static void *lookup_thread_main(void *arg)
 {
     static const uint64_t one = 1;
     struct lookup *lookup = arg;
@@ -66,7 +66,7 @@ static void *run(void *arg)
     lookup->error = error;
     lookup->found = error == 0 ? found : NULL;
     CHECK(write(lookup->fd, &one, sizeof(one)) == sizeof(one));
-    leave(lookup);
+    unlock_and_release(lookup);
     (void)atomic_fetch_sub(&lookups, 1);
     return NULL;
 }
@@ -75,7 +75,7 @@ void lookup_end(struct lookup *lookup)
 {
     if (lookup != NULL) {
         CHECK(pthread_mutex_lock(&lookup->mutex) == 0);
-        leave(lookup);
+        unlock_and_release(lookup);
     }
 }
 
@@ -95,7 +95,7 @@ struct lookup *lookup_start(const char *host, int family)
     lookup->fd = fd;
     lookup->users = 2;
     if (atomic_fetch_add(&lookups, 1) >= LOOKUPS_MAX ||
-        !thread_try(&thread, run, lookup)) {
+        !thread_try_start(&thread, lookup_thread_main, lookup)) {
         (void)atomic_fetch_sub(&lookups, 1);
         lookup->users = 1;
         lookup_end(lookup);
@@ -112,7 +112,7 @@ int lookup_fd(const struct lookup *lookup)
     return lookup->fd;
 }
 
-bool lookup_answered(struct lookup *lookup, int *error,
+bool lookup_get_result(struct lookup *lookup, int *error,
                      const struct addrinfo **found)
 {
     bool answered;
@@ -125,7 +125,7 @@ bool lookup_answered(struct lookup *lookup, int *error,
     return answered;
 }
 
-bool lookup_is_no(int error)
+bool lookup_error_is_not_found(int error)
 {
     return error == EAI_NONAME || error == EAI_NODATA ||
            error == EAI_ADDRFAMILY;
@@ -137,7 +137,7 @@ enum { IPV4, IPV6, FAMILIES };
 
 /* Waits until both lookups have completed, or until LATE_MS after one has
  * returned an address. Returns 0 or an EAI_* code. */
-static int wait_for(struct lookup *const asked[FAMILIES], int64_t until_ms,
+static int wait_for_lookups(struct lookup *const asked[FAMILIES], int64_t until_ms,
                     int stop_fd)
 {
     /* The initial value is the error for a lookup that could not be started. */
@@ -153,7 +153,7 @@ static int wait_for(struct lookup *const asked[FAMILIES], int64_t until_ms,
         for (int i = 0; i < FAMILIES; i++) {
             const struct addrinfo *found = NULL;
             bool waits = asked[i] != NULL &&
-                         !lookup_answered(asked[i], &errors[i], &found);
+                         !lookup_get_result(asked[i], &errors[i], &found);
 
             fds[1 + i].fd = waits ? lookup_fd(asked[i]) : -1;
             fds[1 + i].events = POLLIN;
@@ -163,7 +163,7 @@ static int wait_for(struct lookup *const asked[FAMILIES], int64_t until_ms,
         if (waiting == 0) {
             /* Prefer reporting a failed lookup to reporting that a family has
              * no address. */
-            return has ? 0 : errors[lookup_is_no(errors[IPV4]) ? IPV6 : IPV4];
+            return has ? 0 : errors[lookup_error_is_not_found(errors[IPV4]) ? IPV6 : IPV4];
         }
         if (has && !known) {
             known = true;
@@ -181,7 +181,7 @@ static int wait_for(struct lookup *const asked[FAMILIES], int64_t until_ms,
     }
 }
 
-static struct addrinfo *take(struct lookup *lookup)
+static struct addrinfo *take_addresses(struct lookup *lookup)
 {
     struct addrinfo *found;
 
@@ -210,13 +210,13 @@ int resolve(const char *host, uint16_t port, int timeout_ms, int stop_fd,
     struct lookup *const asked[FAMILIES] = {lookup_start(host, AF_INET),
                                             lookup_start(host, AF_INET6)};
     struct addrinfo **end = found;
-    int error = wait_for(
+    int error = wait_for_lookups(
         asked, timeout_ms < 0 ? INT64_MAX : clock_monotonic_ms() + timeout_ms,
         stop_fd);
 
     *found = NULL;
     for (int i = 0; i < FAMILIES; i++) {
-        *end = error == 0 ? take(asked[i]) : NULL;
+        *end = error == 0 ? take_addresses(asked[i]) : NULL;
         for (; *end != NULL; end = &(*end)->ai_next) {
             resolver_set_port((*end)->ai_addr, port);
         }

@@ -24,14 +24,14 @@ int lookup_fd(const struct lookup *lookup);
 /* Returns false if the lookup has not completed yet. Otherwise, sets *error to
  * 0 or an EAI_* code and *found to the addresses, which remain valid until
  * lookup_end(). */
-bool lookup_answered(struct lookup *lookup, int *error,
+bool lookup_get_result(struct lookup *lookup, int *error,
                      const struct addrinfo **found);
 /* Releases a lookup. If it has not completed, its result is discarded. Accepts
  * NULL. */
 void lookup_end(struct lookup *lookup);
 /* Returns true if the error means that the name does not exist or has no
  * address of this family, as opposed to a failure of the lookup itself. */
-bool lookup_is_no(int error);
+bool lookup_error_is_not_found(int error);
 
 /* ---- blocking interface ---- */
 

@@ -16,7 +16,7 @@ static void set_option(int fd, int level, int name, int value)
 
 /* Closes the socket after a failed call, and returns that call's errno as a
  * negative value. */
-static int close_failed(int fd)
+static int close_and_return_errno(int fd)
 {
     int error = errno;
 
@@ -46,7 +46,7 @@ int socket_connect(const void *address, socklen_t len, unsigned options)
     int fd = socket_open(remote->sa_family, options);
 
     if (fd >= 0 && connect(fd, remote, len) != 0 && errno != EINPROGRESS) {
-        return close_failed(fd);
+        return close_and_return_errno(fd);
     }
     return fd;
 }
@@ -75,7 +75,7 @@ int socket_listen(const void *address, socklen_t len, unsigned options,
                    (options & SOCKET_V6_ONLY) != 0);
     }
     if (bind(fd, local, len) != 0 || listen(fd, backlog) != 0) {
-        return close_failed(fd);
+        return close_and_return_errno(fd);
     }
     return fd;
 }

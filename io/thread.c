@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/portable.h"
 
-bool thread_try(pthread_t *thread, void *(*run)(void *arg), void *arg)
+bool thread_try_start(pthread_t *thread, void *(*run)(void *arg), void *arg)
 {
     /* Leave fault signals unblocked. A fault whose signal is blocked kills the
      * process without running its handler or logging anything. */
@@ -28,17 +28,17 @@ bool thread_try(pthread_t *thread, void *(*run)(void *arg), void *arg)
 
 void thread_start(pthread_t *thread, void *(*run)(void *arg), void *arg)
 {
-    CHECK(thread_try(thread, run, arg));
+    CHECK(thread_try_start(thread, run, arg));
 }
 
-void thread_each(void *(*run)(void *item), void *items, size_t count,
+void thread_run_parallel(void *(*run)(void *item), void *items, size_t count,
                  size_t size)
 {
     pthread_t *threads = MEM_ARRAY(pthread_t, count + 1);
     size_t started = 0;
 
     while (started < count &&
-           thread_try(&threads[started], run, (char *)items + started * size)) {
+           thread_try_start(&threads[started], run, (char *)items + started * size)) {
         started++;
     }
     for (size_t i = started; i < count; i++) {

@@ -19,11 +19,11 @@ struct thread_pulse {
 void thread_start(pthread_t *thread, void *(*run)(void *arg), void *arg);
 /* Works like thread_start(), but returns false if the thread cannot be
  * created. */
-bool thread_try(pthread_t *thread, void *(*run)(void *arg), void *arg);
+bool thread_try_start(pthread_t *thread, void *(*run)(void *arg), void *arg);
 /* Calls run for each of count array items of the given size, each on its own
  * thread, and waits for all calls. If no more threads can be created, the
  * calling thread processes the remaining items. */
-void thread_each(void *(*run)(void *item), void *items, size_t count,
+void thread_run_parallel(void *(*run)(void *item), void *items, size_t count,
                  size_t size);
 
 #endif

@@ -77,7 +77,7 @@ int backup_get_head(struct slice bytes, struct backup_chain *chain,
     return 0;
 }
 
-int64_t backup_get_length(struct slice block_head)
+int64_t backup_get_block_length(struct slice block_head)
 {
     uint32_t len = bytes_load32(block_head.ptr);
 

@@ -52,7 +52,7 @@ int backup_get_head(struct slice bytes, struct backup_chain *chain,
 /* Returns the length of the records that follow a block header of
  * BACKUP_BLOCK_HEAD_SIZE bytes. Returns ERR_CORRUPT, which is negative, if the
  * length exceeds BACKUP_BLOCK_MAX. */
-int64_t backup_get_length(struct slice block_head);
+int64_t backup_get_block_length(struct slice block_head);
 /* Verifies a block and advances the chain. Returns ERR_CORRUPT if the block is
  * corrupt or is not the successor of the previous block. */
 int backup_check_block(struct backup_chain *chain, struct slice block_head,

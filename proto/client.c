@@ -125,7 +125,7 @@ int client_event_decode(struct slice body, struct zk_watcher_event *event)
 }
 
 /* Returns true if op is allowed inside the given multi or multiRead. */
-static bool may_nest(enum zk_op multi, int32_t op)
+static bool is_allowed_in_multi(enum zk_op multi, int32_t op)
 {
     const struct client_op *row = client_op_find(op);
 
@@ -133,14 +133,14 @@ static bool may_nest(enum zk_op multi, int32_t op)
            (row->kind == ZK_OP_READ) == (multi == ZK_OP_MULTI_READ);
 }
 
-static bool has_parts(enum zk_op op)
+static bool is_multi_op(enum zk_op op)
 {
     return op == ZK_OP_MULTI || op == ZK_OP_MULTI_READ;
 }
 
 /* Reads the header of the next operation of a multi. Returns false at the end
  * of the multi or on an error. */
-static bool next_part(struct jute_reader *reader, int32_t *type)
+static bool read_next_multi_header(struct jute_reader *reader, int32_t *type)
 {
     struct zk_multi_header header;
 
@@ -155,7 +155,7 @@ static void write_part_header(struct jute_writer *writer, int32_t type,
     write_multi_header(writer, &(struct zk_multi_header){type, false, code});
 }
 
-static void write_end(struct jute_writer *writer)
+static void write_multi_terminator(struct jute_writer *writer)
 {
     write_multi_header(writer, &(struct zk_multi_header){-1, true, -1});
 }
@@ -164,7 +164,7 @@ static void write_end(struct jute_writer *writer)
  * A multi does not announce its number of operations, so the array doubles as
  * they are read. The abandoned arrays together are smaller than the final
  * array, and are freed with the arena. */
-static void *with_room(struct arena *arena, void *items, size_t count,
+static void *grow_arena_array(struct arena *arena, void *items, size_t count,
                        size_t *capacity, size_t item_size)
 {
     void *more;
@@ -180,7 +180,7 @@ static void *with_room(struct arena *arena, void *items, size_t count,
     return more;
 }
 
-static void read_requests(struct jute_reader *reader, struct arena *arena,
+static void read_multi_requests(struct jute_reader *reader, struct arena *arena,
                           struct client_request *multi);
 
 /* Decodes the body of a request. All members of the union have the same
@@ -199,8 +199,8 @@ static void read_request(struct jute_reader *reader, struct arena *arena,
     request->set_watches.persistent_count = 0;
     request->set_watches.recursive = NULL;
     request->set_watches.recursive_count = 0;
-    if (has_parts(request->op)) {
-        read_requests(reader, arena, request);
+    if (is_multi_op(request->op)) {
+        read_multi_requests(reader, arena, request);
         return;
     }
     switch (request->op) {
@@ -213,19 +213,19 @@ static void read_request(struct jute_reader *reader, struct arena *arena,
     jute_reader_fail(reader);
 }
 
-static void read_requests(struct jute_reader *reader, struct arena *arena,
+static void read_multi_requests(struct jute_reader *reader, struct arena *arena,
                           struct client_request *multi)
 {
     struct client_request *ops = NULL, *op;
     size_t count = 0, capacity = 0;
     int32_t type;
 
-    while (next_part(reader, &type)) {
-        if (!may_nest(multi->op, type) || count == ZK_MULTI_PARTS_MAX) {
+    while (read_next_multi_header(reader, &type)) {
+        if (!is_allowed_in_multi(multi->op, type) || count == ZK_MULTI_PARTS_MAX) {
             jute_reader_fail(reader);
             break;
         }
-        ops = with_room(arena, ops, count, &capacity, sizeof(*ops));
+        ops = grow_arena_array(arena, ops, count, &capacity, sizeof(*ops));
         op = &ops[count++];
         read_request(reader, arena, multi->xid, type, op);
         if (multi->op == ZK_OP_MULTI_READ) {
@@ -261,7 +261,7 @@ static size_t request_size(const struct client_request *request)
     const void *record = &request->path;
     size_t size = MULTI_HEADER_SIZE;
 
-    if (has_parts(request->op)) {
+    if (is_multi_op(request->op)) {
         for (size_t i = 0; i < request->multi.count; i++) {
             size += MULTI_HEADER_SIZE + request_size(&request->multi.ops[i]);
         }
@@ -281,12 +281,12 @@ static void write_request(struct jute_writer *writer,
 {
     const void *record = &request->path;
 
-    if (has_parts(request->op)) {
+    if (is_multi_op(request->op)) {
         for (size_t i = 0; i < request->multi.count; i++) {
             write_part_header(writer, request->multi.ops[i].op, -1);
             write_request(writer, &request->multi.ops[i]);
         }
-        write_end(writer);
+        write_multi_terminator(writer);
         return;
     }
     switch (request->op) {
@@ -318,7 +318,7 @@ void client_request_encode(const struct client_request *request,
     CHECK(writer.at == out->data + out->len);
 }
 
-static void read_replies(struct jute_reader *reader, struct arena *arena,
+static void read_multi_results(struct jute_reader *reader, struct arena *arena,
                          struct client_reply *multi);
 
 static void read_reply(struct jute_reader *reader, struct arena *arena,
@@ -326,8 +326,8 @@ static void read_reply(struct jute_reader *reader, struct arena *arena,
 {
     void *record = &reply->path;
 
-    if (has_parts(reply->op)) {
-        read_replies(reader, arena, reply);
+    if (is_multi_op(reply->op)) {
+        read_multi_results(reader, arena, reply);
         return;
     }
     switch (reply->op) {
@@ -340,19 +340,19 @@ static void read_reply(struct jute_reader *reader, struct arena *arena,
     jute_reader_fail(reader);
 }
 
-static void read_replies(struct jute_reader *reader, struct arena *arena,
+static void read_multi_results(struct jute_reader *reader, struct arena *arena,
                          struct client_reply *multi)
 {
     struct client_reply *parts = NULL, *part;
     size_t count = 0, capacity = 0;
     int32_t type;
 
-    while (next_part(reader, &type)) {
+    while (read_next_multi_header(reader, &type)) {
         if (count == ZK_MULTI_REPLY_PARTS_MAX) {
             jute_reader_fail(reader);
             break;
         }
-        parts = with_room(arena, parts, count, &capacity, sizeof(*parts));
+        parts = grow_arena_array(arena, parts, count, &capacity, sizeof(*parts));
         part = &parts[count++];
         part->xid = multi->xid;
         part->zxid = multi->zxid;
@@ -360,8 +360,8 @@ static void read_replies(struct jute_reader *reader, struct arena *arena,
         part->code = ZK_OK;
         if (type == ZK_OP_ERROR) {
             part->code = jute_read_int(reader);
-        } else if (may_nest(ZK_OP_MULTI, type) ||
-                   may_nest(ZK_OP_MULTI_READ, type)) {
+        } else if (is_allowed_in_multi(ZK_OP_MULTI, type) ||
+                   is_allowed_in_multi(ZK_OP_MULTI_READ, type)) {
             read_reply(reader, arena, part);
         } else {
             jute_reader_fail(reader);
@@ -392,7 +392,7 @@ int client_reply_decode(struct slice frame, enum zk_op op, struct arena *arena,
 /* Returns true if the result must be encoded as an error. In a failed multi,
  * the operations that precede the failure have the op ZK_OP_ERROR and the code
  * 0. */
-static bool is_error_part(const struct client_reply *part)
+static bool is_error_result(const struct client_reply *part)
 {
     return part->code != ZK_OK || part->op == ZK_OP_ERROR;
 }
@@ -402,12 +402,12 @@ static size_t reply_size(const struct client_reply *reply)
     const void *record = &reply->path;
     size_t size = MULTI_HEADER_SIZE;
 
-    if (has_parts(reply->op)) {
+    if (is_multi_op(reply->op)) {
         for (size_t i = 0; i < reply->multi.count; i++) {
             const struct client_reply *part = &reply->multi.parts[i];
 
             size += MULTI_HEADER_SIZE +
-                    (is_error_part(part) ? 4 : reply_size(part));
+                    (is_error_result(part) ? 4 : reply_size(part));
         }
         return size;
     }
@@ -420,7 +420,7 @@ static size_t reply_size(const struct client_reply *reply)
     UNREACHABLE();
 }
 
-static void write_replies(struct jute_writer *writer,
+static void write_multi_results(struct jute_writer *writer,
                           const struct client_reply *multi);
 
 static void write_reply(struct jute_writer *writer,
@@ -428,8 +428,8 @@ static void write_reply(struct jute_writer *writer,
 {
     const void *record = &reply->path;
 
-    if (has_parts(reply->op)) {
-        write_replies(writer, reply);
+    if (is_multi_op(reply->op)) {
+        write_multi_results(writer, reply);
         return;
     }
     switch (reply->op) {
@@ -441,7 +441,7 @@ static void write_reply(struct jute_writer *writer,
     }
 }
 
-static void write_replies(struct jute_writer *writer,
+static void write_multi_results(struct jute_writer *writer,
                           const struct client_reply *multi)
 {
     for (size_t i = 0; i < multi->multi.count; i++) {
@@ -449,7 +449,7 @@ static void write_replies(struct jute_writer *writer,
         bool creates =
             part->op == ZK_OP_CREATE_CONTAINER || part->op == ZK_OP_CREATE_TTL;
 
-        if (is_error_part(part)) {
+        if (is_error_result(part)) {
             write_part_header(writer, ZK_OP_ERROR, part->code);
             jute_write_int(writer, part->code);
         } else {
@@ -459,7 +459,7 @@ static void write_replies(struct jute_writer *writer,
             write_reply(writer, part);
         }
     }
-    write_end(writer);
+    write_multi_terminator(writer);
 }
 
 /* Returns true if a multi was rejected as a whole. Its reply repeats the error
@@ -491,7 +491,7 @@ void client_reply_write(const struct client_reply *reply, uint8_t *to)
     } else if (is_rejected_multi(reply)) {
         write_part_header(&writer, ZK_OP_ERROR, reply->code);
         jute_write_int(&writer, reply->code);
-        write_end(&writer);
+        write_multi_terminator(&writer);
     }
     /* Write the length prefix last, so that it does not have to be computed in
      * advance. */

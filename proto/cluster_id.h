@@ -18,27 +18,27 @@
 
 /* The length of the prefix that all successors of an ID share. The remaining
  * bytes are a counter. */
-enum { CLUSTER_ID_KIN = 8 };
+enum { CLUSTER_ID_PREFIX_SIZE = 8 };
 
 /* Turns id into the ID of a successor ensemble. step must be random, so that
  * two ensembles created from the same ensemble get different IDs. */
 static inline void cluster_id_advance(uint8_t id[CLUSTER_ID_SIZE],
                                       uint32_t step)
 {
-    uint8_t *number = id + CLUSTER_ID_KIN;
+    uint8_t *number = id + CLUSTER_ID_PREFIX_SIZE;
 
     bytes_store64(number, bytes_load64(number) + 1 + step);
 }
 
 /* Returns true if id belongs to a successor of the ensemble `other`. The
  * comparison allows for wraparound of the counter. */
-static inline bool cluster_id_follows(const uint8_t id[CLUSTER_ID_SIZE],
+static inline bool cluster_id_is_successor(const uint8_t id[CLUSTER_ID_SIZE],
                                       const uint8_t other[CLUSTER_ID_SIZE])
 {
-    uint64_t steps = bytes_load64(id + CLUSTER_ID_KIN) -
-                     bytes_load64(other + CLUSTER_ID_KIN);
+    uint64_t steps = bytes_load64(id + CLUSTER_ID_PREFIX_SIZE) -
+                     bytes_load64(other + CLUSTER_ID_PREFIX_SIZE);
 
-    return memcmp(id, other, CLUSTER_ID_KIN) == 0 && steps != 0 &&
+    return memcmp(id, other, CLUSTER_ID_PREFIX_SIZE) == 0 && steps != 0 &&
            steps <= UINT64_MAX / 2;
 }
 

@@ -5,7 +5,7 @@
 
 /* Removes the first item from the list, along with the comma and whitespace
  * that follow it, and returns the item. */
-static struct slice take_item(struct slice *list)
+static struct slice next_item(struct slice *list)
 {
     struct slice item = {list->ptr, 0};
     bool quoted = false;
@@ -21,12 +21,12 @@ static struct slice take_item(struct slice *list)
     return item;
 }
 
-bool digest_md5_is_token(struct slice token)
+bool digest_md5_token_is_valid(struct slice token)
 {
     bool good = token.len > 0 && memchr(token.ptr, '\0', token.len) == NULL;
 
     while (good && token.len > 0) {
-        struct slice item = take_item(&token);
+        struct slice item = next_item(&token);
 
         good = item.len == 0 || memchr(item.ptr, '=', item.len) != NULL;
     }
@@ -38,7 +38,7 @@ struct slice digest_md5_value(struct slice token, const char *name)
     struct slice start = slice_from_text(name);
 
     while (token.len > 0) {
-        struct slice item = take_item(&token);
+        struct slice item = next_item(&token);
 
         if (slice_starts_with(item, start) && item.len > start.len &&
             item.ptr[start.len] == '=') {
@@ -54,7 +54,7 @@ struct slice digest_md5_value(struct slice token, const char *name)
     return (struct slice){NULL, 0};
 }
 
-void digest_md5_to_hash(const char *text, struct buf *out)
+void digest_md5_encode_for_hash(const char *text, struct buf *out)
 {
     struct slice rest = slice_from_text(text);
     size_t before = out->len;
@@ -81,7 +81,7 @@ void digest_md5_set_name(struct slice token, const char *name, struct buf *out)
     struct buf hashed = {.len = 0};
 
     buf_append_text(&hashed, "username=\"");
-    digest_md5_to_hash(name, &hashed);
+    digest_md5_encode_for_hash(name, &hashed);
     hashed.len--;
     if (slice_starts_with(token, buf_bytes(&hashed))) {
         buf_printf(out, "username=\"%s", name);

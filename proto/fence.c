@@ -26,7 +26,7 @@ bool fence_path_is_valid(struct slice path)
            !path_is_within(path, SLICE_LITERAL("/zookeeper"));
 }
 
-static size_t put(uint8_t *text, size_t at, struct slice part)
+static size_t append_slice(uint8_t *text, size_t at, struct slice part)
 {
     memcpy(text + at, part.ptr, part.len);
     return at + part.len;
@@ -38,13 +38,13 @@ struct slice fence_node_path(struct slice path, enum fence_kind kind,
     struct slice parent = SLICE_LITERAL(FENCES_PATH "/");
     uint8_t *text = ARENA_NEW(arena, uint8_t,
                               parent.len + TRIAL.len + SLASH.len * path.len);
-    size_t len = put(text, 0, parent);
+    size_t len = append_slice(text, 0, parent);
 
     if (kind == FENCE_TRIAL) {
-        len = put(text, len, TRIAL);
+        len = append_slice(text, len, TRIAL);
     }
     for (size_t i = 0; i < path.len; i++) {
-        len = put(text, len,
+        len = append_slice(text, len,
                   path.ptr[i] == '/'   ? SLASH
                   : path.ptr[i] == '%' ? PERCENT
                                        : slice_make(path.ptr + i, 1));

@@ -27,7 +27,7 @@ bool find_request_valid(const struct zk_find_request *request)
 
 /* Consumes and returns one character. A byte that is not valid UTF-8 counts as
  * one character. */
-static uint32_t take(struct slice *text)
+static uint32_t consume_char(struct slice *text)
 {
     uint32_t character;
     size_t len = utf8_decode(*text, &character);
@@ -40,32 +40,32 @@ static uint32_t take(struct slice *text)
     return character;
 }
 
-static uint32_t take_escaped(struct slice *pattern)
+static uint32_t consume_escaped_char(struct slice *pattern)
 {
-    uint32_t character = take(pattern);
+    uint32_t character = consume_char(pattern);
 
-    return character == '\\' && pattern->len > 0 ? take(pattern) : character;
+    return character == '\\' && pattern->len > 0 ? consume_char(pattern) : character;
 }
 
 /* Consumes the character set that follows a "[" in the pattern, and returns
  * true if the character matches it. If there is no closing "]", the "[" is
  * matched literally. */
-static bool set_matches(struct slice *pattern, uint32_t character)
+static bool char_set_matches(struct slice *pattern, uint32_t character)
 {
     struct slice at = *pattern;
     bool inverted = at.len > 0 && (at.ptr[0] == '!' || at.ptr[0] == '^');
     bool found = false, first = true;
 
     if (inverted) {
-        (void)take(&at);
+        (void)consume_char(&at);
     }
     while (at.len > 0 && (at.ptr[0] != ']' || first)) {
-        uint32_t from = take_escaped(&at), to = from;
+        uint32_t from = consume_escaped_char(&at), to = from;
 
         first = false;
         if (at.len > 1 && at.ptr[0] == '-' && at.ptr[1] != ']') {
-            (void)take(&at);
-            to = take_escaped(&at);
+            (void)consume_char(&at);
+            to = consume_escaped_char(&at);
         }
         found = found || (character >= from && character <= to);
     }
@@ -81,20 +81,20 @@ static bool set_matches(struct slice *pattern, uint32_t character)
 static bool element_matches(struct slice *pattern, uint32_t character)
 {
     if (pattern->ptr[0] == '?') {
-        (void)take(pattern);
+        (void)consume_char(pattern);
         return true;
     }
     if (pattern->ptr[0] == '[') {
-        (void)take(pattern);
-        return set_matches(pattern, character);
+        (void)consume_char(pattern);
+        return char_set_matches(pattern, character);
     }
-    return take_escaped(pattern) == character;
+    return consume_escaped_char(pattern) == character;
 }
 
 /* After a mismatch, it is enough to backtrack to the last "*" and let it match
  * one more character, because each earlier "*" has matched as little as
  * possible. */
-bool find_glob(struct slice pattern, struct slice name)
+bool find_glob_matches(struct slice pattern, struct slice name)
 {
     /* The positions in the pattern and in the name just after the last "*". */
     struct slice star = {0}, star_name = {0};
@@ -111,7 +111,7 @@ bool find_glob(struct slice pattern, struct slice name)
             continue;
         }
         if (name.len > 0 && pattern.len > 0 &&
-            element_matches(&pattern, take(&rest))) {
+            element_matches(&pattern, consume_char(&rest))) {
             name = rest;
             continue;
         }
@@ -120,7 +120,7 @@ bool find_glob(struct slice pattern, struct slice name)
         if (!starred || name.len == 0) {
             return false;
         }
-        (void)take(&star_name);
+        (void)consume_char(&star_name);
         pattern = star;
         name = star_name;
     }
@@ -146,10 +146,10 @@ static bool name_matches(const struct zk_find_request *request,
         return false;
     }
     return request->name.len == 0 ||
-           (name.len <= FIND_NAME_MAX && find_glob(request->name, name));
+           (name.len <= FIND_NAME_MAX && find_glob_matches(request->name, name));
 }
 
-static bool wants_stat(const struct zk_find_request *request)
+static bool conditions_need_stat(const struct zk_find_request *request)
 {
     return (request->kinds & ZK_FIND_STORED) != 0 || request->owner != 0 ||
            request->size_min > 0 || request->size_max < INT64_MAX ||
@@ -165,7 +165,7 @@ bool find_matches(const struct zk_find_request *request, struct slice name,
     int32_t stored = request->kinds & ZK_FIND_STORED;
 
     if (stat == NULL) {
-        return !wants_stat(request) && name_matches(request, name);
+        return !conditions_need_stat(request) && name_matches(request, name);
     }
     return (stored == 0 || (stored & (int32_t)kind) != 0) &&
            (request->owner == 0 ||

@@ -51,6 +51,6 @@ bool find_is_sequential(struct slice name);
 /* Returns true if name matches a shell-style pattern. "*" matches any sequence
  * of characters, "?" matches one character, "[a-z]" and "[!a-z]" match one
  * character in or not in a set, and a backslash escapes the next character. */
-bool find_glob(struct slice pattern, struct slice name);
+bool find_glob_matches(struct slice pattern, struct slice name);
 
 #endif

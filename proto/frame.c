@@ -34,7 +34,7 @@ enum frame_status frame_next(struct slice bytes, uint32_t size_max,
     }
     *frame = slice_make(bytes.ptr + LENGTH_SIZE, len);
     *used = LENGTH_SIZE + (size_t)len;
-    return FRAME_WHOLE;
+    return FRAME_COMPLETE;
 }
 
 const char *frame_four_letter_word(const uint8_t first[4])

@@ -9,7 +9,7 @@
 enum frame_status {
     /* A frame is complete: *frame is set, and *used is the number of bytes
      * consumed. */
-    FRAME_WHOLE,
+    FRAME_COMPLETE,
     FRAME_MORE, /* more bytes are needed */
     /* The length is negative or exceeds size_max. The caller must close the
      * connection. */

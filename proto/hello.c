@@ -13,9 +13,9 @@
 #define LENGTH_SIZE 4U
 #define CRC_SIZE 4U
 
-static const char mark[4] = {'C', 'R', 'L', 'p'};
+static const char magic[4] = {'C', 'R', 'L', 'p'};
 
-static int check(const Peer__Hello *in)
+static int validate_hello(const Peer__Hello *in)
 {
     if (in->version_min == 0 || in->version_min > in->version_max) {
         return ERR_MALFORMED;
@@ -65,7 +65,7 @@ int hello_decode(struct slice frame, struct arena *arena, struct hello *hello)
         return ERR_TOO_BIG;
     }
     if (frame.len < HELLO_SIZE_MIN ||
-        memcmp(frame.ptr + CRC_SIZE, mark, sizeof(mark)) != 0) {
+        memcmp(frame.ptr + CRC_SIZE, magic, sizeof(magic)) != 0) {
         return ERR_MALFORMED;
     }
     if (crc32c(0, slice_after(frame, CRC_SIZE)) != bytes_load32(frame.ptr)) {
@@ -76,7 +76,7 @@ int hello_decode(struct slice frame, struct arena *arena, struct hello *hello)
     if (in == NULL) {
         return ERR_MALFORMED;
     }
-    err = check(in);
+    err = validate_hello(in);
     if (err != 0) {
         return err;
     }
@@ -90,13 +90,13 @@ int hello_decode(struct slice frame, struct arena *arena, struct hello *hello)
     if (hello->has_cluster) {
         memcpy(hello->cluster_id, in->cluster_id.data, HELLO_CLUSTER_ID_SIZE);
     }
-    hello->refused = pb_get(in->has_refused, &in->refused);
-    hello->nonce = pb_get(in->has_nonce, &in->nonce);
-    hello->proofs = pb_get(in->has_proofs, &in->proofs);
-    hello->address = pb_get(in->has_address, &in->address);
-    hello->called = pb_get(in->has_called, &in->called);
+    hello->refused = pb_get_optional_bytes(in->has_refused, &in->refused);
+    hello->nonce = pb_get_optional_bytes(in->has_nonce, &in->nonce);
+    hello->proofs = pb_get_optional_bytes(in->has_proofs, &in->proofs);
+    hello->address = pb_get_optional_bytes(in->has_address, &in->address);
+    hello->called = pb_get_optional_bytes(in->has_called, &in->called);
     hello->operator_digest =
-        pb_get(in->has_operator_digest, &in->operator_digest);
+        pb_get_optional_bytes(in->has_operator_digest, &in->operator_digest);
     return 0;
 }
 
@@ -114,38 +114,38 @@ void hello_encode(const struct hello *hello, struct buf *out)
     to.sender = hello->sender;
     to.receiver = hello->receiver;
     if (hello->has_cluster) {
-        pb_set(&to.has_cluster_id, &to.cluster_id,
+        pb_set_optional_bytes(&to.has_cluster_id, &to.cluster_id,
                slice_make(hello->cluster_id, sizeof(hello->cluster_id)));
     }
-    pb_set(&to.has_refused, &to.refused, hello->refused);
-    pb_set(&to.has_nonce, &to.nonce, hello->nonce);
-    pb_set(&to.has_proofs, &to.proofs, hello->proofs);
+    pb_set_optional_bytes(&to.has_refused, &to.refused, hello->refused);
+    pb_set_optional_bytes(&to.has_nonce, &to.nonce, hello->nonce);
+    pb_set_optional_bytes(&to.has_proofs, &to.proofs, hello->proofs);
     if (to.has_refused == 0) {
-        pb_set(&to.has_address, &to.address, hello->address);
+        pb_set_optional_bytes(&to.has_address, &to.address, hello->address);
     }
     if (to.has_refused == 0 &&
         hello->address.len + hello->called.len <= HELLO_ADDRESS_MAX) {
-        pb_set(&to.has_called, &to.called, hello->called);
+        pb_set_optional_bytes(&to.has_called, &to.called, hello->called);
     }
     if (to.has_refused == 0 &&
         hello->address.len + hello->called.len + HELLO_OPERATOR_SIZE <=
             HELLO_ADDRESS_MAX) {
-        pb_set(&to.has_operator_digest, &to.operator_digest,
+        pb_set_optional_bytes(&to.has_operator_digest, &to.operator_digest,
                hello->operator_digest);
     }
-    CHECK(check(&to) == 0);
+    CHECK(validate_hello(&to) == 0);
     (void)buf_extend(out, LENGTH_SIZE + HELLO_SIZE_MIN);
     pb_pack(&to.base, out);
     frame = out->data + begin;
     len = out->len - begin - LENGTH_SIZE;
     CHECK(len <= HELLO_SIZE_MAX);
-    memcpy(frame + LENGTH_SIZE + CRC_SIZE, mark, sizeof(mark));
+    memcpy(frame + LENGTH_SIZE + CRC_SIZE, magic, sizeof(magic));
     summed = slice_make(frame + LENGTH_SIZE + CRC_SIZE, len - CRC_SIZE);
     bytes_store32(frame, (uint32_t)len);
     bytes_store32(frame + LENGTH_SIZE, crc32c(0, summed));
 }
 
-uint32_t hello_version(const struct hello *a, const struct hello *b)
+uint32_t hello_common_version(const struct hello *a, const struct hello *b)
 {
     uint32_t version =
         a->version_max < b->version_max ? a->version_max : b->version_max;

@@ -73,6 +73,6 @@ int hello_decode(struct slice frame, struct arena *arena, struct hello *hello);
 void hello_encode(const struct hello *hello, struct buf *out);
 /* Returns the highest protocol version that both servers support, or 0 if they
  * have none in common. */
-uint32_t hello_version(const struct hello *a, const struct hello *b);
+uint32_t hello_common_version(const struct hello *a, const struct hello *b);
 
 #endif

@@ -18,11 +18,11 @@ bool history_request_valid(const struct zk_history_request *request)
             request->zxid != ZK_HISTORY_START);
 }
 
-struct history_question
-history_question_copy(const struct history_question *question,
+struct history_client_query
+history_client_query_copy(const struct history_client_query *query,
                       struct arena *arena)
 {
-    struct history_question copy = *question;
+    struct history_client_query copy = *query;
     struct zk_auth *auth = ARENA_NEW(arena, struct zk_auth, copy.auth_count);
 
     for (size_t i = 0; i < copy.auth_count; i++) {

@@ -146,7 +146,7 @@ enum zk_history_cause {
 
 /* A history query as the replica passes it to the history thread. All pointers
  * are borrowed. */
-struct history_question {
+struct history_client_query {
     uint64_t conn_id;
     struct slice frame; /* a validated request, without its length prefix */
     const struct zk_auth *auth;
@@ -160,8 +160,8 @@ struct history_question {
  * it. */
 bool history_request_valid(const struct zk_history_request *request);
 /* Returns a deep copy of the query, allocated in the arena. */
-struct history_question
-history_question_copy(const struct history_question *question,
+struct history_client_query
+history_client_query_copy(const struct history_client_query *question,
                       struct arena *arena);
 
 #endif

@@ -35,7 +35,7 @@ struct slice jute_read_bytes_empty(struct jute_reader *reader, int32_t len);
 
 /* Consumes n bytes and returns a pointer to them, or NULL if the reader has
  * failed. n must be at least 1. */
-static inline const uint8_t *jute_take(struct jute_reader *reader, size_t n)
+static inline const uint8_t *jute_consume(struct jute_reader *reader, size_t n)
 {
     const uint8_t *at = reader->left.ptr;
 
@@ -49,21 +49,21 @@ static inline const uint8_t *jute_take(struct jute_reader *reader, size_t n)
 
 static inline bool jute_read_bool(struct jute_reader *reader)
 {
-    const uint8_t *at = jute_take(reader, 1);
+    const uint8_t *at = jute_consume(reader, 1);
 
     return at != NULL && *at != 0;
 }
 
 static inline int32_t jute_read_int(struct jute_reader *reader)
 {
-    const uint8_t *at = jute_take(reader, 4);
+    const uint8_t *at = jute_consume(reader, 4);
 
     return at == NULL ? 0 : (int32_t)bytes_load32(at);
 }
 
 static inline int64_t jute_read_long(struct jute_reader *reader)
 {
-    const uint8_t *at = jute_take(reader, 8);
+    const uint8_t *at = jute_consume(reader, 8);
 
     return at == NULL ? 0 : (int64_t)bytes_load64(at);
 }
@@ -77,7 +77,7 @@ static inline struct slice jute_read_bytes(struct jute_reader *reader)
     if (__builtin_expect(len <= 0, 0)) {
         return jute_read_bytes_empty(reader, len);
     }
-    const uint8_t *at = jute_take(reader, (size_t)len);
+    const uint8_t *at = jute_consume(reader, (size_t)len);
 
     return slice_make(at, at == NULL ? 0 : (size_t)len);
 }

@@ -29,7 +29,7 @@ size_t members_count(const struct members *members)
     return count;
 }
 
-static bool is_valid(const struct member_list *list)
+static bool member_list_is_valid(const struct member_list *list)
 {
     uint64_t before = 0, weight = 0;
 
@@ -49,18 +49,18 @@ static bool is_valid(const struct member_list *list)
     return weight > 0;
 }
 
-static bool are_valid(const struct members *members)
+static bool members_are_valid(const struct members *members)
 {
-    return (members->old.count == 0 || is_valid(&members->old)) &&
-           is_valid(&members->now) && members_count(members) <= MEMBERS_MAX;
+    return (members->old.count == 0 || member_list_is_valid(&members->old)) &&
+           member_list_is_valid(&members->now) && members_count(members) <= MEMBERS_MAX;
 }
 
-static void put(const struct member_list *list, Disk__Member *room,
+static void member_list_to_protobuf(const struct member_list *list, Disk__Member *storage,
                 Disk__Member **pointers)
 {
     for (size_t i = 0; i < list->count; i++) {
         const struct member *member = &list->items[i];
-        Disk__Member *item = &room[i];
+        Disk__Member *item = &storage[i];
 
         disk__member__init(item);
         item->id = member->id;
@@ -71,7 +71,7 @@ static void put(const struct member_list *list, Disk__Member *room,
         item->has_data = member->data != 0;
         item->data = member->data;
         item->has_address = member->address.len > 0;
-        item->address = pb_bytes(member->address);
+        item->address = pb_bytes_from_slice(member->address);
         pointers[i] = item;
     }
 }
@@ -79,26 +79,26 @@ static void put(const struct member_list *list, Disk__Member *room,
 void members_encode(const struct members *members, struct buf *out)
 {
     size_t count = members->old.count + members->now.count;
-    Disk__Member *room = MEM_ARRAY(Disk__Member, count);
+    Disk__Member *storage = MEM_ARRAY(Disk__Member, count);
     Disk__Member **pointers = MEM_ARRAY(Disk__Member *, count);
     Disk__Members body = DISK__MEMBERS__INIT;
     Disk__TxnMembers message = DISK__TXN_MEMBERS__INIT;
     size_t old = members->old.count;
 
-    CHECK(are_valid(members));
-    put(&members->old, room, pointers);
-    put(&members->now, room + old, pointers + old);
+    CHECK(members_are_valid(members));
+    member_list_to_protobuf(&members->old, storage, pointers);
+    member_list_to_protobuf(&members->now, storage + old, pointers + old);
     body.n_old = old;
     body.old = pointers;
     body.n_now = members->now.count;
     body.now = pointers + old;
     message.members = &body;
     (void)pb_pack(&message.base, out);
-    mem_free(room);
+    mem_free(storage);
     mem_free(pointers);
 }
 
-static struct member_list get(Disk__Member *const *items, size_t count,
+static struct member_list member_list_from_protobuf(Disk__Member *const *items, size_t count,
                               struct arena *arena)
 {
     struct member *list;
@@ -113,7 +113,7 @@ static struct member_list get(Disk__Member *const *items, size_t count,
             .weight = items[i]->weight,
             .group = items[i]->group,
             .data = items[i]->data,
-            .address = pb_slice(&items[i]->address),
+            .address = pb_bytes_to_slice(&items[i]->address),
         };
     }
     return (struct member_list){list, count};
@@ -125,14 +125,14 @@ int members_decode(struct slice payload, struct arena *arena,
     const Disk__TxnMembers *message;
 
     *members = (struct members){0};
-    if (!members_in(payload)) {
+    if (!members_payload_has_record(payload)) {
         return ERR_MALFORMED;
     }
     message = pb_unpack(&disk__txn_members__descriptor, arena, payload);
     if (message == NULL) {
         return ERR_MALFORMED;
     }
-    members->old = get(message->members->old, message->members->n_old, arena);
-    members->now = get(message->members->now, message->members->n_now, arena);
-    return are_valid(members) ? 0 : ERR_MALFORMED;
+    members->old = member_list_from_protobuf(message->members->old, message->members->n_old, arena);
+    members->now = member_list_from_protobuf(message->members->now, message->members->n_now, arena);
+    return members_are_valid(members) ? 0 : ERR_MALFORMED;
 }

@@ -46,14 +46,14 @@ struct members {
 /* Returns true if the data ID was created by a release that supports membership
  * records. Such releases create odd IDs, so an odd ID proves that no older
  * release has used the data. */
-static inline bool members_data_is_new(uint64_t data)
+static inline bool members_data_id_is_new(uint64_t data)
 {
     return (data & 1) != 0;
 }
 
 /* Returns true if the payload of a log record begins with a membership
  * record. */
-static inline bool members_in(struct slice payload)
+static inline bool members_payload_has_record(struct slice payload)
 {
     /* the protobuf tag of length-delimited field 8 */
     enum { TAG = 8 << 3 | 2 };

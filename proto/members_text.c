@@ -11,7 +11,7 @@
 #include "proto/address.h"
 #include "proto/server_id.h"
 
-struct reading {
+struct members_parser {
     struct arena *arena;
     struct member *items; /* an array with a capacity of MEMBERS_MAX */
     size_t count;
@@ -36,7 +36,7 @@ static struct slice trim(struct slice text)
 
 /* Consumes the text up to and including the first character that is in `stops`.
  * Returns the text before that character, with whitespace trimmed. */
-static struct slice take_until(struct slice *text, const char *stops)
+static struct slice next_field(struct slice *text, const char *stops)
 {
     size_t len = 0;
     struct slice part;
@@ -57,13 +57,13 @@ static bool begins_with(struct slice text, const char *start)
     return text.len > len && memcmp(text.ptr, start, len) == 0;
 }
 
-const char *members_text_server(struct slice line, struct arena *arena,
+const char *members_text_parse_server(struct slice line, struct arena *arena,
                                 struct member *member)
 {
-    struct slice key = take_until(&line, "=");
+    struct slice key = next_field(&line, "=");
     struct server_line server = {0};
     struct buf text = {0};
-    const char *wrong;
+    const char *error;
     uint64_t number;
 
     if (begins_with(key, "server.")) {
@@ -72,17 +72,17 @@ const char *members_text_server(struct slice line, struct arena *arena,
     if (!parse_uint(key, 10, SERVER_NUMBER_MAX, &number)) {
         return "a server's number is not between 0 and 255";
     }
-    wrong = server_line_parse(trim(line), &server);
-    if (wrong == NULL) {
+    error = server_line_parse(trim(line), &server);
+    if (error == NULL) {
         server_line_print(&server, "0.0.0.0:", &text);
         *member =
-            (struct member){.id = server_id_of(number),
+            (struct member){.id = server_id_from_number(number),
                             .weight = server.observer ? 0 : 1,
                             .address = arena_copy(arena, buf_bytes(&text))};
         buf_finish(&text);
     }
     server_line_finish(&server);
-    return wrong;
+    return error;
 }
 
 void members_text_set_role(struct member *member, bool observer,
@@ -101,42 +101,42 @@ void members_text_set_role(struct member *member, bool observer,
     member->weight = observer ? 0 : 1;
 }
 
-static struct member *find(struct reading *reading, uint64_t id)
+static struct member *find_member(struct members_parser *parser, uint64_t id)
 {
-    for (size_t i = 0; i < reading->count; i++) {
-        if (reading->items[i].id == id) {
-            return &reading->items[i];
+    for (size_t i = 0; i < parser->count; i++) {
+        if (parser->items[i].id == id) {
+            return &parser->items[i];
         }
     }
     return NULL;
 }
 
-static const char *add_server(struct reading *reading, struct slice line)
+static const char *add_server(struct members_parser *parser, struct slice line)
 {
     struct member member;
-    const char *wrong = members_text_server(line, reading->arena, &member);
-    size_t at = reading->count;
+    const char *error = members_text_parse_server(line, parser->arena, &member);
+    size_t at = parser->count;
 
-    if (wrong != NULL) {
-        return wrong;
+    if (error != NULL) {
+        return error;
     }
-    if (find(reading, member.id) != NULL) {
+    if (find_member(parser, member.id) != NULL) {
         return "a server is given twice";
     }
-    if (reading->count == MEMBERS_MAX) {
+    if (parser->count == MEMBERS_MAX) {
         return "too many servers";
     }
-    for (; at > 0 && reading->items[at - 1].id > member.id; at--) {
-        reading->items[at] = reading->items[at - 1];
+    for (; at > 0 && parser->items[at - 1].id > member.id; at--) {
+        parser->items[at] = parser->items[at - 1];
     }
-    reading->items[at] = member;
-    reading->count++;
+    parser->items[at] = member;
+    parser->count++;
     return NULL;
 }
 
 /* Parses a line of the form group.N=ID:ID:..., where key is N. Returns NULL on
  * success, or an error message. */
-static const char *set_group(struct reading *reading, struct slice key,
+static const char *parse_group_line(struct members_parser *parser, struct slice key,
                              struct slice value)
 {
     uint64_t group, number;
@@ -147,11 +147,11 @@ static const char *set_group(struct reading *reading, struct slice key,
     while (value.len > 0) {
         struct member *member;
 
-        if (!parse_uint(take_until(&value, ":"), 10, SERVER_NUMBER_MAX,
+        if (!parse_uint(next_field(&value, ":"), 10, SERVER_NUMBER_MAX,
                         &number)) {
             return "a group is a list of servers with colons between";
         }
-        member = find(reading, server_id_of(number));
+        member = find_member(parser, server_id_from_number(number));
         if (member == NULL) {
             return "a group has a server that is not there";
         }
@@ -160,11 +160,11 @@ static const char *set_group(struct reading *reading, struct slice key,
         }
         member->group = (uint32_t)group;
     }
-    reading->groups = true;
+    parser->groups = true;
     return NULL;
 }
 
-static const char *set_weight(struct reading *reading, struct slice key,
+static const char *parse_weight_line(struct members_parser *parser, struct slice key,
                               struct slice value)
 {
     uint64_t number, weight;
@@ -174,7 +174,7 @@ static const char *set_weight(struct reading *reading, struct slice key,
         !parse_uint(value, 10, UINT32_MAX, &weight)) {
         return "a weight is not a number";
     }
-    member = find(reading, server_id_of(number));
+    member = find_member(parser, server_id_from_number(number));
     if (member == NULL) {
         return "a weight is that of a server that is not there";
     }
@@ -182,41 +182,41 @@ static const char *set_weight(struct reading *reading, struct slice key,
     if (member->weight != 0) {
         member->weight = (uint32_t)weight;
     }
-    reading->groups = true;
+    parser->groups = true;
     return NULL;
 }
 
 /* Parses one line, and returns NULL or an error message. The first pass
  * (`servers` is true) handles only server lines, because the group and weight
  * lines of the second pass refer to the servers. */
-static const char *take_line(struct reading *reading, struct slice line,
+static const char *parse_line(struct members_parser *parser, struct slice line,
                              bool servers)
 {
     struct slice rest = line;
-    struct slice key = take_until(&rest, "=");
+    struct slice key = next_field(&rest, "=");
 
     if (key.len == 0 || *key.ptr == '#' || *key.ptr == '!') {
         return NULL;
     }
     if (begins_with(key, "server.")) {
-        return servers ? add_server(reading, line) : NULL;
+        return servers ? add_server(parser, line) : NULL;
     }
     if (servers || slice_equal_text(key, "version")) {
         return NULL;
     }
     if (begins_with(key, "group.")) {
-        return set_group(reading, slice_after(key, 6), trim(rest));
+        return parse_group_line(parser, slice_after(key, 6), trim(rest));
     }
     if (begins_with(key, "weight.")) {
-        return set_weight(reading, slice_after(key, 7), trim(rest));
+        return parse_weight_line(parser, slice_after(key, 7), trim(rest));
     }
     return "a line is neither server.N, group.N, weight.N nor version";
 }
 
-const char *members_text_read(struct slice text, struct arena *arena,
+const char *members_text_parse(struct slice text, struct arena *arena,
                               struct member_list *list)
 {
-    struct reading reading = {
+    struct members_parser parser = {
         .arena = arena,
         .items = ARENA_NEW(arena, struct member, MEMBERS_MAX),
     };
@@ -226,20 +226,20 @@ const char *members_text_read(struct slice text, struct arena *arena,
         struct slice rest = text;
 
         while (rest.len > 0) {
-            const char *wrong =
-                take_line(&reading, take_until(&rest, ",\n"), pass == 0);
+            const char *error =
+                parse_line(&parser, next_field(&rest, ",\n"), pass == 0);
 
-            if (wrong != NULL) {
-                return wrong;
+            if (error != NULL) {
+                return error;
             }
         }
     }
-    for (size_t i = 0; i < reading.count && reading.groups; i++) {
-        if (reading.items[i].weight > 0 && reading.items[i].group == 0) {
+    for (size_t i = 0; i < parser.count && parser.groups; i++) {
+        if (parser.items[i].weight > 0 && parser.items[i].group == 0) {
             return "a server is in no group";
         }
     }
-    *list = (struct member_list){reading.items, reading.count};
+    *list = (struct member_list){parser.items, parser.count};
     return NULL;
 }
 
@@ -249,14 +249,14 @@ bool members_text_set_host(struct slice text, uint64_t id, const char *host,
     bool set = false;
 
     while (text.len > 0) {
-        struct slice line = take_until(&text, "\n"), rest = line;
-        struct slice key = take_until(&rest, "=");
+        struct slice line = next_field(&text, "\n"), rest = line;
+        struct slice key = next_field(&rest, "=");
         struct server_line server = {0};
         uint64_t number;
 
         if (begins_with(key, "server.") &&
             parse_uint(slice_after(key, 7), 10, SERVER_NUMBER_MAX, &number) &&
-            server_id_of(number) == id &&
+            server_id_from_number(number) == id &&
             server_line_parse(rest, &server) == NULL &&
             address_host_is_local(server.host) &&
             !address_host_is_local(host)) {
@@ -277,7 +277,7 @@ bool members_text_set_host(struct slice text, uint64_t id, const char *host,
 zxid_t members_text_version(struct slice text)
 {
     while (text.len > 0) {
-        struct slice line = take_until(&text, "\n");
+        struct slice line = next_field(&text, "\n");
         zxid_t version = 0;
 
         if (!begins_with(line, "version=")) {
@@ -310,7 +310,7 @@ bool members_have_groups(const struct member_list *list)
     return false;
 }
 
-const struct member *members_find_hidden(const struct member_list *list)
+const struct member *members_find_unreachable(const struct member_list *list)
 {
     const struct member *hidden = NULL;
     bool others = false;
@@ -333,7 +333,7 @@ const struct member *members_find_hidden(const struct member_list *list)
 
 /* Returns the server at the given index in display order. Server 0 has the
  * highest internal ID but is listed first. */
-static const struct member *shown(const struct member_list *list, size_t index)
+static const struct member *member_in_display_order(const struct member_list *list, size_t index)
 {
     bool zero = list->items[list->count - 1].id == SERVER_ID_MAX;
 
@@ -347,9 +347,9 @@ static void print_group(const struct member_list *list, uint32_t group,
 
     buf_printf(out, "group.%" PRIu32 "=", group);
     for (size_t i = 0; i < list->count; i++) {
-        if (shown(list, i)->group == group) {
+        if (member_in_display_order(list, i)->group == group) {
             buf_printf(out, "%s%" PRIu64, between,
-                       server_number(shown(list, i)->id));
+                       server_number(member_in_display_order(list, i)->id));
             between = ":";
         }
     }
@@ -359,21 +359,21 @@ static void print_group(const struct member_list *list, uint32_t group,
 static void print_groups(const struct member_list *list, struct buf *out)
 {
     for (size_t i = 0; i < list->count; i++) {
-        uint32_t group = shown(list, i)->group;
+        uint32_t group = member_in_display_order(list, i)->group;
         bool first = group != 0;
 
         for (size_t j = 0; j < i; j++) {
-            first = first && shown(list, j)->group != group;
+            first = first && member_in_display_order(list, j)->group != group;
         }
         if (first) {
             print_group(list, group, out);
         }
     }
     for (size_t i = 0; i < list->count; i++) {
-        if (shown(list, i)->group != 0) {
+        if (member_in_display_order(list, i)->group != 0) {
             buf_printf(out, "weight.%" PRIu64 "=%" PRIu32 "\n",
-                       server_number(shown(list, i)->id),
-                       shown(list, i)->weight);
+                       server_number(member_in_display_order(list, i)->id),
+                       member_in_display_order(list, i)->weight);
         }
     }
 }
@@ -382,13 +382,13 @@ void members_text_print(const struct member_list *list, zxid_t version,
                         struct buf *out)
 {
     for (size_t i = 0; i < list->count; i++) {
-        if (shown(list, i)->address.len == 0) {
+        if (member_in_display_order(list, i)->address.len == 0) {
             /* Skip a standalone server, which does not know its own address. */
             continue;
         }
         buf_printf(out, "server.%" PRIu64 "=",
-                   server_number(shown(list, i)->id));
-        buf_append(out, shown(list, i)->address);
+                   server_number(member_in_display_order(list, i)->id));
+        buf_append(out, member_in_display_order(list, i)->address);
         buf_append_text(out, "\n");
     }
     if (members_have_groups(list)) {
@@ -399,7 +399,7 @@ void members_text_print(const struct member_list *list, zxid_t version,
 
 /* ---- Operations on lists of servers. */
 
-static bool same_address(const char *a, uint16_t port_a, const char *b,
+static bool addresses_conflict(const char *a, uint16_t port_a, const char *b,
                          uint16_t port_b)
 {
     return a != NULL && b != NULL && port_a != 0 && port_a == port_b &&
@@ -407,7 +407,7 @@ static bool same_address(const char *a, uint16_t port_a, const char *b,
            !text_has_word("0.0.0.0 :: 127.0.0.1 ::1 localhost", a);
 }
 
-static bool lines_collide(const struct server_line *a,
+static bool server_lines_conflict(const struct server_line *a,
                           const struct server_line *b)
 {
     const struct {
@@ -421,7 +421,7 @@ static bool lines_collide(const struct server_line *a,
               {b->client_host, b->client_port}};
 
     for (int i = 0; i < 9; i++) {
-        if (same_address(as[i / 3].host, as[i / 3].port, bs[i % 3].host,
+        if (addresses_conflict(as[i / 3].host, as[i / 3].port, bs[i % 3].host,
                          bs[i % 3].port)) {
             return true;
         }
@@ -429,7 +429,7 @@ static bool lines_collide(const struct server_line *a,
     return false;
 }
 
-bool members_collide(const struct member *member,
+bool members_address_conflicts(const struct member *member,
                      const struct member_list *list)
 {
     struct server_line line = {0};
@@ -441,14 +441,14 @@ bool members_collide(const struct member *member,
 
         collide = list->items[i].id != member->id &&
                   server_line_parse(list->items[i].address, &other) == NULL &&
-                  lines_collide(&line, &other);
+                  server_lines_conflict(&line, &other);
         server_line_finish(&other);
     }
     server_line_finish(&line);
     return collide;
 }
 
-struct member_list members_with(const struct member_list *list,
+struct member_list members_copy_with(const struct member_list *list,
                                 const struct member *member,
                                 struct arena *arena)
 {
@@ -467,7 +467,7 @@ struct member_list members_with(const struct member_list *list,
     return (struct member_list){items, count};
 }
 
-struct member_list members_without(const struct member_list *list, uint64_t id,
+struct member_list members_copy_without(const struct member_list *list, uint64_t id,
                                    struct arena *arena)
 {
     struct member *items = ARENA_NEW(arena, struct member, list->count + 1);

@@ -15,11 +15,11 @@
  * may appear in any order. The list is allocated in the arena. member.data,
  * which is not part of the text, is set to 0. Returns NULL on success, or a
  * static error message. */
-const char *members_text_read(struct slice text, struct arena *arena,
+const char *members_text_parse(struct slice text, struct arena *arena,
                               struct member_list *list);
 /* Parses a single line of the form "server.N=..." or "N=...". Returns NULL on
  * success, or a static error message. */
-const char *members_text_server(struct slice line, struct arena *arena,
+const char *members_text_parse_server(struct slice line, struct arena *arena,
                                 struct member *member);
 /* Makes the server an observer or a participant, and updates the role in its
  * address. The new address is allocated in the arena. */
@@ -40,23 +40,23 @@ void members_text_print(const struct member_list *list, zxid_t version,
 /* Returns the first server that has a loopback or wildcard address although
  * other servers have remote addresses, and which they therefore cannot reach.
  * Returns NULL if there is no such server. */
-const struct member *members_find_hidden(const struct member_list *list);
+const struct member *members_find_unreachable(const struct member_list *list);
 /* Returns true if any server belongs to a voting group, in which case votes are
  * weighted. */
 bool members_have_groups(const struct member_list *list);
 /* Returns true if the server would listen on the same address as another server
  * in the list. As in ZooKeeper, wildcard and loopback addresses are ignored. */
-bool members_collide(const struct member *member,
+bool members_address_conflicts(const struct member *member,
                      const struct member_list *list);
 /* Returns a copy of the list with the server added, replacing any server with
  * the same ID. The array is allocated in the arena, and the addresses are
  * borrowed. */
-struct member_list members_with(const struct member_list *list,
+struct member_list members_copy_with(const struct member_list *list,
                                 const struct member *member,
                                 struct arena *arena);
 /* Returns a copy of the list without the given server. The array is allocated
  * in the arena. */
-struct member_list members_without(const struct member_list *list, uint64_t id,
+struct member_list members_copy_without(const struct member_list *list, uint64_t id,
                                    struct arena *arena);
 
 #endif

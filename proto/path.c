@@ -4,24 +4,24 @@
 #include "base/check.h"
 
 /* Returns true for printable ASCII. Most paths contain no other characters. */
-static inline bool is_plain(uint8_t byte)
+static inline bool is_printable_ascii(uint8_t byte)
 {
     return byte >= 0x20 && byte < 0x7f;
 }
 
-static bool is_tail(uint8_t byte)
+static bool is_utf8_continuation(uint8_t byte)
 {
     return (byte & 0xc0) == 0x80;
 }
 
 /* Returns the length in bytes of the UTF-8 character at `at`, or 0 if the
  * character is invalid or not allowed in a path. */
-static size_t char_len(const uint8_t *at, size_t left)
+static size_t valid_char_len(const uint8_t *at, size_t left)
 {
     uint8_t lead = at[0];
 
     if (lead < 0x80) {
-        return is_plain(lead);
+        return is_printable_ascii(lead);
     }
     if (lead < 0xc2) {
         return 0; /* This is a continuation byte or an overlong encoding. */
@@ -29,11 +29,11 @@ static size_t char_len(const uint8_t *at, size_t left)
     if (lead < 0xe0) {
         /* Reject the control characters U+0080 to U+009F. */
         bool fine =
-            left >= 2 && is_tail(at[1]) && (lead > 0xc2 || at[1] >= 0xa0);
+            left >= 2 && is_utf8_continuation(at[1]) && (lead > 0xc2 || at[1] >= 0xa0);
 
         return fine ? 2 : 0;
     }
-    if (lead >= 0xf0 || left < 3 || !is_tail(at[1]) || !is_tail(at[2]) ||
+    if (lead >= 0xf0 || left < 3 || !is_utf8_continuation(at[1]) || !is_utf8_continuation(at[2]) ||
         (lead == 0xe0 && at[1] < 0xa0)) {
         return 0;
     }
@@ -67,10 +67,10 @@ bool path_is_valid(struct slice path)
                 return false;
             }
             name = ++at;
-        } else if (is_plain(path.ptr[at])) {
+        } else if (is_printable_ascii(path.ptr[at])) {
             at++;
         } else {
-            size_t len = char_len(path.ptr + at, path.len - at);
+            size_t len = valid_char_len(path.ptr + at, path.len - at);
 
             if (len == 0) {
                 return false;
@@ -82,10 +82,10 @@ bool path_is_valid(struct slice path)
 }
 
 /* Returns true if every character of the text is allowed in a path. */
-static bool is_text(struct slice text)
+static bool has_only_valid_chars(struct slice text)
 {
     for (size_t at = 0; at < text.len;) {
-        size_t len = char_len(text.ptr + at, text.len - at);
+        size_t len = valid_char_len(text.ptr + at, text.len - at);
 
         if (len == 0) {
             return false;
@@ -115,10 +115,10 @@ bool path_is_valid_sequential(struct slice path)
     return slash < path.len &&
            (slash == 0 ||
             (slash > 1 && path_is_valid(slice_make(path.ptr, slash)))) &&
-           is_text(slice_after(path, slash + 1));
+           has_only_valid_chars(slice_after(path, slash + 1));
 }
 
-bool path_is_plausible(struct slice path)
+bool path_is_loosely_valid(struct slice path)
 {
     return path.len > 0 && memchr(path.ptr, '/', path.len) != NULL &&
            memchr(path.ptr, '\0', path.len) == NULL;

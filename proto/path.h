@@ -16,7 +16,7 @@ bool path_is_valid(struct slice path);
 bool path_is_valid_sequential(struct slice path);
 /* Returns true if the path contains a slash and no NUL. Delete and similar
  * operations apply only this weaker check. */
-bool path_is_plausible(struct slice path);
+bool path_is_loosely_valid(struct slice path);
 /* Returns true for "/", "/zookeeper", "/zookeeper/quota" and
  * "/zookeeper/config". */
 bool path_is_builtin(struct slice path);

@@ -43,7 +43,7 @@ size_t pb_pack(const ProtobufCMessage *message, struct buf *out)
 
 /* protobuf-c represents empty bytes with a NULL pointer, which in a slice would
  * mean an absent value. Return a non-NULL empty slice instead. */
-struct slice pb_slice(const ProtobufCBinaryData *bytes)
+struct slice pb_bytes_to_slice(const ProtobufCBinaryData *bytes)
 {
     if (bytes->len == 0) {
         return SLICE_LITERAL("");
@@ -51,21 +51,21 @@ struct slice pb_slice(const ProtobufCBinaryData *bytes)
     return slice_make(bytes->data, bytes->len);
 }
 
-ProtobufCBinaryData pb_bytes(struct slice slice)
+ProtobufCBinaryData pb_bytes_from_slice(struct slice slice)
 {
     /* Casting away const is safe because packing only reads the bytes. */
     return (ProtobufCBinaryData){slice.len, (uint8_t *)(uintptr_t)slice.ptr};
 }
 
-struct slice pb_get(int has, const ProtobufCBinaryData *bytes)
+struct slice pb_get_optional_bytes(int has, const ProtobufCBinaryData *bytes)
 {
-    return has != 0 ? pb_slice(bytes) : (struct slice){0};
+    return has != 0 ? pb_bytes_to_slice(bytes) : (struct slice){0};
 }
 
-void pb_set(int *has, ProtobufCBinaryData *bytes, struct slice slice)
+void pb_set_optional_bytes(int *has, ProtobufCBinaryData *bytes, struct slice slice)
 {
     *has = !slice_is_absent(slice);
-    *bytes = pb_bytes(slice);
+    *bytes = pb_bytes_from_slice(slice);
 }
 
 bool pb_acl_is_open(const struct zk_acl *acl, size_t count)
@@ -75,20 +75,20 @@ bool pb_acl_is_open(const struct zk_acl *acl, size_t count)
            slice_equal(acl->id.id, open_acl.id.id);
 }
 
-void pb_acl_put(struct pb_acls *room, const struct zk_acl *acl, size_t count,
+void pb_acl_put(struct pb_acls *storage, const struct zk_acl *acl, size_t count,
                 Disk__Acl ***items)
 {
-    CHECK(count <= room->capacity - room->used);
-    *items = room->pointers + room->used;
+    CHECK(count <= storage->capacity - storage->used);
+    *items = storage->pointers + storage->used;
     for (size_t i = 0; i < count; i++) {
-        Disk__Acl *item = &room->items[room->used];
+        Disk__Acl *item = &storage->items[storage->used];
 
         disk__acl__init(item);
         item->perms = acl[i].perms;
-        item->scheme = pb_bytes(acl[i].id.scheme);
-        item->id = pb_bytes(acl[i].id.id);
-        room->pointers[room->used] = item;
-        room->used++;
+        item->scheme = pb_bytes_from_slice(acl[i].id.scheme);
+        item->id = pb_bytes_from_slice(acl[i].id.id);
+        storage->pointers[storage->used] = item;
+        storage->used++;
     }
 }
 
@@ -109,8 +109,8 @@ void pb_acl_get(Disk__Acl *const *items, size_t items_count, bool empty,
     list = ARENA_NEW(arena, struct zk_acl, items_count);
     for (size_t i = 0; i < items_count; i++) {
         list[i].perms = items[i]->perms;
-        list[i].id.scheme = pb_slice(&items[i]->scheme);
-        list[i].id.id = pb_slice(&items[i]->id);
+        list[i].id.scheme = pb_bytes_to_slice(&items[i]->scheme);
+        list[i].id.id = pb_bytes_to_slice(&items[i]->id);
     }
     *acl = list;
 }

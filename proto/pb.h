@@ -27,19 +27,19 @@ void *pb_unpack(const struct ProtobufCMessageDescriptor *type,
 /* Appends the packed message to out and returns its size. */
 size_t pb_pack(const struct ProtobufCMessage *message, struct buf *out);
 
-struct slice pb_slice(const struct ProtobufCBinaryData *bytes);
-struct ProtobufCBinaryData pb_bytes(struct slice slice);
+struct slice pb_bytes_to_slice(const struct ProtobufCBinaryData *bytes);
+struct ProtobufCBinaryData pb_bytes_from_slice(struct slice slice);
 /* Convert between an optional bytes field and a slice. A missing field
  * corresponds to an absent slice, whose ptr is NULL. */
-struct slice pb_get(int has, const struct ProtobufCBinaryData *bytes);
-void pb_set(int *has, struct ProtobufCBinaryData *bytes, struct slice slice);
+struct slice pb_get_optional_bytes(int has, const struct ProtobufCBinaryData *bytes);
+void pb_set_optional_bytes(int *has, struct ProtobufCBinaryData *bytes, struct slice slice);
 
 /* Returns true for the default ACL, which grants all permissions to
  * world:anyone. */
 bool pb_acl_is_open(const struct zk_acl *acl, size_t count);
 /* Converts an ACL to protobuf-c entries in the caller's storage, and sets
  * *items, which is the acl field of a message, to point to them. */
-void pb_acl_put(struct pb_acls *room, const struct zk_acl *acl, size_t count,
+void pb_acl_put(struct pb_acls *storage, const struct zk_acl *acl, size_t count,
                 struct Disk__Acl ***items);
 /* Converts the acl and acl_empty fields of a message to an ACL. The result is
  * allocated in the arena, except for the default ACL, which is static. */

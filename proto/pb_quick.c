@@ -11,17 +11,17 @@
 #include "proto/txn.h"
 
 /* The protobuf wire types, which are stored in the low three bits of a tag. */
-enum { NUMBER = 0, FIXED = 1, BYTES = 2 };
+enum { VARINT = 0, FIXED = 1, BYTES = 2 };
 #define TAG(field, how) ((uint8_t)((field) << 3 | (how)))
 
-#define NUMBER_MAX 10 /* the maximum size of a varint in bytes */
+#define VARINT_SIZE_MAX 10 /* the maximum size of a varint in bytes */
 /* An upper bound for the total size of the tags, numbers and lengths in a
  * message. */
 #define HEAD_MAX ((size_t)192)
 
 /* ---- Encoding. */
 
-static uint8_t *write_number(uint8_t *to, uint64_t value)
+static uint8_t *write_varint(uint8_t *to, uint64_t value)
 {
     for (; value > 0x7f; value >>= 7) {
         *to++ = (uint8_t)(value | 0x80);
@@ -30,27 +30,27 @@ static uint8_t *write_number(uint8_t *to, uint64_t value)
     return to;
 }
 
-static uint8_t *put_number(uint8_t *to, unsigned field, uint64_t value)
+static uint8_t *put_varint_field(uint8_t *to, unsigned field, uint64_t value)
 {
-    *to++ = TAG(field, NUMBER);
-    return write_number(to, value);
+    *to++ = TAG(field, VARINT);
+    return write_varint(to, value);
 }
 
 /* Writes an sint32 field, which uses ZigZag encoding. */
-static uint8_t *put_signed(uint8_t *to, unsigned field, int32_t value)
+static uint8_t *put_sint32_field(uint8_t *to, unsigned field, int32_t value)
 {
     uint32_t bits = (uint32_t)value;
 
-    return put_number(to, field, bits << 1 ^ (value < 0 ? UINT32_MAX : 0));
+    return put_varint_field(to, field, bits << 1 ^ (value < 0 ? UINT32_MAX : 0));
 }
 
 /* Writes an int32 field, which is sign-extended to 64 bits. */
-static uint8_t *put_int(uint8_t *to, unsigned field, int32_t value)
+static uint8_t *put_int32_field(uint8_t *to, unsigned field, int32_t value)
 {
-    return put_number(to, field, (uint64_t)(int64_t)value);
+    return put_varint_field(to, field, (uint64_t)(int64_t)value);
 }
 
-static uint8_t *put_fixed(uint8_t *to, unsigned field, uint64_t value)
+static uint8_t *put_fixed64_field(uint8_t *to, unsigned field, uint64_t value)
 {
     *to++ = TAG(field, FIXED);
     /* Both the host and the wire format are little-endian. */
@@ -62,7 +62,7 @@ static uint8_t *put_bytes(uint8_t *to, unsigned field,
                           const ProtobufCBinaryData *bytes)
 {
     *to++ = TAG(field, BYTES);
-    to = write_number(to, bytes->len);
+    to = write_varint(to, bytes->len);
     if (bytes->len > 0) {
         memcpy(to, bytes->data, bytes->len);
     }
@@ -71,7 +71,7 @@ static uint8_t *put_bytes(uint8_t *to, unsigned field,
 
 static uint8_t *put_slice(uint8_t *to, unsigned field, struct slice bytes)
 {
-    ProtobufCBinaryData data = pb_bytes(bytes);
+    ProtobufCBinaryData data = pb_bytes_from_slice(bytes);
 
     return put_bytes(to, field, &data);
 }
@@ -89,10 +89,10 @@ static uint8_t *put_create(uint8_t *to, const struct txn *txn)
         to = put_slice(to, 4, txn->create.data);
     }
     if (txn->create.ephemeral_owner != 0) {
-        to = put_fixed(to, 6, txn->create.ephemeral_owner);
+        to = put_fixed64_field(to, 6, txn->create.ephemeral_owner);
     }
     if (txn->create.parent_sequence != 0) {
-        to = put_number(to, 7, txn->create.parent_sequence);
+        to = put_varint_field(to, 7, txn->create.parent_sequence);
     }
     return to;
 }
@@ -103,14 +103,14 @@ static uint8_t *put_set_data(uint8_t *to, const struct txn *txn)
     if (!slice_is_absent(txn->set_data.data)) {
         to = put_slice(to, 4, txn->set_data.data);
     }
-    return put_signed(to, 5, txn->set_data.version);
+    return put_sint32_field(to, 5, txn->set_data.version);
 }
 
 static uint8_t *put_change(uint8_t *to, const struct txn *txn)
 {
-    to = put_signed(to, 1, txn->op);
+    to = put_sint32_field(to, 1, txn->op);
     if (txn->request_op != txn->op) {
-        to = put_signed(to, 2, txn->request_op);
+        to = put_sint32_field(to, 2, txn->request_op);
     }
     return txn->op == ZK_OP_CREATE ? put_create(to, txn)
                                    : put_set_data(to, txn);
@@ -118,7 +118,7 @@ static uint8_t *put_change(uint8_t *to, const struct txn *txn)
 
 /* Returns true if the fast path supports the transaction's operation. TTL
  * znodes are left to the general code, which validates their ephemeralOwner. */
-static bool is_usual(const struct txn *txn)
+static bool has_fast_path(const struct txn *txn)
 {
     if (txn->op == ZK_OP_CREATE) {
         return (txn->request_op == ZK_OP_CREATE ||
@@ -133,7 +133,7 @@ size_t pb_quick_put_txn(const struct txn *txn, struct buf *out)
     size_t before = out->len, size, texts;
     uint8_t *begin, *to, *body;
 
-    if (!is_usual(txn) ||
+    if (!has_fast_path(txn) ||
         (txn->op == ZK_OP_CREATE &&
          !pb_acl_is_open(txn->create.acl, txn->create.acl_count))) {
         return 0;
@@ -142,23 +142,23 @@ size_t pb_quick_put_txn(const struct txn *txn, struct buf *out)
                 ? txn->create.path.len + txn->create.data.len
                 : txn->set_data.path.len + txn->set_data.data.len;
     begin = buf_extend(out, HEAD_MAX + texts + txn->who.len);
-    to = put_fixed(begin, 1, txn->session_id);
-    to = put_fixed(to, 2, (uint64_t)txn->time_ms);
+    to = put_fixed64_field(begin, 1, txn->session_id);
+    to = put_fixed64_field(to, 2, (uint64_t)txn->time_ms);
     if (txn->origin_id != 0) {
-        to = put_fixed(to, 3, txn->origin_id);
+        to = put_fixed64_field(to, 3, txn->origin_id);
     }
     if (txn->origin_request != 0) {
-        to = put_fixed(to, 4, txn->origin_request);
+        to = put_fixed64_field(to, 4, txn->origin_request);
     }
     if (txn->cxid != 0) {
-        to = put_signed(to, 5, txn->cxid);
+        to = put_sint32_field(to, 5, txn->cxid);
     }
     *to++ = TAG(6, BYTES);
     /* The length prefix is not known until the body is encoded, so encode the
      * body at an offset and then move it into position. */
-    body = to + NUMBER_MAX;
+    body = to + VARINT_SIZE_MAX;
     size = (size_t)(put_change(body, txn) - body);
-    to = write_number(to, size);
+    to = write_varint(to, size);
     memmove(to, body, size);
     to += size;
     if (!slice_is_absent(txn->who)) {
@@ -178,31 +178,31 @@ size_t pb_quick_put_znode(const Disk__Znode *znode, struct buf *out)
         return 0;
     }
     begin = buf_extend(out, HEAD_MAX + znode->data.len);
-    to = put_fixed(begin, 1, znode->czxid);
-    to = put_fixed(to, 2, znode->ctime_ms);
+    to = put_fixed64_field(begin, 1, znode->czxid);
+    to = put_fixed64_field(to, 2, znode->ctime_ms);
     if (znode->has_data) {
         to = put_bytes(to, 3, &znode->data);
     }
     if (znode->has_mzxid) {
-        to = put_fixed(to, 4, znode->mzxid);
+        to = put_fixed64_field(to, 4, znode->mzxid);
     }
     if (znode->has_pzxid) {
-        to = put_fixed(to, 5, znode->pzxid);
+        to = put_fixed64_field(to, 5, znode->pzxid);
     }
     if (znode->has_mtime_ms) {
-        to = put_fixed(to, 6, znode->mtime_ms);
+        to = put_fixed64_field(to, 6, znode->mtime_ms);
     }
     if (znode->has_version) {
-        to = put_int(to, 7, znode->version);
+        to = put_int32_field(to, 7, znode->version);
     }
     if (znode->has_aversion) {
-        to = put_int(to, 8, znode->aversion);
+        to = put_int32_field(to, 8, znode->aversion);
     }
     if (znode->has_sequence) {
-        to = put_number(to, 9, znode->sequence);
+        to = put_varint_field(to, 9, znode->sequence);
     }
     if (znode->has_ephemeral_owner) {
-        to = put_fixed(to, 10, znode->ephemeral_owner);
+        to = put_fixed64_field(to, 10, znode->ephemeral_owner);
     }
     out->len = before + (size_t)(to - begin);
     return out->len - before;
@@ -210,7 +210,7 @@ size_t pb_quick_put_znode(const Disk__Znode *znode, struct buf *out)
 
 /* ---- Decoding. */
 
-static inline bool get_number(struct slice *from, uint64_t *value)
+static inline bool get_varint(struct slice *from, uint64_t *value)
 {
     *value = 0;
     /* Most values fit into one byte. */
@@ -219,7 +219,7 @@ static inline bool get_number(struct slice *from, uint64_t *value)
         *from = slice_after(*from, 1);
         return true;
     }
-    for (unsigned i = 0; i < NUMBER_MAX - 1 && i < from->len; i++) {
+    for (unsigned i = 0; i < VARINT_SIZE_MAX - 1 && i < from->len; i++) {
         *value |= (uint64_t)(from->ptr[i] & 0x7f) << (7 * i);
         if (from->ptr[i] < 0x80) {
             *from = slice_after(*from, i + 1);
@@ -230,18 +230,18 @@ static inline bool get_number(struct slice *from, uint64_t *value)
 }
 
 /* Reads an sint32 value, which uses ZigZag encoding. */
-static bool get_signed(struct slice *from, int32_t *value)
+static bool get_sint32(struct slice *from, int32_t *value)
 {
     uint64_t number;
 
-    if (!get_number(from, &number) || number > UINT32_MAX) {
+    if (!get_varint(from, &number) || number > UINT32_MAX) {
         return false;
     }
     *value = (int32_t)((uint32_t)number >> 1 ^ (0U - (uint32_t)(number & 1)));
     return true;
 }
 
-static bool get_fixed(struct slice *from, uint64_t *value)
+static bool get_fixed64(struct slice *from, uint64_t *value)
 {
     if (from->len < sizeof(*value)) {
         return false;
@@ -255,7 +255,7 @@ static bool get_bytes(struct slice *from, struct slice *bytes)
 {
     uint64_t len;
 
-    if (!get_number(from, &len) || len > from->len) {
+    if (!get_varint(from, &len) || len > from->len) {
         return false;
     }
     *bytes = slice_make(from->ptr, (size_t)len);
@@ -266,7 +266,7 @@ static bool get_bytes(struct slice *from, struct slice *bytes)
 /* Consumes the next byte and returns true if it equals tag. This is sufficient
  * to find a field, because both this file and protobuf-c write fields in
  * numerical order. */
-static bool next_is(struct slice *from, uint8_t tag)
+static bool consume_tag(struct slice *from, uint8_t tag)
 {
     if (from->len == 0 || from->ptr[0] != tag) {
         return false;
@@ -277,34 +277,34 @@ static bool next_is(struct slice *from, uint8_t tag)
 
 /* Reads an optional fixed64 field. Returns false only if the field is present
  * and malformed. */
-static bool may_have_fixed(struct slice *from, unsigned field, uint64_t *value)
+static bool get_optional_fixed64(struct slice *from, unsigned field, uint64_t *value)
 {
-    return !next_is(from, TAG(field, FIXED)) || get_fixed(from, value);
+    return !consume_tag(from, TAG(field, FIXED)) || get_fixed64(from, value);
 }
 
-static bool may_have_bytes(struct slice *from, unsigned field,
+static bool get_optional_bytes(struct slice *from, unsigned field,
                            struct slice *bytes)
 {
-    return !next_is(from, TAG(field, BYTES)) || get_bytes(from, bytes);
+    return !consume_tag(from, TAG(field, BYTES)) || get_bytes(from, bytes);
 }
 
 static bool get_create(struct slice from, struct slice path, struct txn *txn)
 {
     txn->create.path = path;
     pb_acl_get(NULL, 0, false, NULL, &txn->create.acl, &txn->create.acl_count);
-    return may_have_bytes(&from, 4, &txn->create.data) &&
-           may_have_fixed(&from, 6, &txn->create.ephemeral_owner) &&
-           (!next_is(&from, TAG(7, NUMBER)) ||
-            get_number(&from, &txn->create.parent_sequence)) &&
+    return get_optional_bytes(&from, 4, &txn->create.data) &&
+           get_optional_fixed64(&from, 6, &txn->create.ephemeral_owner) &&
+           (!consume_tag(&from, TAG(7, VARINT)) ||
+            get_varint(&from, &txn->create.parent_sequence)) &&
            from.len == 0;
 }
 
 static bool get_set_data(struct slice from, struct slice path, struct txn *txn)
 {
     txn->set_data.path = path;
-    return may_have_bytes(&from, 4, &txn->set_data.data) &&
-           next_is(&from, TAG(5, NUMBER)) &&
-           get_signed(&from, &txn->set_data.version) && from.len == 0;
+    return get_optional_bytes(&from, 4, &txn->set_data.data) &&
+           consume_tag(&from, TAG(5, VARINT)) &&
+           get_sint32(&from, &txn->set_data.version) && from.len == 0;
 }
 
 static bool get_change(struct slice from, struct txn *txn)
@@ -312,12 +312,12 @@ static bool get_change(struct slice from, struct txn *txn)
     struct slice path;
     int32_t op, request_op;
 
-    if (!next_is(&from, TAG(1, NUMBER)) || !get_signed(&from, &op)) {
+    if (!consume_tag(&from, TAG(1, VARINT)) || !get_sint32(&from, &op)) {
         return false;
     }
     request_op = op;
-    if ((next_is(&from, TAG(2, NUMBER)) && !get_signed(&from, &request_op)) ||
-        !next_is(&from, TAG(3, BYTES)) || !get_bytes(&from, &path) ||
+    if ((consume_tag(&from, TAG(2, VARINT)) && !get_sint32(&from, &request_op)) ||
+        !consume_tag(&from, TAG(3, BYTES)) || !get_bytes(&from, &path) ||
         path.len == 0 || path.ptr[0] != '/') {
         return false;
     }
@@ -326,7 +326,7 @@ static bool get_change(struct slice from, struct txn *txn)
     return (op == ZK_OP_CREATE     ? get_create(from, path, txn)
             : op == ZK_OP_SET_DATA ? get_set_data(from, path, txn)
                                    : false) &&
-           is_usual(txn);
+           has_fast_path(txn);
 }
 
 bool pb_quick_get_txn(struct slice from, struct arena *arena, struct txn *txn)
@@ -335,16 +335,16 @@ bool pb_quick_get_txn(struct slice from, struct arena *arena, struct txn *txn)
     struct slice change;
 
     *txn = (struct txn){0};
-    if (!next_is(&from, TAG(1, FIXED)) || !get_fixed(&from, &txn->session_id) ||
-        !next_is(&from, TAG(2, FIXED)) || !get_fixed(&from, &time_ms) ||
-        !may_have_fixed(&from, 3, &txn->origin_id) ||
-        !may_have_fixed(&from, 4, &txn->origin_request) ||
-        (next_is(&from, TAG(5, NUMBER)) && !get_signed(&from, &txn->cxid)) ||
-        !next_is(&from, TAG(6, BYTES)) || !get_bytes(&from, &change)) {
+    if (!consume_tag(&from, TAG(1, FIXED)) || !get_fixed64(&from, &txn->session_id) ||
+        !consume_tag(&from, TAG(2, FIXED)) || !get_fixed64(&from, &time_ms) ||
+        !get_optional_fixed64(&from, 3, &txn->origin_id) ||
+        !get_optional_fixed64(&from, 4, &txn->origin_request) ||
+        (consume_tag(&from, TAG(5, VARINT)) && !get_sint32(&from, &txn->cxid)) ||
+        !consume_tag(&from, TAG(6, BYTES)) || !get_bytes(&from, &change)) {
         return false;
     }
     if (from.len > 0) {
-        if (!next_is(&from, TAG(9, BYTES)) || !get_bytes(&from, &txn->who) ||
+        if (!consume_tag(&from, TAG(9, BYTES)) || !get_bytes(&from, &txn->who) ||
             from.len > 0) {
             return false;
         }
@@ -356,11 +356,11 @@ bool pb_quick_get_txn(struct slice from, struct arena *arena, struct txn *txn)
     return get_change(arena_copy(arena, change), txn);
 }
 
-static bool may_have_int(struct slice *from, unsigned field, int32_t *value)
+static bool get_optional_int32(struct slice *from, unsigned field, int32_t *value)
 {
     uint64_t number = 0;
 
-    if (next_is(from, TAG(field, NUMBER)) && !get_number(from, &number)) {
+    if (consume_tag(from, TAG(field, VARINT)) && !get_varint(from, &number)) {
         return false;
     }
     *value = (int32_t)(uint32_t)number;
@@ -371,8 +371,8 @@ bool pb_quick_get_znode(struct slice from, struct znode_record *record)
 {
     uint64_t ctime, mtime;
 
-    if (!next_is(&from, TAG(1, FIXED)) || !get_fixed(&from, &record->czxid) ||
-        !next_is(&from, TAG(2, FIXED)) || !get_fixed(&from, &ctime)) {
+    if (!consume_tag(&from, TAG(1, FIXED)) || !get_fixed64(&from, &record->czxid) ||
+        !consume_tag(&from, TAG(2, FIXED)) || !get_fixed64(&from, &ctime)) {
         return false;
     }
     record->data = (struct slice){0};
@@ -380,15 +380,15 @@ bool pb_quick_get_znode(struct slice from, struct znode_record *record)
     record->sequence = 0;
     record->ephemeral_owner = 0;
     mtime = ctime;
-    if (!may_have_bytes(&from, 3, &record->data) ||
-        !may_have_fixed(&from, 4, &record->mzxid) ||
-        !may_have_fixed(&from, 5, &record->pzxid) ||
-        !may_have_fixed(&from, 6, &mtime) ||
-        !may_have_int(&from, 7, &record->version) ||
-        !may_have_int(&from, 8, &record->aversion) ||
-        (next_is(&from, TAG(9, NUMBER)) &&
-         !get_number(&from, &record->sequence)) ||
-        !may_have_fixed(&from, 10, &record->ephemeral_owner) || from.len > 0) {
+    if (!get_optional_bytes(&from, 3, &record->data) ||
+        !get_optional_fixed64(&from, 4, &record->mzxid) ||
+        !get_optional_fixed64(&from, 5, &record->pzxid) ||
+        !get_optional_fixed64(&from, 6, &mtime) ||
+        !get_optional_int32(&from, 7, &record->version) ||
+        !get_optional_int32(&from, 8, &record->aversion) ||
+        (consume_tag(&from, TAG(9, VARINT)) &&
+         !get_varint(&from, &record->sequence)) ||
+        !get_optional_fixed64(&from, 10, &record->ephemeral_owner) || from.len > 0) {
         return false;
     }
     record->ctime_ms = (int64_t)ctime;

@@ -21,7 +21,7 @@
 #define SIZES_FEW 64
 
 /* The limits on the number and size of payloads for one message type. */
-struct payloads_rule {
+struct payload_limits {
     uint32_t count_min, count_max;
     /* The size of an entry, of which a payload's size must be a multiple. 0
      * allows any size. */
@@ -29,24 +29,24 @@ struct payloads_rule {
     uint32_t units_max; /* the maximum number of entries in a payload */
 };
 
-static struct payloads_rule payloads_rule(uint32_t type,
+static struct payload_limits payload_limits_for_type(uint32_t type,
                                           const struct peer_msg *msg)
 {
     switch (type) {
         case PEER_PROPOSE:
         case PEER_INFORM:
-            return (struct payloads_rule){1, PEER_PAYLOADS_MAX, 0, 0};
+            return (struct payload_limits){1, PEER_PAYLOADS_MAX, 0, 0};
         case PEER_SNAP_CHUNK:
         case PEER_REQUEST:
-            return (struct payloads_rule){1, 1, 0, 0};
+            return (struct payload_limits){1, 1, 0, 0};
         case PEER_RECLAIM:
-            return (struct payloads_rule){1, 1, PEER_RECLAIM_SIZE,
+            return (struct payload_limits){1, 1, PEER_RECLAIM_SIZE,
                                           PEER_RECLAIM_MAX};
         case PEER_STATUS:
-            return (struct payloads_rule){0, 1, (uint32_t)peer_status_size(msg),
+            return (struct payload_limits){0, 1, (uint32_t)peer_status_entry_size(msg),
                                           PEER_STATUS_MAX};
         default:
-            return (struct payloads_rule){0, 0, 0, 0};
+            return (struct payload_limits){0, 0, 0, 0};
     }
 }
 
@@ -57,10 +57,10 @@ static bool is_batch(uint32_t type)
 
 /* Validates the payload sizes against the message type and the frame, before
  * any payload is allocated. */
-static int payloads_check(const Peer__Head *head, const struct peer_msg *msg,
+static int validate_payloads(const Peer__Head *head, const struct peer_msg *msg,
                           size_t bytes)
 {
-    struct payloads_rule rule = payloads_rule(head->type, msg);
+    struct payload_limits rule = payload_limits_for_type(head->type, msg);
     size_t count = head->n_payload_sizes, left = bytes;
 
     if (is_batch(head->type) && count > rule.count_max) {
@@ -89,7 +89,7 @@ static int payloads_check(const Peer__Head *head, const struct peer_msg *msg,
     return left == 0 ? 0 : ERR_MALFORMED;
 }
 
-static void payloads_get(const Peer__Head *head, const uint8_t *bytes,
+static void copy_payloads(const Peer__Head *head, const uint8_t *bytes,
                          struct arena *arena, struct peer_msg *msg)
 {
     size_t count = head->n_payload_sizes;
@@ -137,7 +137,7 @@ int peer_msg_decode(struct slice frame, struct arena *arena,
     memset(msg, 0, sizeof(*msg));
     err = peer_body_get(head, arena, msg);
     if (err == 0) {
-        err = payloads_check(head, msg, rest.len);
+        err = validate_payloads(head, msg, rest.len);
     }
     if (err != 0) {
         return err;
@@ -146,15 +146,15 @@ int peer_msg_decode(struct slice frame, struct arena *arena,
     msg->epoch = head->epoch;
     msg->zxid = head->zxid;
     msg->observer = head->observer;
-    payloads_get(head, rest.ptr, arena, msg);
+    copy_payloads(head, rest.ptr, arena, msg);
     return 0;
 }
 
 /* Stores the size of each payload in sizes. Asserts that the payloads are
  * valid, because sending a message that the receiver would reject is a bug. */
-static void payload_sizes(const struct peer_msg *msg, uint32_t *sizes)
+static void fill_payload_sizes(const struct peer_msg *msg, uint32_t *sizes)
 {
-    struct payloads_rule rule = payloads_rule(msg->type, msg);
+    struct payload_limits rule = payload_limits_for_type(msg->type, msg);
 
     CHECK(msg->payloads_count >= rule.count_min);
     CHECK(msg->payloads_count <= rule.count_max);
@@ -170,7 +170,7 @@ static void payload_sizes(const struct peer_msg *msg, uint32_t *sizes)
 
 /* Fills in the three fields that precede the head: the frame length, the CRC
  * and the head length. */
-static void seal(const struct peer_msg *msg, uint8_t *frame, size_t head_len)
+static void write_frame_prefix(const struct peer_msg *msg, uint8_t *frame, size_t head_len)
 {
     uint8_t *summed = frame + LENGTH_SIZE + CRC_SIZE;
     size_t total = PREFIX_SIZE + head_len;
@@ -207,13 +207,13 @@ void peer_msg_encode_head(const struct peer_msg *msg, struct buf *out)
     head.observer = (uint32_t)msg->observer;
     head.n_payload_sizes = msg->payloads_count;
     head.payload_sizes = many != NULL ? many : few;
-    payload_sizes(msg, head.payload_sizes);
+    fill_payload_sizes(msg, head.payload_sizes);
     peer_body_put(&body, msg, &head);
     (void)buf_extend(out, LENGTH_SIZE + PREFIX_SIZE);
     pb_pack(&head.base, out);
     peer_body_finish(&body);
     mem_free(many);
-    seal(msg, out->data + begin, out->len - begin - LENGTH_SIZE - PREFIX_SIZE);
+    write_frame_prefix(msg, out->data + begin, out->len - begin - LENGTH_SIZE - PREFIX_SIZE);
 }
 
 void peer_msg_finish(struct peer_msg *msg)

@@ -104,7 +104,7 @@ enum peer_msg_type {
 
 /* Returns true if the message is handled by replica/ rather than by zab/. Both
  * kinds of messages are delivered in the order in which they were sent. */
-static inline bool peer_msg_is_replicas(enum peer_msg_type type)
+static inline bool peer_msg_is_for_replica(enum peer_msg_type type)
 {
     return type >= PEER_REQUEST;
 }
@@ -288,7 +288,7 @@ static inline size_t peer_frame_max(uint32_t version)
 }
 
 /* Returns the size of one entry in the payload of a STATUS message. */
-static inline size_t peer_status_size(const struct peer_msg *msg)
+static inline size_t peer_status_entry_size(const struct peer_msg *msg)
 {
     return msg->status.owned ? PEER_STATUS_OWNED_SIZE : PEER_STATUS_SIZE;
 }

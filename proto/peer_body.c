@@ -8,20 +8,20 @@
 #include "base/mem.h"
 #include "proto/pb.h"
 
-static Peer__Auth **put_auths(struct peer_body *room,
+static Peer__Auth **put_auths(struct peer_body *storage,
                               const struct zk_auth *auth, size_t count)
 {
-    Peer__Auth *items = room->few_auth, **pointers = room->few_pointers;
+    Peer__Auth *items = storage->few_auth, **pointers = storage->few_pointers;
 
     CHECK(count <= PEER_AUTH_MAX);
     if (count > PEER_AUTH_FEW) {
-        room->many_auth = items = MEM_ARRAY(Peer__Auth, count);
-        room->many_pointers = pointers = MEM_ARRAY(Peer__Auth *, count);
+        storage->many_auth = items = MEM_ARRAY(Peer__Auth, count);
+        storage->many_pointers = pointers = MEM_ARRAY(Peer__Auth *, count);
     }
     for (size_t i = 0; i < count; i++) {
         peer__auth__init(&items[i]);
-        items[i].scheme = pb_bytes(auth[i].scheme);
-        items[i].id = pb_bytes(auth[i].id);
+        items[i].scheme = pb_bytes_from_slice(auth[i].scheme);
+        items[i].id = pb_bytes_from_slice(auth[i].id);
         items[i].super = auth[i].super;
         pointers[i] = &items[i];
     }
@@ -38,8 +38,8 @@ static const struct zk_auth *get_auths(Peer__Auth *const *items, size_t count,
     }
     auth = ARENA_NEW(arena, struct zk_auth, count);
     for (size_t i = 0; i < count; i++) {
-        auth[i].scheme = pb_slice(&items[i]->scheme);
-        auth[i].id = pb_slice(&items[i]->id);
+        auth[i].scheme = pb_bytes_to_slice(&items[i]->scheme);
+        auth[i].id = pb_bytes_to_slice(&items[i]->id);
         auth[i].super = items[i]->super;
     }
     return auth;
@@ -89,11 +89,11 @@ static int check_refused(const struct peer_msg *msg)
  * protobuf body and link it to head. Casting away const is safe because packing
  * only reads the arrays. */
 #define BODY(name, type)                                                       \
-    static void put_##name(struct peer_body *room, const struct peer_msg *msg, \
+    static void put_##name(struct peer_body *storage, const struct peer_msg *msg, \
                            Peer__Head *head)                                   \
     {                                                                          \
         const __typeof__(msg->name) *from = &msg->name;                        \
-        Peer__##type *body = &room->name;                                      \
+        Peer__##type *body = &storage->name;                                      \
                                                                                \
         peer__##name##__init(body);                                            \
         head->name = body;
@@ -102,14 +102,14 @@ static int check_refused(const struct peer_msg *msg)
     body->has_##name = from->name != 0; \
     body->name = from->name;
 #define BYTES(name) \
-    body->name = pb_bytes(slice_make(from->name, sizeof(from->name)));
+    body->name = pb_bytes_from_slice(slice_make(from->name, sizeof(from->name)));
 #define ZXIDS(name)                                   \
     CHECK(from->name##_count <= PEER_EPOCH_ENDS_MAX); \
     body->n_##name = from->name##_count;              \
     body->name = (uint64_t *)(uintptr_t)from->name;
 #define AUTHS(name)                      \
     body->n_##name = from->name##_count; \
-    body->name = put_auths(room, from->name, from->name##_count);
+    body->name = put_auths(storage, from->name, from->name##_count);
 #define END(name) }
 #include "proto/peer_bodies.def"
 
@@ -146,12 +146,12 @@ static int check_refused(const struct peer_msg *msg)
     }
 #include "proto/peer_bodies.def"
 
-struct rule {
+struct body_codec {
     bool known;
     Peer__Head__BodyCase body;
     /* The conversion functions, which are NULL if the message type has no
      * body. */
-    void (*put)(struct peer_body *room, const struct peer_msg *msg,
+    void (*put)(struct peer_body *storage, const struct peer_msg *msg,
                 Peer__Head *head);
     int (*get)(const Peer__Head *head, struct arena *arena,
                struct peer_msg *msg);
@@ -168,7 +168,7 @@ struct rule {
         true, PEER__HEAD__BODY_##name, put_##field, get_##field, check \
     }
 
-static const struct rule rules[] = {
+static const struct body_codec codecs[] = {
     [PEER_VOTE] = HAS(VOTE, vote, check_vote),
     [PEER_FOLLOWER_INFO] = HAS(FOLLOWER_INFO, follower_info, NULL),
     [PEER_NEW_EPOCH] = HAS(NEW_EPOCH, new_epoch, NULL),
@@ -201,25 +201,25 @@ static const struct rule rules[] = {
     [PEER_DIGEST] = HAS(DIGEST, digest, NULL),
 };
 
-static const struct rule *rule_of(uint32_t type)
+static const struct body_codec *codec_for_type(uint32_t type)
 {
-    if (type >= ARRAY_SIZE(rules) || !rules[type].known) {
+    if (type >= ARRAY_SIZE(codecs) || !codecs[type].known) {
         return NULL;
     }
-    return &rules[type];
+    return &codecs[type];
 }
 
 void peer_body_put(struct peer_body *body, const struct peer_msg *msg,
                    Peer__Head *head)
 {
-    const struct rule *rule = rule_of(msg->type);
+    const struct body_codec *codec = codec_for_type(msg->type);
 
-    CHECK(rule != NULL);
+    CHECK(codec != NULL);
     body->many_auth = NULL;
     body->many_pointers = NULL;
-    head->body_case = rule->body;
-    if (rule->put != NULL) {
-        rule->put(body, msg, head);
+    head->body_case = codec->body;
+    if (codec->put != NULL) {
+        codec->put(body, msg, head);
     }
 }
 
@@ -232,12 +232,12 @@ void peer_body_finish(struct peer_body *body)
 int peer_body_get(const Peer__Head *head, struct arena *arena,
                   struct peer_msg *msg)
 {
-    const struct rule *rule = rule_of(head->type);
+    const struct body_codec *codec = codec_for_type(head->type);
     int err;
 
-    if (rule == NULL || head->body_case != rule->body) {
+    if (codec == NULL || head->body_case != codec->body) {
         return ERR_MALFORMED;
     }
-    err = rule->get != NULL ? rule->get(head, arena, msg) : 0;
-    return err == 0 && rule->check != NULL ? rule->check(msg) : err;
+    err = codec->get != NULL ? codec->get(head, arena, msg) : 0;
+    return err == 0 && codec->check != NULL ? codec->check(msg) : err;
 }

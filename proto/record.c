@@ -28,7 +28,7 @@ enum {
 
 /* Completes the entry at the end of the list by appending the CRC of its key
  * and value, and storing the value's size in its header. */
-static void seal(struct buf *list, size_t key_len, size_t value_at)
+static void finish_entry(struct buf *list, size_t key_len, size_t value_at)
 {
     struct slice key, value;
     uint32_t crc;
@@ -84,7 +84,7 @@ void record_put_znode(struct buf *list, const struct znode_record *record)
     disk__znode__init(&message);
     message.czxid = record->czxid;
     message.ctime_ms = (uint64_t)record->ctime_ms;
-    pb_set(&message.has_data, &message.data, record->data);
+    pb_set_optional_bytes(&message.has_data, &message.data, record->data);
     message.has_mzxid = record->mzxid != record->czxid;
     message.mzxid = record->mzxid;
     message.has_pzxid = record->pzxid != record->czxid;
@@ -110,7 +110,7 @@ void record_put_znode(struct buf *list, const struct znode_record *record)
     if (pb_quick_put_znode(&message, list) == 0) {
         pb_pack(&message.base, list);
     }
-    seal(list, record->path.len + 1, value_at);
+    finish_entry(list, record->path.len + 1, value_at);
     if (many > 0) {
         mem_free(acls.items);
         mem_free(acls.pointers);
@@ -125,7 +125,7 @@ static void put_message(struct buf *list, size_t key_len,
     size_t value_at = list->len;
 
     pb_pack(message, list);
-    seal(list, key_len, value_at);
+    finish_entry(list, key_len, value_at);
 }
 
 static void put_session_key(uint8_t *to, uint64_t id)
@@ -140,7 +140,7 @@ void record_put_session(struct buf *list, const struct session_record *record)
 
     disk__session__init(&message);
     message.timeout_ms = record->timeout_ms;
-    message.password = pb_bytes(slice_make(record->password, PASSWORD_SIZE));
+    message.password = pb_bytes_from_slice(slice_make(record->password, PASSWORD_SIZE));
     message.zxid = record->zxid;
     put_session_key(put_header(list, SESSION_KEY_SIZE, 0), record->id);
     put_message(list, SESSION_KEY_SIZE, &message.base);
@@ -166,7 +166,7 @@ void record_put_members(struct buf *list, const struct kept_members *record)
 
     disk__kept_members__init(&message);
     message.zxid = record->zxid;
-    message.payload = pb_bytes(record->payload);
+    message.payload = pb_bytes_from_slice(record->payload);
     *put_header(list, 1, 0) = KEY_MEMBERS;
     put_message(list, 1, &message.base);
 }
@@ -221,7 +221,7 @@ void record_put_raw(struct buf *list, struct slice key, struct slice sealed)
     buf_append(list, sealed);
 }
 
-int record_open(struct slice key, struct slice sealed, struct slice *value)
+int record_verify_value(struct slice key, struct slice sealed, struct slice *value)
 {
     uint32_t crc;
 
@@ -233,7 +233,7 @@ int record_open(struct slice key, struct slice sealed, struct slice *value)
     return crc == bytes_load32(sealed.ptr + value->len) ? 0 : ERR_CORRUPT;
 }
 
-static bool has_key(const struct record_entry *entry, uint8_t first)
+static bool entry_has_type(const struct record_entry *entry, uint8_t first)
 {
     return entry->value.ptr != NULL && entry->key.len > 0 &&
            entry->key.ptr[0] == first;
@@ -244,7 +244,7 @@ int record_get_znode(const struct record_entry *entry, struct arena *arena,
 {
     const Disk__Znode *message;
 
-    if (!has_key(entry, KEY_ZNODE) || entry->key.len < 2 ||
+    if (!entry_has_type(entry, KEY_ZNODE) || entry->key.len < 2 ||
         entry->key.ptr[1] != '/') {
         return ERR_CORRUPT;
     }
@@ -256,7 +256,7 @@ int record_get_znode(const struct record_entry *entry, struct arena *arena,
     if (message == NULL) {
         return ERR_CORRUPT;
     }
-    record->data = pb_get(message->has_data, &message->data);
+    record->data = pb_get_optional_bytes(message->has_data, &message->data);
     record->czxid = message->czxid;
     record->mzxid = message->has_mzxid ? message->mzxid : message->czxid;
     record->pzxid = message->has_pzxid ? message->pzxid : message->czxid;
@@ -281,7 +281,7 @@ int record_get_session(const struct record_entry *entry,
     const Disk__Session *message;
     int err = ERR_CORRUPT;
 
-    if (!has_key(entry, KEY_SESSION) || entry->key.len != SESSION_KEY_SIZE) {
+    if (!entry_has_type(entry, KEY_SESSION) || entry->key.len != SESSION_KEY_SIZE) {
         return ERR_CORRUPT;
     }
     arena = arena_create(256);
@@ -303,7 +303,7 @@ int record_get_marker(const struct record_entry *entry,
     struct arena *arena;
     const Disk__Marker *message;
 
-    if (!has_key(entry, KEY_MARKER) || entry->key.len != 1) {
+    if (!entry_has_type(entry, KEY_MARKER) || entry->key.len != 1) {
         return ERR_CORRUPT;
     }
     arena = arena_create(256);
@@ -326,7 +326,7 @@ int record_get_members(const struct record_entry *entry, struct arena *arena,
 {
     const Disk__KeptMembers *message;
 
-    if (!has_key(entry, KEY_MEMBERS) || entry->key.len != 1) {
+    if (!entry_has_type(entry, KEY_MEMBERS) || entry->key.len != 1) {
         return ERR_CORRUPT;
     }
     message = pb_unpack(&disk__kept_members__descriptor, arena, entry->value);
@@ -334,7 +334,7 @@ int record_get_members(const struct record_entry *entry, struct arena *arena,
         return ERR_CORRUPT;
     }
     record->zxid = message->zxid;
-    record->payload = pb_slice(&message->payload);
+    record->payload = pb_bytes_to_slice(&message->payload);
     return 0;
 }
 

@@ -10,7 +10,7 @@
 #define SERVER_NUMBER_MAX 255
 #define SERVER_ID_MAX 256
 
-static inline uint64_t server_id_of(uint64_t number)
+static inline uint64_t server_id_from_number(uint64_t number)
 {
     return number == 0 ? SERVER_ID_MAX : number;
 }

@@ -13,18 +13,18 @@ static bool is_digit(uint8_t c)
     return c >= '0' && c <= '9';
 }
 
-static uint8_t lower(uint8_t c)
+static uint8_t ascii_to_lower(uint8_t c)
 {
     return c >= 'A' && c <= 'Z' ? (uint8_t)(c + ('a' - 'A')) : c;
 }
 
-bool server_line_is_host(struct slice text)
+bool server_line_host_is_valid(struct slice text)
 {
     if (text.len == 0 || text.len > HOST_MAX) {
         return false;
     }
     for (size_t i = 0; i < text.len; i++) {
-        uint8_t c = lower(text.ptr[i]);
+        uint8_t c = ascii_to_lower(text.ptr[i]);
 
         if (!is_digit(c) && (c < 'a' || c > 'z') &&
             (c == '\0' || strchr(".-_:%", c) == NULL)) {
@@ -37,7 +37,7 @@ bool server_line_is_host(struct slice text)
 /* Consumes a host name, an IPv4 address or a bracketed IPv6 address, which must
  * be followed by ':' or the end of the text. Returns false if the host is
  * invalid. */
-static bool take_host(struct slice *s, struct slice *host)
+static bool consume_host(struct slice *s, struct slice *host)
 {
     if (s->len > 0 && *s->ptr == '[') {
         *s = slice_after(*s, 1);
@@ -49,20 +49,20 @@ static bool take_host(struct slice *s, struct slice *host)
             return false;
         }
         *s = slice_after(*s, s->len > 0 ? 1 : 0);
-        return server_line_is_host(*host);
+        return server_line_host_is_valid(*host);
     }
     *host = parse_field(s, ':');
-    return server_line_is_host(*host);
+    return server_line_host_is_valid(*host);
 }
 
 /* Parses [CLIENT_HOST:]CLIENT_PORT. Returns NULL on success, or an error
  * message. */
-static const char *take_client(struct slice part, struct server_line *line)
+static const char *parse_client_address(struct slice part, struct server_line *line)
 {
     struct slice name;
     bool has_host = part.len > 0 && memchr(part.ptr, ':', part.len) != NULL;
 
-    if (has_host && !take_host(&part, &name)) {
+    if (has_host && !consume_host(&part, &name)) {
         return "the client address is not a host";
     }
     if (!parse_port(part, &line->client_port)) {
@@ -89,7 +89,7 @@ static bool is_role(struct slice text, const char *role)
         return false;
     }
     for (size_t i = 0; i < text.len; i++) {
-        if (lower(text.ptr[i]) != (uint8_t)role[i]) {
+        if (ascii_to_lower(text.ptr[i]) != (uint8_t)role[i]) {
             return false;
         }
     }
@@ -98,14 +98,14 @@ static bool is_role(struct slice text, const char *role)
 
 /* Parses HOST:QUORUM_PORT:ELECTION_PORT[:ROLE]. Returns NULL on success, or an
  * error message. */
-static const char *take_peer(struct slice part, struct server_line *line)
+static const char *parse_peer_address(struct slice part, struct server_line *line)
 {
     struct slice host, role;
 
     if (memchr(part.ptr, '|', part.len) != NULL) {
         return "several addresses (multiAddress) are not supported yet";
     }
-    if (!take_host(&part, &host)) {
+    if (!consume_host(&part, &host)) {
         return "it does not begin with a host";
     }
     if (!parse_port(parse_field(&part, ':'), &line->quorum_port)) {
@@ -126,14 +126,14 @@ static const char *take_peer(struct slice part, struct server_line *line)
 const char *server_line_parse(struct slice text, struct server_line *line)
 {
     struct slice part = parse_field(&text, ';');
-    const char *wrong = part.len == 0 ? "it is empty" : take_peer(part, line);
+    const char *error = part.len == 0 ? "it is empty" : parse_peer_address(part, line);
 
-    if (wrong != NULL || text.len == 0) {
-        return wrong;
+    if (error != NULL || text.len == 0) {
+        return error;
     }
     part = parse_field(&text, ';');
     return text.len > 0 ? "the port for TLS belongs into secureClientPort"
-                        : take_client(part, line);
+                        : parse_client_address(part, line);
 }
 
 void server_line_finish(struct server_line *line)

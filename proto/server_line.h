@@ -41,6 +41,6 @@ void server_line_print(const struct server_line *line, const char *any,
 
 /* Returns true if the text consists of characters that are valid in a host name
  * or in an address without brackets. */
-bool server_line_is_host(struct slice text);
+bool server_line_host_is_valid(struct slice text);
 
 #endif

@@ -139,11 +139,11 @@ static void parse_line(const char *line, struct session_file *file)
  * that line may be only partially written. */
 int session_file_parse(struct slice text, struct session_file *file)
 {
-    const struct slice mark = SLICE_LITERAL("\xef\xbb\xbf");
+    const struct slice utf8_bom = SLICE_LITERAL("\xef\xbb\xbf");
     char line[SESSION_FILE_COMMAND_MAX + 16] = "";
 
-    if (slice_starts_with(text, mark)) {
-        text = slice_after(text, mark.len);
+    if (slice_starts_with(text, utf8_bom)) {
+        text = slice_after(text, utf8_bom.len);
     }
     for (size_t number = 1; text.len > 0; number++) {
         const uint8_t *end = memchr(text.ptr, '\n', text.len);

@@ -50,7 +50,7 @@ static inline bool store_op_is_log(enum store_op_type type)
 
 /* Returns true if the operation is a barrier, which waits until both queues are
  * empty and then blocks both. */
-static inline bool store_op_is_fence(enum store_op_type type)
+static inline bool store_op_is_barrier(enum store_op_type type)
 {
     return type == STORE_TRUNCATE || type == STORE_SNAP_BEGIN ||
            type == STORE_SNAP_END;
@@ -58,7 +58,7 @@ static inline bool store_op_is_fence(enum store_op_type type)
 
 /* The component that requested an operation. Each owner numbers its operations
  * from 1. */
-enum store_owner { STORE_FOR_ZAB, STORE_FOR_REPLICA, STORE_FOR_FEED };
+enum store_owner { STORE_FOR_ZAB, STORE_FOR_REPLICA, STORE_FOR_OBSERVER_MASTER };
 
 /* A membership record (see proto/members.h) as it is stored in the log. */
 struct store_members {

@@ -12,10 +12,10 @@ enum {
     ERASED = 15
 };
 /* The protobuf wire types, which are stored in the low three bits of a tag. */
-enum { NUMBER = 0, FIXED64 = 1, BYTES = 2 };
+enum { VARINT = 0, FIXED64 = 1, BYTES = 2 };
 
 /* Reads a varint. A malformed varint yields the bits that were read. */
-static uint64_t take_number(struct slice *rest)
+static uint64_t consume_varint(struct slice *rest)
 {
     uint64_t number;
 
@@ -26,20 +26,20 @@ static uint64_t take_number(struct slice *rest)
 /* Consumes fields up to and including the next length-delimited field whose
  * number is `first` or `second`, and returns that field. Sets `erased` in the
  * result if the number is `second`. */
-static struct stored_value take_field(struct slice *rest, unsigned first,
+static struct stored_value find_bytes_field(struct slice *rest, unsigned first,
                                       unsigned second)
 {
     while (rest->len > 0) {
         const uint8_t *begin = rest->ptr;
-        uint64_t tag = take_number(rest);
+        uint64_t tag = consume_varint(rest);
         uint64_t size = (tag & 7) == FIXED64 ? 8 : 4;
         struct slice bytes;
 
-        if ((tag & 7) == NUMBER) {
-            (void)take_number(rest); /* Skip the value of a varint field. */
+        if ((tag & 7) == VARINT) {
+            (void)consume_varint(rest); /* Skip the value of a varint field. */
             continue;
         }
-        size = (tag & 7) == BYTES ? take_number(rest) : size;
+        size = (tag & 7) == BYTES ? consume_varint(rest) : size;
         bytes = slice_make(rest->ptr, size < rest->len ? size : rest->len);
         *rest = slice_after(*rest, bytes.len);
         if (tag == (first << 3 | BYTES) || tag == (second << 3 | BYTES)) {
@@ -51,14 +51,14 @@ static struct stored_value take_field(struct slice *rest, unsigned first,
 
 struct stored_value stored_value_next(struct slice *rest)
 {
-    struct slice change = take_field(rest, TXN_CHANGE, TXN_PARTS).data;
+    struct slice change = find_bytes_field(rest, TXN_CHANGE, TXN_PARTS).data;
 
-    return take_field(&change, CHANGE_DATA, ERASED);
+    return find_bytes_field(&change, CHANGE_DATA, ERASED);
 }
 
 struct stored_value stored_value_of_znode(struct slice message)
 {
-    return take_field(&message, ZNODE_DATA, ERASED);
+    return find_bytes_field(&message, ZNODE_DATA, ERASED);
 }
 
 void stored_value_erase(const struct stored_value *value,

@@ -64,7 +64,7 @@ static void append_size(struct buf *out, const char *key, struct slice bytes)
 
 /* Appends the separator that precedes operation i of a multi and returns true.
  * If no more operations are to be shown, closes the list and returns false. */
-static bool next_part(struct buf *out, size_t i, size_t count)
+static bool append_multi_separator(struct buf *out, size_t i, size_t count)
 {
     if (i == count) {
         buf_append_text(out, "]");
@@ -102,14 +102,14 @@ static void append_txn_fields(const struct txn *txn, struct buf *out)
         buf_printf(out, " timeout=%" PRId32, txn->create_session.timeout_ms);
     } else if (txn->op == ZK_OP_MULTI) {
         buf_append_text(out, " [");
-        for (size_t i = 0; next_part(out, i, txn->multi.count); i++) {
+        for (size_t i = 0; append_multi_separator(out, i, txn->multi.count); i++) {
             append_op(out, txn->multi.ops[i].op);
             append_txn_fields(&txn->multi.ops[i], out);
         }
     }
 }
 
-void txn_text(const struct txn *txn, struct buf *out)
+void txn_format(const struct txn *txn, struct buf *out)
 {
     append_op(out, txn->op);
     buf_printf(out, " session=0x%" PRIx64 " cxid=%" PRId32, txn->session_id,

@@ -19,6 +19,6 @@ void text_append_quoted(struct buf *out, struct slice bytes);
  * quotes or truncation. Use this for tab-separated output. */
 void text_append_escaped(struct buf *out, struct slice bytes);
 
-void txn_text(const struct txn *txn, struct buf *out);
+void txn_format(const struct txn *txn, struct buf *out);
 
 #endif

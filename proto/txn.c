@@ -11,20 +11,20 @@
 
 /* The protobuf-c representation of a transaction or of one operation of a
  * multi. Only a long ACL requires a heap allocation. */
-struct wire {
+struct wire_change {
     Disk__Change change;
     struct pb_acls acls;
     Disk__Acl few_acls[PB_ACLS_FEW];
     Disk__Acl *few_pointers[PB_ACLS_FEW];
 };
 
-static int get_path(const Disk__Change *change, struct slice *path)
+static int decode_path(const Disk__Change *change, struct slice *path)
 {
     if (!change->has_path || change->path.len == 0 ||
         change->path.data[0] != '/') {
         return ERR_MALFORMED;
     }
-    *path = pb_slice(&change->path);
+    *path = pb_bytes_to_slice(&change->path);
     return 0;
 }
 
@@ -37,21 +37,21 @@ static bool owner_is_valid(uint64_t owner)
             (owner & (uint64_t)ZK_TTL_MS_MAX) != 0);
 }
 
-static int create_get(const Disk__Change *change, struct arena *arena,
+static int decode_create(const Disk__Change *change, struct arena *arena,
                       struct txn *txn)
 {
     if (!owner_is_valid(change->ephemeral_owner)) {
         return ERR_MALFORMED;
     }
-    txn->create.data = pb_get(change->has_data, &change->data);
+    txn->create.data = pb_get_optional_bytes(change->has_data, &change->data);
     txn->create.ephemeral_owner = change->ephemeral_owner;
     txn->create.parent_sequence = change->parent_sequence;
     pb_acl_get(change->acl, change->n_acl, change->acl_empty, arena,
                &txn->create.acl, &txn->create.acl_count);
-    return get_path(change, &txn->create.path);
+    return decode_path(change, &txn->create.path);
 }
 
-static int session_get(const Disk__Change *change, struct txn *txn)
+static int decode_session_change(const Disk__Change *change, struct txn *txn)
 {
     uint8_t *password = txn->create_session.password;
 
@@ -110,7 +110,7 @@ struct slice txn_path(const struct txn *txn)
 
 /* Decodes one change into txn. nested is true if the change is part of a multi.
  * The caller must have zeroed txn, apart from the header fields. */
-static int change_get(const Disk__Change *change, bool nested,
+static int decode_change(const Disk__Change *change, bool nested,
                       struct arena *arena, struct txn *txn)
 {
     int32_t request_op =
@@ -123,29 +123,29 @@ static int change_get(const Disk__Change *change, bool nested,
     txn->op = (enum zk_op)change->op;
     txn->request_op = (enum zk_op)request_op;
     if (txn->op == ZK_OP_CREATE) {
-        return create_get(change, arena, txn);
+        return decode_create(change, arena, txn);
     }
     if (txn->op == ZK_OP_DELETE) {
-        return get_path(change, &txn->remove.path);
+        return decode_path(change, &txn->remove.path);
     }
     if (txn->op == ZK_OP_CHECK) {
-        return get_path(change, &txn->check.path);
+        return decode_path(change, &txn->check.path);
     }
     if (txn->op == ZK_OP_SET_DATA && change->has_version) {
-        txn->set_data.data = pb_get(change->has_data, &change->data);
+        txn->set_data.data = pb_get_optional_bytes(change->has_data, &change->data);
         txn->set_data.version = change->version;
-        return get_path(change, &txn->set_data.path);
+        return decode_path(change, &txn->set_data.path);
     }
     if (txn->op == ZK_OP_SET_ACL && change->has_version) {
         pb_acl_get(change->acl, change->n_acl, change->acl_empty, arena,
                    &txn->set_acl.acl, &txn->set_acl.acl_count);
         txn->set_acl.version = change->version;
-        return get_path(change, &txn->set_acl.path);
+        return decode_path(change, &txn->set_acl.path);
     }
-    return session_get(change, txn);
+    return decode_session_change(change, txn);
 }
 
-static int multi_get(const Disk__Txn *message, struct arena *arena,
+static int decode_multi(const Disk__Txn *message, struct arena *arena,
                      struct txn *txn)
 {
     struct txn *ops = ARENA_NEW(arena, struct txn, message->n_parts);
@@ -154,7 +154,7 @@ static int multi_get(const Disk__Txn *message, struct arena *arena,
         int err;
 
         ops[i] = (struct txn){0};
-        err = change_get(message->parts[i], true, arena, &ops[i]);
+        err = decode_change(message->parts[i], true, arena, &ops[i]);
         if (err != 0) {
             return err;
         }
@@ -183,18 +183,18 @@ int txn_decode(struct slice bytes, struct arena *arena, struct txn *txn)
         .origin_request = message->origin_request,
         .cxid = message->cxid,
         .time_ms = (int64_t)message->time_ms,
-        .who = pb_get(message->has_who, &message->who),
+        .who = pb_get_optional_bytes(message->has_who, &message->who),
     };
     if (message->change == NULL) {
-        return multi_get(message, arena, txn);
+        return decode_multi(message, arena, txn);
     }
     if (message->n_parts != 0) {
         return ERR_MALFORMED;
     }
-    return change_get(message->change, false, arena, txn);
+    return decode_change(message->change, false, arena, txn);
 }
 
-static size_t pack(const ProtobufCMessage *message, struct buf *out)
+static size_t pack_or_measure(const ProtobufCMessage *message, struct buf *out)
 {
     if (out == NULL) {
         return protobuf_c_message_get_packed_size(message);
@@ -202,7 +202,7 @@ static size_t pack(const ProtobufCMessage *message, struct buf *out)
     return pb_pack(message, out);
 }
 
-static size_t acl_count_of(const struct txn *txn)
+static size_t txn_acl_count(const struct txn *txn)
 {
     if (txn->op == ZK_OP_CREATE) {
         return txn->create.acl_count;
@@ -214,7 +214,7 @@ static void put_path(Disk__Change *change, struct slice path)
 {
     CHECK(path.len > 0);
     change->has_path = true;
-    change->path = pb_bytes(path);
+    change->path = pb_bytes_from_slice(path);
 }
 
 static void put_version(Disk__Change *change, int32_t version)
@@ -223,7 +223,7 @@ static void put_version(Disk__Change *change, int32_t version)
     change->version = version;
 }
 
-static void change_put_acl(Disk__Change *change, const struct zk_acl *acl,
+static void fill_change_acl(Disk__Change *change, const struct zk_acl *acl,
                            size_t count, struct pb_acls *acls)
 {
     if (pb_acl_is_open(acl, count)) {
@@ -235,7 +235,7 @@ static void change_put_acl(Disk__Change *change, const struct zk_acl *acl,
     pb_acl_put(acls, acl, count, &change->acl);
 }
 
-static void change_put(Disk__Change *change, const struct txn *txn,
+static void fill_change(Disk__Change *change, const struct txn *txn,
                        struct pb_acls *acls)
 {
     disk__change__init(change);
@@ -244,23 +244,23 @@ static void change_put(Disk__Change *change, const struct txn *txn,
     change->request_op = txn->request_op;
     if (txn->op == ZK_OP_CREATE) {
         put_path(change, txn->create.path);
-        pb_set(&change->has_data, &change->data, txn->create.data);
+        pb_set_optional_bytes(&change->has_data, &change->data, txn->create.data);
         CHECK(owner_is_valid(txn->create.ephemeral_owner));
         change->has_ephemeral_owner = txn->create.ephemeral_owner != 0;
         change->ephemeral_owner = txn->create.ephemeral_owner;
         change->has_parent_sequence = txn->create.parent_sequence != 0;
         change->parent_sequence = txn->create.parent_sequence;
-        change_put_acl(change, txn->create.acl, txn->create.acl_count, acls);
+        fill_change_acl(change, txn->create.acl, txn->create.acl_count, acls);
     } else if (txn->op == ZK_OP_DELETE) {
         put_path(change, txn->remove.path);
     } else if (txn->op == ZK_OP_SET_DATA) {
         put_path(change, txn->set_data.path);
-        pb_set(&change->has_data, &change->data, txn->set_data.data);
+        pb_set_optional_bytes(&change->has_data, &change->data, txn->set_data.data);
         put_version(change, txn->set_data.version);
     } else if (txn->op == ZK_OP_SET_ACL) {
         put_path(change, txn->set_acl.path);
         put_version(change, txn->set_acl.version);
-        change_put_acl(change, txn->set_acl.acl, txn->set_acl.acl_count, acls);
+        fill_change_acl(change, txn->set_acl.acl, txn->set_acl.acl_count, acls);
     } else if (txn->op == ZK_OP_CHECK) {
         put_path(change, txn->check.path);
     } else if (txn->op == ZK_OP_CREATE_SESSION) {
@@ -268,14 +268,14 @@ static void change_put(Disk__Change *change, const struct txn *txn,
         change->timeout_ms = txn->create_session.timeout_ms;
         change->has_password = true;
         change->password =
-            pb_bytes(slice_make(txn->create_session.password,
+            pb_bytes_from_slice(slice_make(txn->create_session.password,
                                 sizeof(txn->create_session.password)));
     }
 }
 
-static void wire_init(struct wire *wire, const struct txn *txn)
+static void wire_change_init(struct wire_change *wire, const struct txn *txn)
 {
-    size_t acls = acl_count_of(txn);
+    size_t acls = txn_acl_count(txn);
 
     wire->acls = (struct pb_acls){
         .items = wire->few_acls,
@@ -287,10 +287,10 @@ static void wire_init(struct wire *wire, const struct txn *txn)
         wire->acls.pointers = MEM_ARRAY(Disk__Acl *, acls);
         wire->acls.capacity = acls;
     }
-    change_put(&wire->change, txn, &wire->acls);
+    fill_change(&wire->change, txn, &wire->acls);
 }
 
-static void wire_finish(struct wire *wire)
+static void wire_change_finish(struct wire_change *wire)
 {
     if (wire->acls.items != wire->few_acls) {
         mem_free(wire->acls.items);
@@ -302,29 +302,29 @@ static void wire_finish(struct wire *wire)
  * concatenated messages by joining their lists, so the operations can be
  * encoded one at a time, and 10,000 operations need no more temporary memory
  * than one. */
-static size_t encode_part(const struct txn *part, struct buf *out)
+static size_t encode_multi_op(const struct txn *part, struct buf *out)
 {
     Disk__TxnPart message = DISK__TXN_PART__INIT;
-    struct wire wire;
+    struct wire_change wire;
     Disk__Change *change = &wire.change;
     size_t size;
 
     CHECK(ops_are_valid(part->op, part->request_op, true));
-    wire_init(&wire, part);
+    wire_change_init(&wire, part);
     message.n_parts = 1;
     message.parts = &change;
-    size = pack(&message.base, out);
-    wire_finish(&wire);
+    size = pack_or_measure(&message.base, out);
+    wire_change_finish(&wire);
     return size;
 }
 
 /* Appends the encoded transaction to out and returns its size. If out is NULL,
  * only computes the size. */
-static size_t encode(const struct txn *txn, struct buf *out)
+static size_t encode_or_measure(const struct txn *txn, struct buf *out)
 {
     Disk__Txn message = DISK__TXN__INIT;
     Disk__TxnPart end = DISK__TXN_PART__INIT;
-    struct wire wire;
+    struct wire_change wire;
     size_t size = out == NULL ? 0 : pb_quick_put_txn(txn, out);
 
     if (size != 0) {
@@ -340,27 +340,27 @@ static size_t encode(const struct txn *txn, struct buf *out)
     message.has_cxid = txn->cxid != 0;
     message.cxid = txn->cxid;
     if (txn->op != ZK_OP_MULTI) {
-        pb_set(&message.has_who, &message.who, txn->who);
-        wire_init(&wire, txn);
+        pb_set_optional_bytes(&message.has_who, &message.who, txn->who);
+        wire_change_init(&wire, txn);
         message.change = &wire.change;
-        size = pack(&message.base, out);
-        wire_finish(&wire);
+        size = pack_or_measure(&message.base, out);
+        wire_change_finish(&wire);
         return size;
     }
-    size = pack(&message.base, out);
+    size = pack_or_measure(&message.base, out);
     for (size_t i = 0; i < txn->multi.count; i++) {
-        size += encode_part(&txn->multi.ops[i], out);
+        size += encode_multi_op(&txn->multi.ops[i], out);
     }
-    pb_set(&end.has_who, &end.who, txn->who);
-    return size + pack(&end.base, out);
+    pb_set_optional_bytes(&end.has_who, &end.who, txn->who);
+    return size + pack_or_measure(&end.base, out);
 }
 
 void txn_encode(const struct txn *txn, struct buf *out)
 {
-    (void)encode(txn, out);
+    (void)encode_or_measure(txn, out);
 }
 
 size_t txn_encoded_size(const struct txn *txn)
 {
-    return encode(txn, NULL);
+    return encode_or_measure(txn, NULL);
 }

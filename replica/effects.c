@@ -68,7 +68,7 @@ struct replica_effect *effect_push(struct replica *r,
 }
 
 __attribute__((format(printf, 3, 0))) static void
-fill_log(struct replica *r, struct replica_effect *effect, const char *format,
+format_log_text(struct replica *r, struct replica_effect *effect, const char *format,
          va_list args)
 {
     char text[LOG_TEXT_MAX];
@@ -88,7 +88,7 @@ void replica_log(struct replica *r, enum replica_log_level level,
     va_list args;
 
     va_start(args, format);
-    fill_log(r, effect, format, args);
+    format_log_text(r, effect, format, args);
     va_end(args);
     effect->log.level = level;
     effect->log.event = event;
@@ -100,7 +100,7 @@ struct replica_effect *replica_fatal(struct replica *r, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    fill_log(r, effect, format, args);
+    format_log_text(r, effect, format, args);
     va_end(args);
     effect->log.level = REPLICA_ERROR;
     effect->log.event = "fatal";
@@ -109,7 +109,7 @@ struct replica_effect *replica_fatal(struct replica *r, const char *format, ...)
     return effect;
 }
 
-const char *quoted(struct replica *r, struct slice text)
+const char *quote_for_log(struct replica *r, struct slice text)
 {
     buf_clear(&r->scratch);
     text_append_quoted(&r->scratch, text);

@@ -4,12 +4,12 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
-size_t inspect_held(const struct replica *replica)
+size_t inspect_client_memory(const struct replica *replica)
 {
     return replica->conns.held + watch_bytes(replica->watches);
 }
 
-size_t inspect_conn_held(const struct replica *replica, uint64_t conn_id)
+size_t inspect_conn_memory(const struct replica *replica, uint64_t conn_id)
 {
     const struct conn *conn = conn_find(replica, conn_id);
 
@@ -24,13 +24,13 @@ size_t inspect_conn_held(const struct replica *replica, uint64_t conn_id)
 static void count_learners(const struct replica *replica,
                            struct inspect_server *server)
 {
-    server->synced_observers = feed_count(replica);
+    server->synced_observers = observer_master_synced_count(replica);
     for (size_t i = 0; i < server->members; i++) {
-        struct zab_learner learner;
+        struct zab_learner_status learner;
 
-        server->voters += zab_member_votes(replica->zab, i);
+        server->voters += zab_member_is_voter(replica->zab, i);
         if (server->role != ZAB_LEADING ||
-            !zab_learner(replica->zab, i, &learner)) {
+            !zab_get_learner_status(replica->zab, i, &learner)) {
             continue;
         }
         server->learners += learner.up;
@@ -73,12 +73,12 @@ void inspect_server(const struct replica *replica,
         .disk_low = replica->server.disk_low,
         .limits_open =
             tree_quotas_count(replica->tree) > 0 &&
-            prep_limits_are_open(replica->tree, replica->config.administrators),
+            prep_anyone_may_set_quotas(replica->tree, replica->config.administrators),
         .fences = replica->fences.table->enforced,
         .epoch = zab_epoch(replica->zab),
         .epoch_accepted = zab_epoch_accepted(replica->zab),
         .zxid = replica->zxid_delivered,
-        .zxid_logged = zab_logged(replica->zab),
+        .zxid_logged = zab_last_logged_zxid(replica->zab),
         .zxid_committed = zab_committed(replica->zab),
         .checkpoint_zxid = replica->checkpoint.zxid,
         .checkpoint_wall_ms = replica->checkpoint.wall_ms,
@@ -95,7 +95,7 @@ void inspect_server(const struct replica *replica,
         .znodes = tree_count(replica->tree),
         .ephemerals = tree_ephemerals_count(replica->tree),
         .data_size = tree_data_size(replica->tree),
-        .long_lists = tree_long_lists(replica->tree),
+        .long_lists = tree_long_list_count(replica->tree),
         .sessions = session_count(replica->sessions),
         .local_sessions = session_count(replica->locals),
         .watches = watch_count(replica->watches),
@@ -128,9 +128,9 @@ void inspect_server(const struct replica *replica,
 bool inspect_learner(const struct replica *replica, size_t index,
                      struct inspect_learner *learner)
 {
-    struct zab_learner view;
+    struct zab_learner_status view;
 
-    if (!zab_learner(replica->zab, index, &view)) {
+    if (!zab_get_learner_status(replica->zab, index, &view)) {
         return false;
     }
     *learner = (struct inspect_learner){
@@ -146,21 +146,21 @@ bool inspect_learner(const struct replica *replica, size_t index,
     return true;
 }
 
-void inspect_waiting(const struct replica *replica, char *text, size_t size)
+void inspect_not_serving_reason(const struct replica *replica, char *text, size_t size)
 {
     CHECK(size > 0);
     text[0] = '\0';
     if (!replica->service.serving) {
-        zab_waiting(replica->zab, text, size);
+        zab_describe_wait_reason(replica->zab, text, size);
     }
 }
 
 bool inspect_misses_voters(const struct replica *replica)
 {
-    return zab_misses_voters(replica->zab);
+    return zab_may_be_missing_voters(replica->zab);
 }
 
-uint64_t inspect_looks(const struct replica *replica)
+uint64_t inspect_election_count(const struct replica *replica)
 {
     return zab_counts(replica->zab)->looks;
 }
@@ -189,7 +189,7 @@ size_t inspect_members(const struct replica *replica, struct arena *arena,
         items[count++] = (struct inspect_member){
             .index = i,
             .id = id,
-            .named = zab_member_named(replica->zab, i),
+            .named = zab_member_is_listed(replica->zab, i),
             .now = last.payload == NULL || now != NULL,
             .address = any != NULL ? any->address : (struct slice){NULL, 0},
         };
@@ -218,7 +218,7 @@ bool inspect_cluster_id(const struct replica *replica,
     return zab_cluster_id(replica->zab, id);
 }
 
-static void fill_conn(const struct conn *conn, struct inspect_conn *view)
+static void fill_conn_view(const struct conn *conn, struct inspect_conn *view)
 {
     const struct conn_counts *counts = &conn->counts;
 
@@ -256,7 +256,7 @@ bool inspect_conn_find(const struct replica *replica, uint64_t conn_id,
     if (found == NULL) {
         return false;
     }
-    fill_conn(found, conn);
+    fill_conn_view(found, conn);
     return true;
 }
 
@@ -275,7 +275,7 @@ bool inspect_conn_next(const struct replica *replica, uint64_t *cursor,
         return false;
     }
     *cursor = conn_id(at);
-    fill_conn(at, conn);
+    fill_conn_view(at, conn);
     return true;
 }
 
@@ -398,7 +398,7 @@ void inspect_release(struct replica *replica)
     CHECK(replica->server.inspections > 0);
     replica->server.inspections--;
     if (replica->server.inspections == 0) {
-        replica->conns.inboxes_wake = inboxes_hold(replica);
+        replica->conns.inboxes_wake = any_inbox_has_frames(replica);
         /* Schedule the work that arrived during the inspection. */
         replica->server.work_left = true;
     }
@@ -439,14 +439,14 @@ bool inspect_session_owner(const struct replica *replica, uint64_t id,
     return true;
 }
 
-bool inspect_record_next(const struct replica *replica, const void **place,
+bool inspect_record_next(const struct replica *replica, const void **cursor,
                          struct buf *path, struct znode_record *record)
 {
     const struct znode *root = tree_find(replica->tree, SLICE_LITERAL("/"));
     const struct znode *node =
-        *place == NULL ? root : znode_walk_next(root, *place);
+        *cursor == NULL ? root : znode_walk_next(root, *cursor);
 
-    *place = node;
+    *cursor = node;
     if (node != NULL) {
         tree_record(replica->tree, node, path, record);
     }

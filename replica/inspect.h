@@ -104,10 +104,10 @@ void inspect_server(const struct replica *replica,
                     struct inspect_server *server);
 
 /* Returns the memory used for all clients by waiting frames, queued replies,
- * watches and credentials. inspect_conn_held() returns the part that closing
+ * watches and credentials. inspect_conn_memory() returns the part that closing
  * one connection would free. */
-size_t inspect_held(const struct replica *replica);
-size_t inspect_conn_held(const struct replica *replica, uint64_t conn_id);
+size_t inspect_client_memory(const struct replica *replica);
+size_t inspect_conn_memory(const struct replica *replica, uint64_t conn_id);
 
 /* The credentials of an administrative request that does not arrive through a
  * session. The scheme is one of ZooKeeper's "digest", "ip" and "x509". */
@@ -129,13 +129,13 @@ enum zk_code inspect_may_administer(const struct replica *replica,
 
 /* Writes a sentence to text that explains why this server is not serving. The
  * text is empty if the server is serving or is about to. */
-void inspect_waiting(const struct replica *replica, char *text, size_t size);
+void inspect_not_serving_reason(const struct replica *replica, char *text, size_t size);
 /* Returns true if no leader is known and some voter is not connected to this
  * server. */
 bool inspect_misses_voters(const struct replica *replica);
 /* Returns the number of times that this server has started looking for a
  * leader. */
-uint64_t inspect_looks(const struct replica *replica);
+uint64_t inspect_election_count(const struct replica *replica);
 
 /* A leader's view of another member. */
 struct inspect_learner {
@@ -277,7 +277,7 @@ void inspect_release(struct replica *replica);
  * have called inspect_hold(). The record's path is stored in the path
  * buffer. */
 struct znode_record;
-bool inspect_record_next(const struct replica *replica, const void **place,
+bool inspect_record_next(const struct replica *replica, const void **cursor,
                          struct buf *path, struct znode_record *record);
 
 /* Direct access to the tree and to zab, for checkers and tests. */

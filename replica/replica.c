@@ -50,14 +50,14 @@ static void config_copy(struct replica *r, const struct replica_config *config)
     }
 }
 
-static uint64_t seed(const struct replica_config *config, unsigned which)
+static uint64_t seed_from_entropy(const struct replica_config *config, unsigned which)
 {
     return bytes_load64(config->entropy + (size_t)8 * which);
 }
 
 /* Allocates and initializes a replica. Takes ownership of zab, tree and
  * sessions. */
-static struct replica *create(const struct replica_config *config,
+static struct replica *create_replica(const struct replica_config *config,
                               struct zab *zab, struct tree *tree,
                               struct session_table *sessions)
 {
@@ -65,47 +65,47 @@ static struct replica *create(const struct replica_config *config,
 
     config_copy(r, config);
     r->self_id = config->zab.self_id;
-    r->standalone = members_are_alone(r, config->zab.members_count);
+    r->standalone = members_are_standalone(r, config->zab.members_count);
     r->zab = zab;
     r->tree = tree;
     tree_set_budget(tree, &r->budget);
     long_lists_init(r);
-    r->prep = prep_create(r->tree, seed(config, 1));
+    r->prep = prep_create(r->tree, seed_from_entropy(config, 1));
     r->sessions = sessions;
-    r->locals = session_table_create(seed(config, 1), config->tick_ms);
-    r->watches = watch_table_create(seed(config, 2));
+    r->locals = session_table_create(seed_from_entropy(config, 1), config->tick_ms);
+    r->watches = watch_table_create(seed_from_entropy(config, 2));
     r->arena = arena_create(ARENA_SIZE);
     ring_init(&r->proposals.barriers, sizeof(struct barrier));
     ring_init(&r->ordered_replies, sizeof(struct ordered_reply));
     route_init(r);
-    slow_init(r);
+    write_timing_init(r);
     activity_init(r);
-    feed_init(r);
+    observer_master_init(r);
     backup_init(r);
     find_init(r);
-    fences_begin(r, seed(config, 2));
-    missed_events_init(r, seed(config, 2));
+    fence_stats_init(r, seed_from_entropy(config, 2));
+    missed_events_init(r, seed_from_entropy(config, 2));
     restore_init(r);
     deliver_init(r);
     job_init(r);
     multi_init(r);
     containers_init(r);
     learner_queue_init(r);
-    conns_init(r, seed(config, 2));
-    identities_init(r, seed(config, 2));
-    turns_init(r);
+    conns_init(r, seed_from_entropy(config, 2));
+    identities_init(r, seed_from_entropy(config, 2));
+    fair_queue_init(r);
     /* Start request IDs at a random number in each process, so that an old log
      * record never matches a request that is pending now. */
-    waits_init(r, (seed(config, 3) | 1) << 32);
+    forwarded_init(r, (seed_from_entropy(config, 3) | 1) << 32);
     return r;
 }
 
 struct replica *replica_create(const struct replica_config *config,
                                const struct durable_state *durable)
 {
-    struct replica *r = create(
-        config, zab_create(&config->zab, durable), tree_create(seed(config, 0)),
-        session_table_create(seed(config, 1), config->tick_ms));
+    struct replica *r = create_replica(
+        config, zab_create(&config->zab, durable), tree_create(seed_from_entropy(config, 0)),
+        session_table_create(seed_from_entropy(config, 1), config->tick_ms));
 
     r->checkpoint.zxid = durable->zxid_checkpoint;
     return r;
@@ -117,7 +117,7 @@ bool replica_is_complete(const struct replica *r)
            !r->server.work_left && r->job.type == JOB_NONE &&
            !r->delivery.active && r->members.record.payload == NULL &&
            zab_has_tree(r->zab) && zab_epoch(r->zab) != 0 &&
-           r->zxid_delivered == zab_logged(r->zab);
+           r->zxid_delivered == zab_last_logged_zxid(r->zab);
 }
 
 struct replica *
@@ -125,7 +125,7 @@ replica_create_migrated(const struct replica_config *config,
                         struct replica *before,
                         const uint8_t cluster_id[PEER_CLUSTER_ID_SIZE])
 {
-    struct replica *r = create(
+    struct replica *r = create_replica(
         config, zab_create_migrated(&config->zab, before->zab, cluster_id),
         before->tree, before->sessions);
 
@@ -134,7 +134,7 @@ replica_create_migrated(const struct replica_config *config,
     r->zxid_permissions = before->zxid_delivered;
     r->checkpoint = before->checkpoint;
     if (before->checkpoint.seq != 0) {
-        r->checkpoint.zxid = before->checkpoint.taking;
+        r->checkpoint.zxid = before->checkpoint.pending_zxid;
     }
     r->checkpoint.seq = 0;
     r->checkpoint.store_seq = 0;
@@ -155,16 +155,16 @@ void replica_destroy(struct replica *r)
     backup_finish(r);
     find_finish(r);
     missed_events_finish(r);
-    fences_end(r);
+    fence_stats_finish(r);
     restore_finish(r);
     containers_finish(r);
     learner_queue_finish(r);
     conns_finish(r);
-    waits_finish(r);
+    forwarded_finish(r);
     identities_finish(r);
     route_finish(r);
-    feed_finish(r);
-    slow_finish(r);
+    observer_master_finish(r);
+    write_timing_finish(r);
     activity_finish(r);
     ring_finish(&r->proposals.barriers);
     ring_finish(&r->ordered_replies);
@@ -183,7 +183,7 @@ void replica_destroy(struct replica *r)
     mem_free(r);
 }
 
-static void conn_input(struct replica *r, const struct replica_input *input)
+static void handle_conn_input(struct replica *r, const struct replica_input *input)
 {
     struct conn *conn = conn_find(r, input->conn_id);
 
@@ -192,15 +192,15 @@ static void conn_input(struct replica *r, const struct replica_input *input)
     }
     if (input->type == REPLICA_CLIENT_CLOSED) {
         admit_last_frames(r, conn);
-        if (conn->state != CONN_GONE) {
+        if (conn->state != CONN_DISCONNECTED) {
             r->counts.traffic.connections_dropped++;
             conn_close(r, conn, NULL);
         }
     } else if (input->type == REPLICA_CLIENT_DRAINED) {
-        answers_drained(r, conn);
+        replies_on_output_drained(r, conn);
     } else if (input->type == REPLICA_HISTORY_ANSWER) {
-        history_answered(r, conn, input->frame);
-    } else if (input->type == REPLICA_HISTORY_NEWS) {
+        history_query_complete(r, conn, input->frame);
+    } else if (input->type == REPLICA_HISTORY_CHANGES) {
         event_send(r, conn, ZK_EVENT_CHANGES, UINT64_MAX, input->frame);
     } else {
         conn_touch(r, conn);
@@ -217,12 +217,12 @@ static void report_missed_events(struct replica *r)
     }
 }
 
-static void tick(struct replica *r, uint32_t ticks_late)
+static void handle_tick(struct replica *r, uint32_t ticks_late)
 {
-    replica_zab(
+    replica_step_zab(
         r, &(struct zab_input){.type = ZAB_IN_TICK, .ticks_late = ticks_late});
-    expire_extend(r, ticks_late);
-    locals_tick(r, ticks_late);
+    expire_extend_after_stall(r, ticks_late);
+    local_sessions_tick(r, ticks_late);
     scheduler_tick(r);
     role_tick(r);
     status_tick(r);
@@ -231,52 +231,52 @@ static void tick(struct replica *r, uint32_t ticks_late)
     fences_tick(r);
     report_missed_events(r);
     restore_tick(r);
-    feed_tick(r);
+    observer_master_tick(r);
     long_lists_tick(r);
     activity_tick(r);
     identities_tick(r);
-    r->conns.inboxes_wake = inboxes_hold(r);
+    r->conns.inboxes_wake = any_inbox_has_frames(r);
 }
 
 /* Handles a replica-level (non-zab) message. Only a leader and its synchronized
  * learners exchange these, but messages can still arrive from a learner whose
  * link zab has just dropped. */
-static void replicas_message(struct replica *r,
+static void handle_replica_message(struct replica *r,
                              const struct replica_input *input)
 {
     enum zab_role role = zab_role(r->zab);
 
     if (input->link == PEER_LINK_LEARNER && role == ZAB_LEADING) {
         if (zab_peer_synced(r->zab, input->peer_id)) {
-            from_learner(r, input->peer_id, input->message);
+            from_learner_handle_message(r, input->peer_id, input->message);
         } else {
-            peer_broken(r, input->link, input->peer_id,
+            peer_drop_link(r, input->link, input->peer_id,
                         "a request before the learner was synced");
         }
     } else if (input->link == PEER_LINK_LEADER &&
                (role == ZAB_FOLLOWING || role == ZAB_OBSERVING) &&
                input->peer_id == zab_leader_id(r->zab)) {
-        from_leader(r, input->message);
+        from_leader_handle_message(r, input->message);
     } else if (input->link == PEER_LINK_ELECTION) {
-        peer_broken(r, input->link, input->peer_id,
+        peer_drop_link(r, input->link, input->peer_id,
                     "a request on the election link");
     }
 }
 
-static void peer_input(struct replica *r, const struct replica_input *input)
+static void handle_peer_input(struct replica *r, const struct replica_input *input)
 {
     struct zab_input in = {.link = input->link, .peer_id = input->peer_id};
 
     if (input->type == REPLICA_PEER_UP) {
-        peer_note_version(r, input->peer_id, input->version);
+        peer_record_version(r, input->peer_id, input->version);
     }
-    if (feed_takes(r, input)) {
+    if (observer_master_handle_input(r, input)) {
         return;
     }
     if (input->type == REPLICA_PEER_MESSAGE &&
-        peer_msg_is_replicas(input->message->type)) {
-        replicas_message(r, input);
-        r->conns.inboxes_wake = inboxes_hold(r);
+        peer_msg_is_for_replica(input->message->type)) {
+        handle_replica_message(r, input);
+        r->conns.inboxes_wake = any_inbox_has_frames(r);
         return;
     }
     if (input->type == REPLICA_PEER_MESSAGE) {
@@ -289,46 +289,46 @@ static void peer_input(struct replica *r, const struct replica_input *input)
          * a different link. */
         r->out->merge_at = 0;
         if (input->link == PEER_LINK_LEARNER) {
-            learner_queue_forget(r, input->peer_id);
+            learner_queue_discard_link(r, input->peer_id);
         } else if (input->link == PEER_LINK_LEADER) {
             ring_clear(&r->ordered_replies);
             r->status.version =
                 input->type == REPLICA_PEER_UP ? input->version : 0;
         }
     }
-    replica_zab(r, &in);
+    replica_step_zab(r, &in);
     if (input->type == REPLICA_PEER_UP) {
-        operators_take(r, input->peer_id, input->operator_digest);
+        operators_set_digest(r, input->peer_id, input->operator_digest);
     }
     if (input->type != REPLICA_PEER_MESSAGE &&
         input->link == PEER_LINK_LEARNER) {
-        members_note_version(r, input->peer_id,
+        members_set_peer_version(r, input->peer_id,
                              input->type == REPLICA_PEER_UP ? input->version
                                                             : 0);
         if (!slice_is_absent(input->called)) {
-            members_take_host(r, input->called);
+            members_set_own_host(r, input->called);
         }
     }
-    r->conns.inboxes_wake = inboxes_hold(r);
+    r->conns.inboxes_wake = any_inbox_has_frames(r);
 }
 
-static void own_result(struct replica *r, const struct store_result *result)
+static void handle_own_store_result(struct replica *r, const struct store_result *result)
 {
     switch (result->type) {
         case STORE_READ_SNAP:
-            backup_result(r, result);
+            backup_on_store_result(r, result);
             break;
         case STORE_SNAP_BEGIN:
         case STORE_SNAP_CHUNK:
-            restore_result(r, result);
+            restore_on_store_result(r, result);
             break;
         default:
-            checkpoint_result(r, result);
+            checkpoint_on_store_result(r, result);
             break;
     }
 }
 
-static void store_result(struct replica *r, const struct store_result *result)
+static void handle_store_result(struct replica *r, const struct store_result *result)
 {
     if (result->err != 0 && result->err != ERR_NOT_FOUND) {
         replica_fatal(r, "reason=\"the disk failed: %s\" op=%d",
@@ -336,11 +336,11 @@ static void store_result(struct replica *r, const struct store_result *result)
         return;
     }
     if (result->owner == STORE_FOR_REPLICA) {
-        own_result(r, result);
+        handle_own_store_result(r, result);
         return;
     }
-    if (result->owner == STORE_FOR_FEED) {
-        feed_disk(r,
+    if (result->owner == STORE_FOR_OBSERVER_MASTER) {
+        observer_master_on_disk_event(r,
                   &(struct zab_input){.type = ZAB_IN_RESULT, .result = result});
         return;
     }
@@ -348,8 +348,8 @@ static void store_result(struct replica *r, const struct store_result *result)
         case STORE_EPOCHS:
         case STORE_APPEND:
         case STORE_TRUNCATE:
-            slow_synced(r, result->seq);
-            replica_zab(r, &(struct zab_input){.type = ZAB_IN_STORED,
+            write_timing_synced(r, result->seq);
+            replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_STORED,
                                                .stored_seq = result->seq});
             break;
         case STORE_SNAP_BEGIN:
@@ -361,9 +361,9 @@ static void store_result(struct replica *r, const struct store_result *result)
              * of a learner that receives a snapshot starts at that snapshot. */
             if (result->type == STORE_READ_SNAP && result->last &&
                 r->role.leading) {
-                session_who_forget_all(r->sessions);
+                session_reset_all_authors(r->sessions);
             }
-            replica_zab(r, &(struct zab_input){.type = ZAB_IN_RESULT,
+            replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_RESULT,
                                                .result = result});
             break;
         case STORE_PURGE:
@@ -371,28 +371,28 @@ static void store_result(struct replica *r, const struct store_result *result)
         case STORE_READ_CLOSE:
             break;
     }
-    r->conns.inboxes_wake = inboxes_hold(r);
+    r->conns.inboxes_wake = any_inbox_has_frames(r);
 }
 
-static void step(struct replica *r, const struct replica_input *input)
+static void dispatch_input(struct replica *r, const struct replica_input *input)
 {
     switch (input->type) {
         case REPLICA_CLIENT_FRAME:
             admit_frame(r, input);
             break;
         case REPLICA_STORE_RESULT:
-            store_result(r, input->result);
+            handle_store_result(r, input->result);
             break;
         case REPLICA_TICK:
             if (input->oracle != r->server.oracle) {
                 r->server.oracle = input->oracle;
-                replica_zab(r, &(struct zab_input){.type = ZAB_IN_ORACLE,
+                replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_ORACLE,
                                                    .oracle = r->server.oracle});
             }
-            tick(r, input->ticks_late);
+            handle_tick(r, input->ticks_late);
             break;
         case REPLICA_CONTINUE:
-            admit_turns(r);
+            admit_queued_reads(r);
             break;
         case REPLICA_CLIENT_OPENED:
             conn_opened(r, input);
@@ -401,13 +401,13 @@ static void step(struct replica *r, const struct replica_input *input)
         case REPLICA_CLIENT_DRAINED:
         case REPLICA_CLIENT_UNREAD:
         case REPLICA_HISTORY_ANSWER:
-        case REPLICA_HISTORY_NEWS:
-            conn_input(r, input);
+        case REPLICA_HISTORY_CHANGES:
+            handle_conn_input(r, input);
             break;
         case REPLICA_PEER_UP:
         case REPLICA_PEER_MESSAGE:
         case REPLICA_PEER_DOWN:
-            peer_input(r, input);
+            handle_peer_input(r, input);
             break;
         case REPLICA_DISK_SPACE:
             if (r->server.disk_low != input->disk.low) {
@@ -421,14 +421,14 @@ static void step(struct replica *r, const struct replica_input *input)
             break;
         case REPLICA_RESIGN:
             if (!r->standalone) { /* A standalone server has no successor. */
-                replica_zab(r, &(struct zab_input){.type = ZAB_IN_RESIGN});
+                replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_RESIGN});
             }
             break;
         case REPLICA_DIVERGED:
-            replica_zab(r, &(struct zab_input){.type = ZAB_IN_DIVERGED});
+            replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_DIVERGED});
             break;
         case REPLICA_AUTHENTICATED:
-            auth_sasl_result(r, input);
+            auth_handle_sasl_result(r, input);
             break;
         case REPLICA_RESET_STATS:
             counts_reset(r);
@@ -442,11 +442,11 @@ static void step(struct replica *r, const struct replica_input *input)
 /* Sends the COMMITs that zab has delayed once commit_wait_ms has passed. They
  * are sent immediately if proposals are infrequent, because no proposal is
  * likely to carry them in time. */
-static void time_commits(struct replica *r)
+static void flush_delayed_commits(struct replica *r)
 {
     int64_t *due_ms = &r->server.commits_due_ms;
 
-    if (!zab_holds_commits(r->zab)) {
+    if (!zab_has_delayed_commits(r->zab)) {
         *due_ms = 0;
         return;
     }
@@ -455,7 +455,7 @@ static void time_commits(struct replica *r)
             r->now_ms + (r->proposals.frequent ? r->config.commit_wait_ms : 0);
     }
     if (r->now_ms >= *due_ms) {
-        replica_zab(r, &(struct zab_input){.type = ZAB_IN_COMMITS});
+        replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_FLUSH_COMMITS});
         *due_ms = 0;
     }
 }
@@ -468,7 +468,7 @@ void replica_step(struct replica *r, const struct replica_input *input,
     }
     if (effects->count == 0) {
         effects->merge_at = 0;
-        r->turns.round++;
+        r->fair_queue.round++;
     }
     if (!r->server.started) {
         r->server.started = true;
@@ -485,31 +485,31 @@ void replica_step(struct replica *r, const struct replica_input *input,
     r->wall_ms = input->wall_ms;
     budget_grant(&r->budget, r->config.slice_units);
     arena_reset(r->arena);
-    step(r, input);
+    dispatch_input(r, input);
     if (input->type == REPLICA_CONTINUE) {
         scheduler_run(r);
         /* This is the last step of a wake-up, so the round ends. */
-        r->turns.round++;
+        r->fair_queue.round++;
     } else if (!r->server.work_left && scheduler_has_work(r)) {
         scheduler_run(r);
     }
     if (status_outdated(r)) {
-        status_hurry(r);
+        status_send_now(r);
     }
-    time_commits(r);
-    counts_note_times(r);
-    conns_free_gone(r);
+    flush_delayed_commits(r);
+    counts_update_role_times(r);
+    conns_free_closed(r);
     r->out = NULL;
 }
 
 bool replica_appends_may_wait(const struct replica *r)
 {
-    return zab_appends_may_wait(r->zab);
+    return zab_can_defer_append_results(r->zab);
 }
 
 bool replica_only_acks_appends(const struct replica *r, struct peer_msg *ack)
 {
-    return zab_only_acks_appends(r->zab, ack);
+    return zab_append_needs_only_ack(r->zab, ack);
 }
 
 zxid_t replica_applied(const struct replica *r)

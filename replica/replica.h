@@ -160,7 +160,7 @@ enum replica_input_type {
     REPLICA_HISTORY_ANSWER,
     /* The history has new changes for the subscriber conn_id. frame is the
      * subscribed path. */
-    REPLICA_HISTORY_NEWS,
+    REPLICA_HISTORY_CHANGES,
 };
 
 /* Replaces the opcode in the header of a request whose body was discarded
@@ -173,7 +173,7 @@ enum replica_input_type {
 
 /* The result of verifying a client's SASL token. */
 enum replica_sasl_outcome {
-    REPLICA_SASL_GOES_ON, /* The client must send another token. */
+    REPLICA_SASL_CONTINUE, /* The client must send another token. */
     REPLICA_SASL_DONE, /* The client has authenticated as authenticated.id. */
     REPLICA_SASL_FAILED,
 };
@@ -265,7 +265,7 @@ enum replica_effect_type {
     REPLICA_AUTHENTICATE,
     /* Sends a query to the history, which is answered by exactly one
      * REPLICA_HISTORY_ANSWER input. */
-    REPLICA_ASK_HISTORY,
+    REPLICA_QUERY_HISTORY,
 };
 
 enum replica_log_level {
@@ -289,8 +289,8 @@ struct replica_effect {
         struct slice frame;
         /* For REPLICA_AUTHENTICATE. Valid until replica_effects_clear(). */
         struct slice token;
-        /* For REPLICA_ASK_HISTORY. Valid until replica_effects_clear(). */
-        const struct history_question *question;
+        /* For REPLICA_QUERY_HISTORY. Valid until replica_effects_clear(). */
+        const struct history_client_query *question;
         struct peer_msg message;
         struct store_op store; /* Owns a reference to its payload. */
         /* A static string with the reason, for REPLICA_CLOSE_CLIENT,
@@ -383,7 +383,7 @@ void replica_prefetch(const struct replica *replica,
 /* Returns the lowest peer protocol version that can read the records in use on
  * this server. A server that supports only lower versions runs a release that
  * is too old. */
-uint32_t replica_version_least(const struct replica *replica);
+uint32_t replica_min_peer_version(const struct replica *replica);
 
 /* server/ reads the replica's state through replica/inspect.h, and includes no
  * other header of the I/O-free layers. */

@@ -47,7 +47,7 @@
 /* The space in a message between servers that is reserved for the header and
  * the client's credentials. The rest is available for a request or a
  * transaction. */
-#define PEER_HEAD_ROOM 524288U
+#define PEER_HEADER_RESERVE 524288U
 
 /* State that lasts for the lifetime of the process (replica.c). */
 struct server_state {
@@ -104,9 +104,9 @@ struct replica {
     struct operators operators;
     struct conns conns;
     struct identities identities;
-    struct turns turns;
+    struct fair_queue fair_queue;
     struct linear linear;
-    struct questions questions;
+    struct admin_queries admin_queries;
     struct replica_fences fences;
     struct missed_events missed;
 
@@ -118,14 +118,14 @@ struct replica {
     struct large_multi multi;
 
     /* Requests and replies exchanged between the leader and learners. */
-    struct waits waits;
+    struct forwarded_requests waits;
     struct proposals proposals;
     struct learner_queue learners;
     /* Replies from the leader that are not yet due (struct ordered_reply). */
     struct ring ordered_replies;
     struct status status;
     struct digests digests;
-    struct feed *feed;
+    struct observer_master *observer_master;
 
     struct slow *slow;
     struct load load;
@@ -142,7 +142,7 @@ struct replica {
  * answer reads. It does so briefly before it disconnects its clients, because
  * the client that removed it may be connected here and ask for the remaining
  * members. */
-static inline bool reads_after_removal(const struct replica *r)
+static inline bool may_read_after_removal(const struct replica *r)
 {
     return r->members.removed && !r->load.active && !r->load.tree_outdated;
 }
@@ -150,33 +150,33 @@ static inline bool reads_after_removal(const struct replica *r)
 /* Returns true if all client frames must wait, because a transaction is
  * partially applied, an inspection is in progress, or the server is not
  * serving. */
-static inline bool frames_wait(const struct replica *r)
+static inline bool frames_must_wait(const struct replica *r)
 {
     return r->delivery.active || r->server.inspections > 0 ||
            !(r->service.serving || r->service.read_only ||
-             reads_after_removal(r));
+             may_read_after_removal(r));
 }
 
 /* Returns true if this server must not accept clients while it is the leader
  * (leaderServes=no). */
-static inline bool leads_only(const struct replica *r)
+static inline bool leader_rejects_clients(const struct replica *r)
 {
     return r->config.leads_only && !r->standalone;
 }
 
 /* Returns true if any connection has frames waiting in its inbox. */
-static inline bool inboxes_hold(const struct replica *r)
+static inline bool any_inbox_has_frames(const struct replica *r)
 {
     return !list_empty(&r->conns.inboxes) || !list_empty(&r->conns.writers) ||
-           !list_empty(&r->turns.lanes[TURN_READS]) ||
-           !list_empty(&r->turns.lanes[TURN_WRITES]);
+           !list_empty(&r->fair_queue.queues[QUEUE_READS]) ||
+           !list_empty(&r->fair_queue.queues[QUEUE_WRITES]);
 }
 
 /* Returns true if fair queuing is active because several identities are using
  * the ensemble. */
-static inline bool identities_several(const struct replica *r)
+static inline bool fair_queue_active(const struct replica *r)
 {
-    return r->now_ms < r->identities.several_until_ms;
+    return r->now_ms < r->identities.fair_queue_until_ms;
 }
 
 /* Decodes a request into the arena of the step, and charges for the work. */
@@ -196,22 +196,22 @@ static inline int request_decode(struct replica *r, struct slice frame,
 
 /* Returns the maximum number of child names that a read may list in one step.
  * The following functions give similar limits for other kinds of work. */
-static inline size_t names_at_once(const struct replica *r)
+static inline size_t max_names_per_step(const struct replica *r)
 {
     return (size_t)r->config.slice_units * 5 / 2; /* 10,000 by default */
 }
-static inline size_t bytes_at_once(const struct replica *r)
+static inline size_t max_bytes_per_step(const struct replica *r)
 {
     /* 2 MB by default */
     return (size_t)r->config.slice_units * BUDGET_BYTES_PER_UNIT;
 }
 /* Returns the number of path lookups, encoded records or added watches that fit
  * into one step. */
-static inline size_t nodes_per_slice(const struct replica *r)
+static inline size_t max_znodes_per_step(const struct replica *r)
 {
     return (size_t)r->config.slice_units / 4;
 }
-static inline size_t unwatched_per_slice(const struct replica *r)
+static inline size_t max_watch_removals_per_step(const struct replica *r)
 {
     return (size_t)r->config.slice_units / 2;
 }
@@ -228,11 +228,11 @@ struct replica_effect *replica_fatal(struct replica *r, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Quotes, escapes and truncates text for a log line. The result is valid until
  * r->scratch is used again. */
-const char *quoted(struct replica *r, struct slice text);
+const char *quote_for_log(struct replica *r, struct slice text);
 
 /* Looks up a znode without checking permissions. Sets *node to NULL on
  * failure. */
-static inline enum zk_code read_find(const struct replica *r, struct slice path,
+static inline enum zk_code read_lookup_znode(const struct replica *r, struct slice path,
                                      const struct znode **node)
 {
     *node = NULL;
@@ -255,7 +255,7 @@ static inline bool read_allowed(const struct replica *r,
 
 /* Returns true if the subtree ACLs allow the client to read the path, and
  * counts a denial. */
-static inline bool fence_admits_read(struct replica *r, struct conn *conn,
+static inline bool fence_authorize_read(struct replica *r, struct conn *conn,
                                      struct slice path)
 {
     return !fences_exist(r->fences.table) ||
@@ -282,7 +282,7 @@ static inline void conn_touch(struct replica *r, struct conn *conn)
 /* Returns true if an ensemble of count members is standalone, so that no other
  * server can have a copy of its data. A single server that can grow by reconfig
  * is not standalone, because learners join it before the change. */
-static inline bool members_are_alone(const struct replica *r, size_t count)
+static inline bool members_are_standalone(const struct replica *r, size_t count)
 {
     return count == 1 && (!r->config.reconfig || r->config.standalone_enabled);
 }

@@ -6,17 +6,17 @@ bool scheduler_has_work(const struct replica *r)
 {
     return r->route.queue.count > 0 || r->delivery.active || r->multi.active ||
            r->job.type != JOB_NONE || r->conns.inboxes_wake ||
-           (r->ordered_replies.count > 0 && from_leader_due(r)) ||
+           (r->ordered_replies.count > 0 && from_leader_reply_due(r)) ||
            (r->learners.requests.count > 0 && from_learners_due(r)) ||
-           role_due(r) || members_end_due(r) || r->conns.unwatched.count > 0 ||
-           !list_empty(&r->conns.job_waiters) || linear_due(r) ||
-           questions_due(r) || r->scheduler.cleanup_due ||
+           role_due(r) || members_finalize_due(r) || r->conns.unwatched.count > 0 ||
+           !list_empty(&r->conns.job_waiters) || linear_round_due(r) ||
+           admin_query_due(r) || r->scheduler.cleanup_due ||
            (r->checkpoint.dirty_since_ms != 0 && checkpoint_due(r));
 }
 
-static void take_queued(struct replica *r)
+static void process_queued_effect(struct replica *r)
 {
-    struct queued_effect queued = route_take(r);
+    struct queued_effect queued = route_pop_effect(r);
 
     switch (queued.type) {
         case ZAB_DELIVER:
@@ -34,7 +34,7 @@ static void take_queued(struct replica *r)
             blob_unref(queued.payload);
             break;
         case ZAB_BARRIER_DONE:
-            from_leader_barriers(r, queued.value);
+            from_leader_complete_barriers(r, queued.value);
             break;
         case ZAB_ROLE:
             if (queued.value == ZAB_LOOKING) {
@@ -55,43 +55,43 @@ static void take_queued(struct replica *r)
 /* Returns true if the oldest queued effect can be processed. Effects that
  * replace the tree or change the server's role must wait until no job is
  * running. */
-static bool may_take_queued(const struct replica *r)
+static bool can_process_queued_effect(const struct replica *r)
 {
     const struct queued_effect *next = ring_first(&r->route.queue);
 
-    if (next == NULL || checkpoint_behind(r)) {
+    if (next == NULL || checkpoint_needs_backpressure(r)) {
         return false;
     }
     return r->job.type == JOB_NONE || next->type == ZAB_DELIVER ||
            next->type == ZAB_BARRIER_DONE;
 }
 
-static bool committed_due(const struct replica *r)
+static bool committed_work_is_ready(const struct replica *r)
 {
     return job_allows_delivery(r) &&
-           (may_take_queued(r) || from_leader_due(r) || checkpoint_due(r));
+           (can_process_queued_effect(r) || from_leader_reply_due(r) || checkpoint_due(r));
 }
 
 /* Runs the next piece of work for TASK_COMMITTED. A reply from the leader
  * belongs to the current zxid, so it must be handled before the next
  * transaction is applied. */
-static void run_committed(struct replica *r)
+static void run_committed_work(struct replica *r)
 {
     if (checkpoint_due(r)) {
         checkpoint_start(r);
-    } else if (from_leader_due(r)) {
-        from_leader_take(r);
+    } else if (from_leader_reply_due(r)) {
+        from_leader_process_reply(r);
     } else {
-        take_queued(r);
+        process_queued_effect(r);
     }
 }
 
 static bool is_caught_up(const struct replica *r)
 {
-    return r->route.queue.count == 0 && !from_leader_due(r);
+    return r->route.queue.count == 0 && !from_leader_reply_due(r);
 }
 
-static void clean_up(struct replica *r)
+static void run_periodic_cleanup(struct replica *r)
 {
     r->scheduler.cleanup_due = false;
     expire_sessions(r);
@@ -104,21 +104,21 @@ void scheduler_tick(struct replica *r)
     if (r->delivery.active || r->multi.active) {
         r->scheduler.cleanup_due = true;
     } else {
-        clean_up(r);
+        run_periodic_cleanup(r);
     }
 }
 
-static bool is_ready(const struct replica *r, enum task task)
+static bool task_is_ready(const struct replica *r, enum task task)
 {
     switch (task) {
         case TASK_JOB:
             return r->job.type != JOB_NONE && !checkpoint_waits_for_disk(r);
         case TASK_COMMITTED:
-            return committed_due(r);
+            return committed_work_is_ready(r);
         case TASK_ROLE:
             return role_due(r) && is_caught_up(r);
         case TASK_MEMBERS:
-            return members_end_due(r) && is_caught_up(r);
+            return members_finalize_due(r) && is_caught_up(r);
         case TASK_CLEANUP:
             return r->scheduler.cleanup_due;
         case TASK_LEARNERS:
@@ -128,11 +128,11 @@ static bool is_ready(const struct replica *r, enum task task)
         case TASK_INBOXES:
             return r->conns.inboxes_wake;
         case TASK_LINEAR:
-            return linear_due(r);
+            return linear_round_due(r);
         case TASK_UNWATCH:
             return r->conns.unwatched.count > 0;
         case TASK_QUESTIONS:
-            return questions_due(r);
+            return admin_query_due(r);
         case TASKS_COUNT:
             break;
     }
@@ -143,45 +143,45 @@ static void run_task(struct replica *r, enum task task)
 {
     switch (task) {
         case TASK_JOB:
-            answer_job(r);
+            replies_continue_job(r);
             break;
         case TASK_COMMITTED:
-            run_committed(r);
+            run_committed_work(r);
             break;
         case TASK_ROLE:
             role_begin(r);
             break;
         case TASK_MEMBERS:
-            members_end_change(r);
+            members_finalize_change(r);
             break;
         case TASK_CLEANUP:
-            clean_up(r);
+            run_periodic_cleanup(r);
             break;
         case TASK_LEARNERS:
-            from_learners_take(r);
+            from_learners_process_queue(r);
             break;
         case TASK_READS:
-            answers_resume_next(r);
+            replies_resume_next_conn(r);
             break;
         case TASK_INBOXES:
             admit_inboxes(r);
             break;
         case TASK_LINEAR:
-            linear_begin(r);
+            linear_begin_round(r);
             break;
         case TASK_UNWATCH:
-            conns_unwatch(r);
+            conns_remove_stale_watches(r);
             break;
         case TASK_QUESTIONS:
-            answers_send(r, questions_begin(r));
-            questions_end(r);
+            replies_flush(r, admin_query_begin(r));
+            admin_query_end(r);
             break;
         case TASKS_COUNT:
             UNREACHABLE();
     }
 }
 
-static void pass_turn(struct scheduler *scheduler)
+static void advance_to_next_task(struct scheduler *scheduler)
 {
     scheduler->turn_over = false;
     scheduler->task =
@@ -190,16 +190,16 @@ static void pass_turn(struct scheduler *scheduler)
 
 /* Advances to the next task that is ready. Returns false if no task is
  * ready. */
-static bool find_ready(struct replica *r)
+static bool find_ready_task(struct replica *r)
 {
     if (r->scheduler.turn_over) {
-        pass_turn(&r->scheduler);
+        advance_to_next_task(&r->scheduler);
     }
     for (int i = 0; i < TASKS_COUNT; i++) {
-        if (is_ready(r, r->scheduler.task)) {
+        if (task_is_ready(r, r->scheduler.task)) {
             return true;
         }
-        pass_turn(&r->scheduler);
+        advance_to_next_task(&r->scheduler);
     }
     r->scheduler.task = TASK_JOB;
     return false;
@@ -214,13 +214,13 @@ void scheduler_run(struct replica *r)
             return;
         }
         if (r->delivery.active) {
-            deliver_slice(r);
+            deliver_continue(r);
         } else if (multi_due(r)) {
             multi_continue(r);
-        } else if (find_ready(r)) {
+        } else if (find_ready_task(r)) {
             run_task(r, r->scheduler.task);
         } else {
-            r->server.work_left = turns_due(r);
+            r->server.work_left = fair_queue_has_work(r);
             return;
         }
         r->scheduler.turn_over |= budget_exhausted(&r->budget);

@@ -27,7 +27,7 @@ bool admin_is_dump(const char *word);
 bool admin_may_dump(struct loop *loop);
 /* Returns true if the command is still waiting for its argument bytes
  * (stmk). */
-bool admin_wants_bytes(const char *word, struct slice rest);
+bool admin_needs_argument(const char *word, struct slice rest);
 
 /* ---- four-letter commands and HTTP requests ---- */
 

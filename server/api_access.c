@@ -115,7 +115,7 @@ static const char *check_tls(const struct api_access *access,
         return "cannot use the API over plain HTTP because the client port "
                "requires TLS: use HTTPS (admin.portUnification=true), " OR_KEY;
     }
-    if (access->verifies_address && http_certificate(request) != NULL) {
+    if (access->verifies_address && http_certificate_id(request) != NULL) {
         return "cannot use the API with a client certificate because the HTTP "
                "port does not support ssl.clientHostnameVerification: use "
                "corral web, " OR_KEY;
@@ -123,7 +123,7 @@ static const char *check_tls(const struct api_access *access,
     if (!access->needs_certificate) {
         return NULL;
     }
-    if (http_certificate(request) == NULL) {
+    if (http_certificate_id(request) == NULL) {
         return "cannot use the API without a client certificate because the "
                "client port requires one: present a certificate, " OR_KEY;
     }

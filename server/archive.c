@@ -16,7 +16,7 @@
 #include "store/archive.h"
 
 enum {
-    LOOK_MS = 1000,
+    POLL_INTERVAL_MS = 1000,
     /* The maximum number of segments that may wait to be archived. They occupy
      * 1 GB of the log's disk. */
     WAITING_MAX = 16,
@@ -51,7 +51,7 @@ static void archive_segments(struct archive *archive, bool *failed)
 {
     int err;
 
-    while ((err = archive_next(archive)) != 0 && err != ERR_IO) {
+    while ((err = archive_next_segment(archive)) != 0 && err != ERR_IO) {
         if (err == ERR_CORRUPT) {
             log_failure(archive);
             atomic_fetch_add(&state.lost, 1);
@@ -66,7 +66,7 @@ static void archive_segments(struct archive *archive, bool *failed)
         *failed = true;
     }
     while (err < 0 && archive->waiting > WAITING_MAX &&
-           archive_give_up(archive) == 0) {
+           archive_discard_oldest(archive) == 0) {
         atomic_fetch_add(&state.lost, 1);
         archive->waiting--;
     }
@@ -75,7 +75,7 @@ static void archive_segments(struct archive *archive, bool *failed)
 
 /* Deletes archived files that are older than the retention period, at most once
  * an hour. */
-static void expire(struct archive *archive, int64_t *expired_s)
+static void delete_expired_files(struct archive *archive, int64_t *expired_s)
 {
     int64_t now_s = (int64_t)time(NULL);
 
@@ -91,7 +91,7 @@ static void expire(struct archive *archive, int64_t *expired_s)
 /* Sleeps for one polling interval. Returns true if the thread must stop. */
 static bool wait_for_stop(void)
 {
-    struct timespec until = clock_after(LOOK_MS);
+    struct timespec until = clock_deadline_after(POLL_INTERVAL_MS);
     bool stopping;
     int err = 0;
 
@@ -104,7 +104,7 @@ static bool wait_for_stop(void)
     return stopping;
 }
 
-static void *run(void *arg)
+static void *archive_thread_main(void *arg)
 {
     struct archive archive = {.data_dir = state.config->data_dir,
                               .log_dir = state.config->log_dir,
@@ -115,7 +115,7 @@ static void *run(void *arg)
     (void)arg;
     do {
         archive_segments(&archive, &failed);
-        expire(&archive, &expired_s);
+        delete_expired_files(&archive, &expired_s);
     } while (!wait_for_stop());
     return NULL;
 }
@@ -128,7 +128,7 @@ void archive_start(const struct config *config)
     state.on = true;
     state.config = config;
     CHECK(portable_cond_init_monotonic(&state.stop) == 0);
-    thread_start(&state.thread, run, NULL);
+    thread_start(&state.thread, archive_thread_main, NULL);
 }
 
 void archive_stop(void)
@@ -145,7 +145,7 @@ void archive_stop(void)
     state.on = false;
 }
 
-void archive_count(struct archive_counts *counts)
+void archive_get_counts(struct archive_counts *counts)
 {
     counts->on = state.on;
     counts->waiting = atomic_load(&state.waiting);

@@ -44,7 +44,7 @@
  * Each record adds both a write and a deletion to the learner's checkpoint. */
 #define SNAP_RECORD_COST 8
 
-static uint32_t zab_ticks(int64_t ms)
+static uint32_t ms_to_zab_ticks(int64_t ms)
 {
     int64_t ticks = (ms + ZAB_TICK_MS - 1) / ZAB_TICK_MS;
 
@@ -63,7 +63,7 @@ static void fill_random(void *bytes, size_t size)
  * learner whose messages are lost may still hear the leader and keep serving
  * clients. The leader must drop the learner early enough for those clients to
  * reach another server before their sessions expire. */
-static int64_t unheard_max_ms(const struct config *config)
+static int64_t learner_timeout_ms(const struct config *config)
 {
     int64_t sync = config->sync_limit > 0 ? config->sync_limit : SYNC_LIMIT;
     int64_t max = sync * config->tick_ms;
@@ -78,7 +78,7 @@ static int64_t unheard_max_ms(const struct config *config)
 /* Builds the member list for a migration, in which the ZooKeeper ensemble is
  * the only voter and this server is an observer. The caller must free the
  * result. */
-static struct member *make_followed(const struct config *config, size_t *count)
+static struct member *make_migration_members(const struct config *config, size_t *count)
 {
     uint64_t leader_id = migrate_leader_id(config->my_id);
     struct member *members = MEM_ARRAY(struct member, 2);
@@ -101,7 +101,7 @@ static struct member *make_members(const struct config *config, size_t *count)
     struct arena *arena;
 
     if (config->follows_sources) {
-        return make_followed(config, count);
+        return make_migration_members(config, count);
     }
     *count = config->ensemble ? config->servers_count : 1;
     members = MEM_ARRAY(struct member, *count);
@@ -109,11 +109,11 @@ static struct member *make_members(const struct config *config, size_t *count)
         members[0] = (struct member){.id = config->my_id, .weight = 1};
         return members;
     }
-    config_members_text(config, &text);
+    config_format_members(config, &text);
     arena = arena_create(4096);
     /* Parsing cannot fail, because the same function has already validated the
      * configuration. */
-    CHECK(members_text_read(buf_bytes(&text), arena, &list) == NULL);
+    CHECK(members_text_parse(buf_bytes(&text), arena, &list) == NULL);
     CHECK(list.count == *count);
     for (size_t i = 0; i < *count; i++) {
         members[i] = list.items[i];
@@ -124,15 +124,15 @@ static struct member *make_members(const struct config *config, size_t *count)
     return members;
 }
 
-static void zab_from(const struct config *config, struct zab_config *zab)
+static void fill_zab_config(const struct config *config, struct zab_config *zab)
 {
     int64_t init = config->init_limit > 0 ? config->init_limit : INIT_LIMIT;
 
     zab->self_id = config->my_id;
-    zab->ticks_init_max = zab_ticks(init * config->tick_ms);
-    zab->ticks_sync_max = zab_ticks(unheard_max_ms(config));
-    zab->ticks_heartbeat = zab_ticks(config->leader_heartbeat_ms);
-    zab->ticks_leader_timeout = zab_ticks(config->leader_timeout_ms);
+    zab->ticks_init_max = ms_to_zab_ticks(init * config->tick_ms);
+    zab->ticks_sync_max = ms_to_zab_ticks(learner_timeout_ms(config));
+    zab->ticks_heartbeat = ms_to_zab_ticks(config->leader_heartbeat_ms);
+    zab->ticks_leader_timeout = ms_to_zab_ticks(config->leader_timeout_ms);
     zab->bootstrap = config->bootstrap;
     zab->members_change = true;
     /* A nonzero membership version means that the members were copied from an
@@ -149,12 +149,12 @@ static void zab_from(const struct config *config, struct zab_config *zab)
     fill_random(&zab->seed, sizeof(zab->seed));
 }
 
-static struct slice text_or_absent(const char *text)
+static struct slice slice_or_null(const char *text)
 {
     return text != NULL ? slice_from_text(text) : (struct slice){NULL, 0};
 }
 
-static void replica_from(const struct config *config,
+static void fill_replica_config(const struct config *config,
                          struct replica_config *replica)
 {
     replica->tick_ms = config->tick_ms;
@@ -175,7 +175,7 @@ static void replica_from(const struct config *config,
     replica->hard_quotas = config->hard_quotas;
     replica->limit_queue_marks = config->limit_queue_marks;
     replica->skip_acl = config->skip_acl;
-    replica->zab.fed = config_is_fed(config);
+    replica->zab.fed = config_uses_observer_master(config);
     replica->zab.observers_fed = config->observer_port != 0;
     replica->local_sessions = config->local_sessions;
     replica->local_upgrades = config->local_upgrades;
@@ -194,11 +194,11 @@ static void replica_from(const struct config *config,
                          config->client_port_unified ||
                          (config->providers & CONFIG_X509_PROVIDER) != 0;
     replica->x509_by_san = config->client_ids.by_san;
-    replica->x509_super = text_or_absent(config->x509_super);
-    replica->schemes_required = text_or_absent(config->schemes_required);
-    replica->super_digest = text_or_absent(config->super_digest);
-    replica->administrators = text_or_absent(config->administrators);
-    replica->ensemble_name = text_or_absent(config->ensemble_name);
+    replica->x509_super = slice_or_null(config->x509_super);
+    replica->schemes_required = slice_or_null(config->schemes_required);
+    replica->super_digest = slice_or_null(config->super_digest);
+    replica->administrators = slice_or_null(config->administrators);
+    replica->ensemble_name = slice_or_null(config->ensemble_name);
     replica->audit_user = audit_user();
     replica->container_check_ms = config->container_check_ms;
     replica->container_never_used_ms = config->container_never_used_ms;
@@ -212,7 +212,7 @@ static void replica_from(const struct config *config,
 
 /* Returns true if the ensemble has another voter. A sole voter holds the only
  * complete copy of the data, so its data must never be quarantined. */
-static bool others_vote(const struct config *config)
+static bool has_other_voters(const struct config *config)
 {
     for (size_t i = 0; config->ensemble && i < config->servers_count; i++) {
         if (!config->servers[i].observer &&
@@ -224,9 +224,9 @@ static bool others_vote(const struct config *config)
 }
 
 /* Logs why the server cannot start and returns ERR_INVALID. */
-static int start_failed(const char *reason)
+static int log_start_failure(const char *reason)
 {
-    log_one(LOG_ERROR, "start_failed", "reason", reason);
+    log_single_field(LOG_ERROR, "start_failed", "reason", reason);
     return ERR_INVALID;
 }
 
@@ -242,53 +242,53 @@ static int open_store(const struct config *config, struct store **store)
                           ? 0
                           : (int64_t)config->archive_seconds * 1000,
         .history = config->history_bytes != 0,
-        .set_aside = others_vote(config),
+        .quarantine = has_other_voters(config),
         .server_id = config->ensemble ? config->my_id : 0};
-    struct buf zookeepers = {0};
+    struct buf zookeeper_message = {0};
     char error[512] = "";
     int err;
 
     if (!config->data_dir_autocreate && access(config->data_dir, F_OK) != 0) {
-        return start_failed("the data directory does not exist, and "
+        return log_start_failure("the data directory does not exist, and "
                             "datadir.autocreate is off");
     }
-    if (zookeeper_data_find(config->data_dir, config->log_dir, &zookeepers)) {
-        err = start_failed(buf_text(&zookeepers));
-        buf_finish(&zookeepers);
+    if (zookeeper_data_find(config->data_dir, config->log_dir, &zookeeper_message)) {
+        err = log_start_failure(buf_text(&zookeeper_message));
+        buf_finish(&zookeeper_message);
         return err;
     }
     err = store_open(&options, store, error, sizeof(error));
-    if (err == 0 && (options.set_aside || config->sources_count > 0)) {
-        err = own_data_leave(&options, store, error, sizeof(error));
+    if (err == 0 && (options.quarantine || config->sources_count > 0)) {
+        err = own_data_discard_if_empty(&options, store, error, sizeof(error));
     }
     if (err != 0) {
-        (void)start_failed(error[0] != '\0' ? error : err_text(err));
+        (void)log_start_failure(error[0] != '\0' ? error : err_text(err));
     }
     return err;
 }
 
-int boot_open(struct config *config, struct restart_state *left,
+int boot_open(struct config *config, struct restart_state *previous,
               struct store **store, struct replica **replica)
 {
-    struct replica_config how = {0};
+    struct replica_config settings = {0};
     struct member *members;
     struct buf members_text = {0}, own_address = {0}, password = {0};
     const uint8_t *cluster_id;
     int err = 0;
 
-    *store = left->store;
+    *store = previous->store;
     *replica = NULL;
-    if (left->store == NULL) {
+    if (previous->store == NULL) {
         err = open_store(config, store);
     }
     if (err != 0) {
         return err;
     }
-    cluster_id = left->store == NULL ? store_durable(*store)->cluster_id
-                                     : left->cluster_id;
-    if (config->sources_count == 0 && cluster_follows(cluster_id)) {
+    cluster_id = previous->store == NULL ? store_durable_state(*store)->cluster_id
+                                     : previous->cluster_id;
+    if (config->sources_count == 0 && cluster_is_following(cluster_id)) {
         store_close(*store);
-        return start_failed(
+        return log_start_failure(
             "dataDir has a copy of ZooKeeper's ensemble, which this server has "
             "not replaced: put the lines migrateFrom back into zoo.cfg, or "
             "move what is in dataDir away. If it has served clients all the "
@@ -296,34 +296,34 @@ int boot_open(struct config *config, struct restart_state *left,
     }
     config->follows_sources =
         config->sources_count > 0 &&
-        (cluster_follows(cluster_id) || cluster_is_none(cluster_id));
+        (cluster_is_following(cluster_id) || cluster_is_none(cluster_id));
     if (config->sources_count > 0 && !config->follows_sources &&
         !cluster_has_joined(cluster_id)) {
         log_event(LOG_WARN, "migrate_not",
                   "reason=\"dataDir has other data than ZooKeeper's, which "
                   "migrateFrom does not replace\"");
     }
-    members = make_members(config, &how.zab.members_count);
-    how.zab.members = members;
-    zab_from(config, &how.zab);
-    replica_from(config, &how);
-    how.data_is_new = members_data_is_new(store_durable(*store)->data_id);
-    how.checkpoint_log_bytes = store_segment_size(*store);
-    config_members_text(config, &members_text);
-    how.members_text = buf_bytes(&members_text);
+    members = make_members(config, &settings.zab.members_count);
+    settings.zab.members = members;
+    fill_zab_config(config, &settings.zab);
+    fill_replica_config(config, &settings);
+    settings.data_is_new = members_data_id_is_new(store_durable_state(*store)->data_id);
+    settings.checkpoint_log_bytes = store_segment_size(*store);
+    config_format_members(config, &members_text);
+    settings.members_text = buf_bytes(&members_text);
     if (!config->ensemble && config->servers_count > 0) {
         server_line_print(&config->servers[0], "0.0.0.0:", &own_address);
-        how.own_address = buf_bytes(&own_address);
+        settings.own_address = buf_bytes(&own_address);
     }
-    operator_password(config->data_dir, &password);
-    how.operator_password =
+    operator_create_password(config->data_dir, &password);
+    settings.operator_password =
         password.len > 0 ? buf_bytes(&password) : (struct slice){NULL, 0};
     *replica =
-        left->store != NULL
-            ? replica_create_migrated(&how, left->replica, left->cluster_id)
-            : replica_create(&how, store_durable(*store));
-    replica_destroy(left->replica);
-    *left = (struct restart_state){0};
+        previous->store != NULL
+            ? replica_create_migrated(&settings, previous->replica, previous->cluster_id)
+            : replica_create(&settings, store_durable_state(*store));
+    replica_destroy(previous->replica);
+    *previous = (struct restart_state){0};
     buf_finish(&members_text);
     buf_finish(&own_address);
     explicit_bzero(password.data, password.len);

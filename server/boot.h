@@ -19,7 +19,7 @@ struct restart_state {
 /* Opens the store, creates the replica and sets config->follows_sources. Takes
  * ownership of the store and replica in the restart state, if there are any.
  * Returns 0, or an ERR_* value after logging the reason. */
-int boot_open(struct config *config, struct restart_state *left,
+int boot_open(struct config *config, struct restart_state *previous,
               struct store **store, struct replica **replica);
 
 #endif

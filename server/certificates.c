@@ -15,7 +15,7 @@
 #define DAY_MS INT64_C(86400000)
 #define EXPIRES_DAYS 14
 
-struct reading {
+struct certificate_load {
     pthread_t thread;
     const struct config_tls *config;
     bool wants_dials;
@@ -25,55 +25,55 @@ struct reading {
     struct buf why;
 };
 
-static void *run(void *arg)
+static void *loader_thread_main(void *arg)
 {
-    struct reading *reading = arg;
+    struct certificate_load *load = arg;
 
-    reading->err = config_tls_context(reading->config, true, &reading->accepts,
-                                      &reading->why);
-    if (reading->err == 0 && reading->wants_dials) {
-        reading->err = config_tls_context(reading->config, false,
-                                          &reading->dials, &reading->why);
+    load->err = config_tls_create_context(load->config, true, &load->accepts,
+                                      &load->why);
+    if (load->err == 0 && load->wants_dials) {
+        load->err = config_tls_create_context(load->config, false,
+                                          &load->dials, &load->why);
     }
-    atomic_store(&reading->done, true);
+    atomic_store(&load->done, true);
     return NULL;
 }
 
-struct reading *certificates_begin(const struct config_tls *config, bool dials)
+struct certificate_load *certificates_start_load(const struct config_tls *config, bool dials)
 {
-    struct reading *reading = MEM_NEW(struct reading);
+    struct certificate_load *load = MEM_NEW(struct certificate_load);
 
-    reading->config = config;
-    reading->wants_dials = dials;
-    thread_start(&reading->thread, run, reading);
-    return reading;
+    load->config = config;
+    load->wants_dials = dials;
+    thread_start(&load->thread, loader_thread_main, load);
+    return load;
 }
 
-bool certificates_are_read(const struct reading *reading)
+bool certificates_are_loaded(const struct certificate_load *load)
 {
-    return atomic_load(&reading->done);
+    return atomic_load(&load->done);
 }
 
-int certificates_end(struct reading *reading, struct tls_context **accepts,
+int certificates_finish_load(struct certificate_load *load, struct tls_context **accepts,
                      struct tls_context **dials, struct buf *why)
 {
     int err;
 
-    CHECK(pthread_join(reading->thread, NULL) == 0);
-    err = reading->err;
+    CHECK(pthread_join(load->thread, NULL) == 0);
+    err = load->err;
     if (err != 0) {
-        tls_context_destroy(reading->accepts);
-        buf_append(why, buf_bytes(&reading->why));
+        tls_context_destroy(load->accepts);
+        buf_append(why, buf_bytes(&load->why));
     } else {
-        *accepts = reading->accepts;
-        *dials = reading->dials;
+        *accepts = load->accepts;
+        *dials = load->dials;
     }
-    buf_finish(&reading->why);
-    mem_free(reading);
+    buf_finish(&load->why);
+    mem_free(load);
     return err;
 }
 
-bool certificate_is_due(const struct tls_context *context, const char *key,
+bool certificate_check_expiry(const struct tls_context *context, const char *key,
                         int64_t *due_ms, int64_t now_ms)
 {
     int days;

@@ -6,46 +6,46 @@
 
 #include "base/check.h"
 
-static void on_due(evutil_socket_t fd, short what, void *arg)
+static void on_timer(evutil_socket_t fd, short what, void *arg)
 {
-    struct due *due = arg;
+    struct deferred_timer *timer = arg;
 
     (void)fd;
     (void)what;
-    due->came = true;
+    timer->fired = true;
     /* Allow the timer to be set to the same time again, because libevent's
      * clock is coarse and the timer may have fired slightly early. */
-    due->at_ms = 0;
+    timer->at_ms = 0;
 }
 
-void due_init(struct due *due, struct event_base *base)
+void deferred_timer_init(struct deferred_timer *timer, struct event_base *base)
 {
-    CHECK(event_assign(&due->event, base, -1, 0, on_due, due) == 0);
+    CHECK(event_assign(&timer->event, base, -1, 0, on_timer, timer) == 0);
 }
 
-void due_set(struct due *due, int64_t at_ms, int64_t now_ms)
+void deferred_timer_set(struct deferred_timer *timer, int64_t at_ms, int64_t now_ms)
 {
     struct timeval left = {0, 0};
 
-    if (at_ms == due->at_ms) {
+    if (at_ms == timer->at_ms) {
         return;
     }
-    due->at_ms = at_ms;
+    timer->at_ms = at_ms;
     if (at_ms == 0) {
-        CHECK(event_del(&due->event) == 0);
+        CHECK(event_del(&timer->event) == 0);
         return;
     }
     if (at_ms > now_ms) {
         left.tv_sec = (at_ms - now_ms) / 1000;
         left.tv_usec = (at_ms - now_ms) % 1000 * 1000;
     }
-    CHECK(event_add(&due->event, &left) == 0);
+    CHECK(event_add(&timer->event, &left) == 0);
 }
 
-bool due_take(struct due *due)
+bool deferred_timer_consume(struct deferred_timer *timer)
 {
-    bool came = due->came;
+    bool fired = timer->fired;
 
-    due->came = false;
-    return came;
+    timer->fired = false;
+    return fired;
 }

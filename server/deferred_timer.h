@@ -7,17 +7,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct due {
+struct deferred_timer {
     struct event event;
     int64_t at_ms; /* the current deadline, or 0 */
-    bool came;
+    bool fired;
 };
 
-void due_init(struct due *due, struct event_base *base);
+void deferred_timer_init(struct deferred_timer *timer, struct event_base *base);
 /* Sets the timer to fire at the monotonic time at_ms. A time of 0 cancels the
  * timer. */
-void due_set(struct due *due, int64_t at_ms, int64_t now_ms);
+void deferred_timer_set(struct deferred_timer *timer, int64_t at_ms, int64_t now_ms);
 /* Returns true if the timer has fired since the last call. */
-bool due_take(struct due *due);
+bool deferred_timer_consume(struct deferred_timer *timer);
 
 #endif

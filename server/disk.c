@@ -31,9 +31,9 @@
 
 /* The longest time that a background operation on the disk thread yields to log
  * operations. */
-#define SLOW_WAIT_MS 50
-/* The idle time after which store_idle() is called. Under load, the free space
- * is checked at this interval, and whenever store_space_is_old() returns
+#define BACKGROUND_WAIT_MS 50
+/* The idle time after which store_run_idle_tasks() is called. Under load, the free space
+ * is checked at this interval, and whenever store_space_is_stale() returns
  * true. */
 #define IDLE_MS 100
 
@@ -44,20 +44,20 @@
 /* The maximum number of appends that one result acknowledges. */
 #define APPENDS_AT_ONCE 128
 
-struct item {
+struct queued_op {
     struct store_op op;
     uint64_t order;   /* sequence number in order of submission */
-    int64_t asked_ms; /* monotonic time of submission */
+    int64_t submitted_ms; /* monotonic time of submission */
 };
 
-struct answer {
+struct completed_op {
     struct store_result result;
     /* the operation's payload, which the event loop thread releases */
     struct blob *payload;
 };
 
-struct answers {
-    struct answer *items;
+struct completed_ops {
+    struct completed_op *items;
     size_t count, capacity;
 };
 
@@ -70,7 +70,7 @@ struct loop_part {
     bool damaged;
     bool space_reported;
     struct store_space space; /* the free space that was last reported */
-    struct answers taken;
+    struct completed_ops collected;
     struct store_result *passed; /* the results passed to the done callback */
     size_t passed_capacity;
 };
@@ -84,8 +84,8 @@ struct shared_part {
         CHECKPOINTER_DONE,
         CHECKPOINTER_ENDS
     } checkpointer_state;
-    struct ring submitted; /* elements are struct item */
-    struct answers answered;
+    struct ring submitted; /* elements are struct queued_op */
+    struct completed_ops completed;
     struct store_space space;
     /* The duration of the slowest log batch since the event loop last collected
      * results, or -1 if no batch has run. */
@@ -98,16 +98,16 @@ struct shared_part {
 };
 
 /* The fields of struct disk that only the disk thread uses. */
-struct own_part {
-    bool checkpointer_has; /* the result of checkpointer_op is still pending */
-    struct ring log, slow, taking; /* elements are struct item */
+struct disk_thread_part {
+    bool checkpointer_busy; /* the result of checkpointer_op is still pending */
+    struct ring log_queue, background_queue, incoming; /* elements are struct queued_op */
     struct store_op *ops;
     struct store_result *results;
     size_t ops_capacity, results_capacity;
     size_t fences; /* number of fence operations in both queues */
     uint64_t next_order;
-    int64_t looked_ms; /* time of the last free space check */
-    int64_t tidied_ms; /* time of the last store_idle() or store_tidy() */
+    int64_t space_checked_ms; /* time of the last free space check */
+    int64_t tidied_ms; /* time of the last store_run_idle_tasks() or store_do_maintenance() */
 };
 
 struct disk {
@@ -125,7 +125,7 @@ struct disk {
     } pulses[DISK_THREADS_COUNT];
     struct loop_part loop;
     struct shared_part shared;
-    struct own_part own;
+    struct disk_thread_part own;
 
     /* The checkpointer thread owns these two fields while it runs an operation.
      * Otherwise the disk thread owns them. */
@@ -133,7 +133,7 @@ struct disk {
     struct store_result checkpointer_result;
 };
 
-static bool is_good_append(const struct store_result *result)
+static bool is_successful_append(const struct store_result *result)
 {
     return result->type == STORE_APPEND && result->err == 0;
 }
@@ -141,16 +141,16 @@ static bool is_good_append(const struct store_result *result)
 /* Copies the collected results to disk->loop.passed and returns their number.
  * Omits successful appends that are followed by another one, because a durable
  * append implies that all earlier appends are durable. */
-static size_t drop_superseded(struct disk *disk, size_t count)
+static size_t drop_superseded_results(struct disk *disk, size_t count)
 {
-    const struct answer *taken = disk->loop.taken.items;
+    const struct completed_op *taken = disk->loop.collected.items;
     size_t passed = 0;
 
     for (size_t i = 0; i < count; i++) {
         blob_unref(taken[i].payload);
         if ((i + 1) % APPENDS_AT_ONCE == 0 || i + 1 == count ||
-            !is_good_append(&taken[i].result) ||
-            !is_good_append(&taken[i + 1].result)) {
+            !is_successful_append(&taken[i].result) ||
+            !is_successful_append(&taken[i + 1].result)) {
             disk->loop.passed[passed++] = taken[i].result;
         }
     }
@@ -158,21 +158,21 @@ static size_t drop_superseded(struct disk *disk, size_t count)
 }
 
 /* Does nothing, because the event only has to wake the event loop, which calls
- * disk_take() after each sleep. The eventfd is edge-triggered, so it never
+ * disk_collect_results() after each sleep. The eventfd is edge-triggered, so it never
  * needs to be read. */
-static void wake_up(evutil_socket_t fd, short what, void *arg)
+static void on_wakeup(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
     (void)what;
     (void)arg;
 }
 
-bool disk_may_sleep(struct disk *disk, disk_appended_fn *appended, void *arg)
+bool disk_prepare_loop_sleep(struct disk *disk, disk_appended_fn *appended, void *arg)
 {
     bool may;
 
     CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
-    may = disk->shared.answered.count == 0;
+    may = disk->shared.completed.count == 0;
     disk->shared.loop_sleeps = may;
     disk->shared.appended = appended;
     disk->shared.appended_arg = arg;
@@ -180,17 +180,17 @@ bool disk_may_sleep(struct disk *disk, disk_appended_fn *appended, void *arg)
     return may;
 }
 
-void disk_take(struct disk *disk)
+void disk_collect_results(struct disk *disk)
 {
-    struct answers swap;
+    struct completed_ops swap;
     int64_t slowest_ms;
     size_t count;
 
     CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
     disk->shared.loop_sleeps = false;
-    swap = disk->shared.answered;
-    disk->shared.answered = disk->loop.taken;
-    disk->loop.taken = swap;
+    swap = disk->shared.completed;
+    disk->shared.completed = disk->loop.collected;
+    disk->loop.collected = swap;
     slowest_ms = disk->shared.slowest_ms;
     disk->shared.slowest_ms = -1;
     CHECK(pthread_mutex_unlock(&disk->shared.mutex) == 0);
@@ -205,21 +205,21 @@ void disk_take(struct disk *disk)
                   "ms=%lld",
                   (long long)slowest_ms);
     }
-    if (disk->loop.taken.count == 0) {
+    if (disk->loop.collected.count == 0) {
         return;
     }
     disk->loop.passed =
         mem_grow(disk->loop.passed, &disk->loop.passed_capacity,
-                 disk->loop.taken.count, sizeof(*disk->loop.passed));
-    CHECK(disk->loop.queued >= disk->loop.taken.count);
-    disk->loop.queued -= disk->loop.taken.count;
-    count = disk->loop.taken.count;
-    disk->loop.taken.count = 0;
-    disk->done(disk->arg, disk->loop.passed, drop_superseded(disk, count));
+                 disk->loop.collected.count, sizeof(*disk->loop.passed));
+    CHECK(disk->loop.queued >= disk->loop.collected.count);
+    disk->loop.queued -= disk->loop.collected.count;
+    count = disk->loop.collected.count;
+    disk->loop.collected.count = 0;
+    disk->done(disk->arg, disk->loop.passed, drop_superseded_results(disk, count));
 }
 
 /* Unlocks the mutex and wakes the disk thread if it is sleeping. */
-static void unlock_with_news(struct disk *disk)
+static void unlock_and_wake_disk_thread(struct disk *disk)
 {
     bool waiting = disk->shared.waiting;
 
@@ -232,7 +232,7 @@ static void unlock_with_news(struct disk *disk)
 
 /* Blocks the checkpointer thread until it has an operation to run. Returns
  * false if the thread must exit. */
-static bool checkpointer_waits(struct disk *disk)
+static bool wait_for_checkpoint_op(struct disk *disk)
 {
     bool runs;
 
@@ -245,19 +245,19 @@ static bool checkpointer_waits(struct disk *disk)
     return runs;
 }
 
-static void *run_checkpointer(void *arg)
+static void *checkpointer_thread_main(void *arg)
 {
     struct disk *disk = arg;
 
     atomic_store(&disk->pulses[DISK_CHECKPOINT].tid, portable_gettid());
-    while (checkpointer_waits(disk)) {
+    while (wait_for_checkpoint_op(disk)) {
         atomic_fetch_add(&disk->pulses[DISK_CHECKPOINT].moves, 1);
         store_run_checkpoint(disk->store, &disk->checkpointer_op,
                              &disk->checkpointer_result);
         atomic_fetch_add(&disk->pulses[DISK_CHECKPOINT].moves, 1);
         CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
         disk->shared.checkpointer_state = CHECKPOINTER_DONE;
-        unlock_with_news(disk);
+        unlock_and_wake_disk_thread(disk);
     }
     return NULL;
 }
@@ -273,7 +273,7 @@ static void log_failure(const struct disk *disk)
 
 /* Exits the process if a disk operation has failed. Anything that the event
  * loop sends in the meantime was durable before the failure. */
-static void end_if(const struct disk *disk, bool failed)
+static void exit_if_failed(const struct disk *disk, bool failed)
 {
     if (failed) {
         log_failure(disk);
@@ -284,29 +284,29 @@ static void end_if(const struct disk *disk, bool failed)
 
 /* Passes results to the event loop thread and wakes it if necessary. log_ms is
  * the duration of the log batch, or -1 for other operations. */
-static void answer(struct disk *disk, const struct store_op *ops,
+static void post_results(struct disk *disk, const struct store_op *ops,
                    const struct store_result *results, size_t count,
                    int64_t log_ms)
 {
-    struct answers *answered = &disk->shared.answered;
+    struct completed_ops *completed = &disk->shared.completed;
     uint64_t one = 1;
     bool only_appends = true;
     bool wakes;
 
     for (size_t i = 0; i < count; i++) {
-        end_if(disk, results[i].err == ERR_IO);
-        only_appends = only_appends && is_good_append(&results[i]);
+        exit_if_failed(disk, results[i].err == ERR_IO);
+        only_appends = only_appends && is_successful_append(&results[i]);
     }
     CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
     if (log_ms > disk->shared.slowest_ms) {
         disk->shared.slowest_ms = log_ms;
     }
-    answered->items =
-        mem_grow(answered->items, &answered->capacity, answered->count + count,
-                 sizeof(*answered->items));
+    completed->items =
+        mem_grow(completed->items, &completed->capacity, completed->count + count,
+                 sizeof(*completed->items));
     for (size_t i = 0; i < count; i++) {
-        answered->items[answered->count++] =
-            (struct answer){results[i], ops[i].payload};
+        completed->items[completed->count++] =
+            (struct completed_op){results[i], ops[i].payload};
     }
     wakes = disk->shared.loop_sleeps &&
             !(only_appends && disk->shared.appended != NULL &&
@@ -321,21 +321,21 @@ static void answer(struct disk *disk, const struct store_op *ops,
 
 /* Completes the operation that the checkpointer thread has run, and posts its
  * result. */
-static void take_from_checkpointer(struct disk *disk)
+static void finish_checkpoint_op(struct disk *disk)
 {
-    CHECK(disk->own.checkpointer_has);
-    disk->own.checkpointer_has = false;
+    CHECK(disk->own.checkpointer_busy);
+    disk->own.checkpointer_busy = false;
     atomic_fetch_add(&disk->pulses[DISK_LOG].moves, 1);
     store_finish_checkpoint(disk->store, &disk->checkpointer_op,
                             &disk->checkpointer_result);
     atomic_fetch_add(&disk->pulses[DISK_LOG].moves, 1);
-    answer(disk, &disk->checkpointer_op, &disk->checkpointer_result, 1, -1);
+    post_results(disk, &disk->checkpointer_op, &disk->checkpointer_result, 1, -1);
 }
 
 /* Runs the next count operations of the queue in a single store_run() call. */
-static void run_some(struct disk *disk, struct ring *lane, size_t count)
+static void run_batch(struct disk *disk, struct ring *queue, size_t count)
 {
-    bool is_log = lane == &disk->own.log;
+    bool is_log = queue == &disk->own.log_queue;
     int64_t began_ms = clock_monotonic_ms();
 
     disk->own.ops = mem_grow(disk->own.ops, &disk->own.ops_capacity, count,
@@ -343,28 +343,28 @@ static void run_some(struct disk *disk, struct ring *lane, size_t count)
     disk->own.results = mem_grow(disk->own.results, &disk->own.results_capacity,
                                  count, sizeof(*disk->own.results));
     for (size_t i = 0; i < count; i++) {
-        disk->own.ops[i] = ((struct item *)ring_at(lane, 0))->op;
-        ring_pop(lane);
+        disk->own.ops[i] = ((struct queued_op *)ring_at(queue, 0))->op;
+        ring_pop(queue);
     }
     memset(disk->own.results, 0, count * sizeof(*disk->own.results));
     atomic_fetch_add(&disk->pulses[DISK_LOG].moves, 1);
     store_run(disk->store, disk->own.ops, count, disk->own.results);
     atomic_fetch_add(&disk->pulses[DISK_LOG].moves, 1);
-    answer(disk, disk->own.ops, disk->own.results, count,
+    post_results(disk, disk->own.ops, disk->own.results, count,
            is_log ? clock_monotonic_ms() - began_ms : -1);
 }
 
 /* Returns the number of operations at the head of the queue that were submitted
  * before the given fence and can therefore run now. */
-static size_t lane_ready(const struct ring *lane, uint64_t fence)
+static size_t count_ready_ops(const struct ring *queue, uint64_t fence)
 {
     size_t n = 0;
 
     if (fence == UINT64_MAX) {
-        return lane->count;
+        return queue->count;
     }
-    while (n < lane->count &&
-           ((struct item *)ring_at(lane, n))->order < fence) {
+    while (n < queue->count &&
+           ((struct queued_op *)ring_at(queue, n))->order < fence) {
         n++;
     }
     return n;
@@ -372,16 +372,16 @@ static size_t lane_ready(const struct ring *lane, uint64_t fence)
 
 /* Returns the sequence number of the oldest queued fence operation, or
  * UINT64_MAX if there is none. */
-static uint64_t next_fence(const struct disk *disk)
+static uint64_t oldest_fence_order(const struct disk *disk)
 {
-    const struct ring *lanes[] = {&disk->own.log, &disk->own.slow};
+    const struct ring *queues[] = {&disk->own.log_queue, &disk->own.background_queue};
     uint64_t fence = UINT64_MAX;
 
     for (size_t i = 0; i < 2 && disk->own.fences > 0; i++) {
-        for (size_t n = 0; n < lanes[i]->count; n++) {
-            const struct item *item = ring_at(lanes[i], n);
+        for (size_t n = 0; n < queues[i]->count; n++) {
+            const struct queued_op *item = ring_at(queues[i], n);
 
-            if (store_op_is_fence(item->op.type)) {
+            if (store_op_is_barrier(item->op.type)) {
                 fence = item->order < fence ? item->order : fence;
                 break;
             }
@@ -391,12 +391,12 @@ static uint64_t next_fence(const struct disk *disk)
 }
 
 /* Hands the next background operation to the checkpointer thread. */
-static void give_to_checkpointer(struct disk *disk)
+static void start_checkpoint_op(struct disk *disk)
 {
-    CHECK(!disk->own.checkpointer_has);
-    disk->own.checkpointer_has = true;
-    disk->checkpointer_op = ((struct item *)ring_at(&disk->own.slow, 0))->op;
-    ring_pop(&disk->own.slow);
+    CHECK(!disk->own.checkpointer_busy);
+    disk->own.checkpointer_busy = true;
+    disk->checkpointer_op = ((struct queued_op *)ring_at(&disk->own.background_queue, 0))->op;
+    ring_pop(&disk->own.background_queue);
     CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
     CHECK(disk->shared.checkpointer_state == CHECKPOINTER_IDLE);
     disk->shared.checkpointer_state = CHECKPOINTER_RUNS;
@@ -406,18 +406,18 @@ static void give_to_checkpointer(struct disk *disk)
 
 /* Runs or dispatches the next background operation, unless it must still yield
  * to the log. Returns false if the checkpointer thread is busy. */
-static bool run_slow(struct disk *disk, bool log_ran)
+static bool run_background_op(struct disk *disk, bool log_ran)
 {
-    const struct item *oldest = ring_at(&disk->own.slow, 0);
+    const struct queued_op *oldest = ring_at(&disk->own.background_queue, 0);
 
-    if (disk->own.checkpointer_has) {
+    if (disk->own.checkpointer_busy) {
         return false; /* background operations run one at a time */
     }
     if (store_is_checkpoint_op(oldest->op.type)) {
-        give_to_checkpointer(disk);
+        start_checkpoint_op(disk);
     } else if (!log_ran ||
-               clock_monotonic_ms() - oldest->asked_ms >= SLOW_WAIT_MS) {
-        run_some(disk, &disk->own.slow, 1);
+               clock_monotonic_ms() - oldest->submitted_ms >= BACKGROUND_WAIT_MS) {
+        run_batch(disk, &disk->own.background_queue, 1);
     }
     return true;
 }
@@ -425,66 +425,66 @@ static bool run_slow(struct disk *disk, bool log_ran)
 /* Runs all ready log operations as one batch, and then at most one background
  * operation. Returns false if there is nothing to do, or if the remaining
  * operations must wait for the checkpointer thread. */
-static bool run_round(struct disk *disk)
+static bool run_ready_ops(struct disk *disk)
 {
-    uint64_t fence = next_fence(disk);
-    size_t log_ready = lane_ready(&disk->own.log, fence);
-    size_t slow_ready = lane_ready(&disk->own.slow, fence);
-    const struct item *first;
+    uint64_t fence = oldest_fence_order(disk);
+    size_t log_ready = count_ready_ops(&disk->own.log_queue, fence);
+    size_t slow_ready = count_ready_ops(&disk->own.background_queue, fence);
+    const struct queued_op *first;
 
     if (log_ready > 0) {
-        run_some(disk, &disk->own.log, log_ready);
+        run_batch(disk, &disk->own.log_queue, log_ready);
     }
     if (slow_ready > 0) {
-        return run_slow(disk, log_ready > 0) || log_ready > 0;
+        return run_background_op(disk, log_ready > 0) || log_ready > 0;
     }
     if (log_ready > 0) {
         return true;
     }
-    if (fence == UINT64_MAX || disk->own.checkpointer_has) {
+    if (fence == UINT64_MAX || disk->own.checkpointer_busy) {
         return false;
     }
     disk->own.fences--;
-    first = ring_first(&disk->own.log);
-    run_some(disk,
-             first != NULL && first->order == fence ? &disk->own.log
-                                                    : &disk->own.slow,
+    first = ring_first(&disk->own.log_queue);
+    run_batch(disk,
+             first != NULL && first->order == fence ? &disk->own.log_queue
+                                                    : &disk->own.background_queue,
              1);
     return true;
 }
 
 /* Moves newly submitted operations into the log and background queues. */
-static void sort_into_lanes(struct disk *disk)
+static void sort_into_queues(struct disk *disk)
 {
-    const struct item *taken;
+    const struct queued_op *taken;
 
-    while ((taken = ring_first(&disk->own.taking)) != NULL) {
+    while ((taken = ring_first(&disk->own.incoming)) != NULL) {
         bool is_log = store_op_is_log(taken->op.type);
-        struct item *item =
-            ring_push(is_log ? &disk->own.log : &disk->own.slow);
+        struct queued_op *item =
+            ring_push(is_log ? &disk->own.log_queue : &disk->own.background_queue);
 
         *item = *taken;
         item->order = disk->own.next_order++;
-        disk->own.fences += store_op_is_fence(taken->op.type) ? 1 : 0;
-        ring_pop(&disk->own.taking);
+        disk->own.fences += store_op_is_barrier(taken->op.type) ? 1 : 0;
+        ring_pop(&disk->own.incoming);
     }
 }
 
 /* Runs the store's periodic housekeeping and publishes the free disk space. */
-static void check_space(struct disk *disk, bool idle)
+static void check_free_space(struct disk *disk, bool idle)
 {
     int64_t now_ms = clock_monotonic_ms();
     struct store_space space;
     int err = 0;
 
-    disk->own.looked_ms = now_ms;
+    disk->own.space_checked_ms = now_ms;
     atomic_fetch_add(&disk->pulses[DISK_LOG].moves, 1);
-    if (idle || (!disk->own.checkpointer_has &&
+    if (idle || (!disk->own.checkpointer_busy &&
                  now_ms - disk->own.tidied_ms >= IDLE_MS)) {
-        err = idle ? store_idle(disk->store) : store_tidy(disk->store);
+        err = idle ? store_run_idle_tasks(disk->store) : store_do_maintenance(disk->store);
         disk->own.tidied_ms = now_ms;
     }
-    end_if(disk, err != 0);
+    exit_if_failed(disk, err != 0);
     store_space(disk->store, &space);
     atomic_fetch_add(&disk->pulses[DISK_LOG].moves, 1);
     CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
@@ -492,11 +492,11 @@ static void check_space(struct disk *disk, bool idle)
     CHECK(pthread_mutex_unlock(&disk->shared.mutex) == 0);
 }
 
-static bool has_news(const struct disk *disk)
+static bool has_pending_work(const struct disk *disk)
 {
     return disk->shared.submitted.count > 0 ||
            disk->shared.checkpointer_state == CHECKPOINTER_DONE ||
-           (disk->shared.stopping && !disk->own.checkpointer_has);
+           (disk->shared.stopping && !disk->own.checkpointer_busy);
 }
 
 /* Waits until the disk thread has work. Returns true if both threads are still
@@ -504,10 +504,10 @@ static bool has_news(const struct disk *disk)
  * the wait. */
 static bool wait_for_work(struct disk *disk)
 {
-    struct timespec until = clock_after(IDLE_MS);
+    struct timespec until = clock_deadline_after(IDLE_MS);
     bool late = false;
 
-    while (!has_news(disk) && !late) {
+    while (!has_pending_work(disk) && !late) {
         disk->shared.waiting = true;
         CHECK(pthread_mutex_unlock(&disk->shared.mutex) == 0);
         if (portable_sem_wait_until(&disk->work, &until) != 0) {
@@ -517,10 +517,10 @@ static bool wait_for_work(struct disk *disk)
         CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
     }
     disk->shared.waiting = false;
-    return !has_news(disk) && !disk->own.checkpointer_has;
+    return !has_pending_work(disk) && !disk->own.checkpointer_busy;
 }
 
-static void end_checkpointer(struct disk *disk)
+static void stop_checkpointer(struct disk *disk)
 {
     CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
     disk->shared.checkpointer_state = CHECKPOINTER_ENDS;
@@ -528,7 +528,7 @@ static void end_checkpointer(struct disk *disk)
     CHECK(sem_post(&disk->checkpointer_work) == 0);
 }
 
-static void *run(void *arg)
+static void *disk_thread_main(void *arg)
 {
     struct disk *disk = arg;
     bool busy = false;
@@ -545,8 +545,8 @@ static void *run(void *arg)
             idle = wait_for_work(disk);
         }
         swap = disk->shared.submitted;
-        disk->shared.submitted = disk->own.taking;
-        disk->own.taking = swap;
+        disk->shared.submitted = disk->own.incoming;
+        disk->own.incoming = swap;
         checkpointer_done =
             disk->shared.checkpointer_state == CHECKPOINTER_DONE;
         if (checkpointer_done) {
@@ -556,17 +556,17 @@ static void *run(void *arg)
         CHECK(pthread_mutex_unlock(&disk->shared.mutex) == 0);
 
         if (checkpointer_done) {
-            take_from_checkpointer(disk);
+            finish_checkpoint_op(disk);
         }
-        sort_into_lanes(disk);
-        busy = run_round(disk);
-        if (!busy && stopping && !disk->own.checkpointer_has) {
-            end_checkpointer(disk);
+        sort_into_queues(disk);
+        busy = run_ready_ops(disk);
+        if (!busy && stopping && !disk->own.checkpointer_busy) {
+            stop_checkpointer(disk);
             return NULL;
         }
-        if (idle || clock_monotonic_ms() - disk->own.looked_ms >= IDLE_MS ||
-            store_space_is_old(disk->store)) {
-            check_space(disk, idle);
+        if (idle || clock_monotonic_ms() - disk->own.space_checked_ms >= IDLE_MS ||
+            store_space_is_stale(disk->store)) {
+            check_free_space(disk, idle);
         }
     }
 }
@@ -576,10 +576,10 @@ struct disk *disk_start(struct event_base *base, struct store *store,
 {
     struct disk *disk = MEM_NEW(struct disk);
 
-    ring_init(&disk->shared.submitted, sizeof(struct item));
-    ring_init(&disk->own.taking, sizeof(struct item));
-    ring_init(&disk->own.log, sizeof(struct item));
-    ring_init(&disk->own.slow, sizeof(struct item));
+    ring_init(&disk->shared.submitted, sizeof(struct queued_op));
+    ring_init(&disk->own.incoming, sizeof(struct queued_op));
+    ring_init(&disk->own.log_queue, sizeof(struct queued_op));
+    ring_init(&disk->own.background_queue, sizeof(struct queued_op));
     disk->store = store;
     disk->done = done;
     disk->arg = arg;
@@ -587,47 +587,47 @@ struct disk *disk_start(struct event_base *base, struct store *store,
     disk->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     CHECK(disk->wake_fd >= 0);
     CHECK(event_assign(&disk->event, base, disk->wake_fd,
-                       EV_READ | EV_PERSIST | EV_ET, wake_up, disk) == 0);
+                       EV_READ | EV_PERSIST | EV_ET, on_wakeup, disk) == 0);
     CHECK(event_add(&disk->event, NULL) == 0);
     CHECK(pthread_mutex_init(&disk->shared.mutex, NULL) == 0);
     CHECK(sem_init(&disk->work, 0, 0) == 0);
     CHECK(sem_init(&disk->checkpointer_work, 0, 0) == 0);
-    thread_start(&disk->thread, run, disk);
-    thread_start(&disk->checkpointer, run_checkpointer, disk);
+    thread_start(&disk->thread, disk_thread_main, disk);
+    thread_start(&disk->checkpointer, checkpointer_thread_main, disk);
     return disk;
 }
 
-static void drop_answers(struct answers *answers)
+static void free_completed_ops(struct completed_ops *completed)
 {
-    for (size_t i = 0; i < answers->count; i++) {
-        blob_unref(answers->items[i].payload);
-        store_result_finish(&answers->items[i].result);
+    for (size_t i = 0; i < completed->count; i++) {
+        blob_unref(completed->items[i].payload);
+        store_result_finish(&completed->items[i].result);
     }
-    mem_free(answers->items);
+    mem_free(completed->items);
 }
 
-struct store *disk_end(struct disk *disk)
+struct store *disk_stop_keep_store(struct disk *disk)
 {
     struct store *store = disk->store;
 
     CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
     disk->shared.stopping = true;
-    unlock_with_news(disk);
+    unlock_and_wake_disk_thread(disk);
     CHECK(pthread_join(disk->thread, NULL) == 0);
     CHECK(pthread_join(disk->checkpointer, NULL) == 0);
     (void)event_del(&disk->event);
     (void)close(disk->wake_fd); /* an eventfd has no data to lose */
-    if (disk->loop.damaged && store_mark_damaged(disk->store) != 0) {
+    if (disk->loop.damaged && store_mark_corrupt(disk->store) != 0) {
         log_failure(disk);
     }
-    CHECK(disk->shared.submitted.count + disk->own.taking.count == 0);
-    CHECK(disk->own.log.count + disk->own.slow.count == 0);
+    CHECK(disk->shared.submitted.count + disk->own.incoming.count == 0);
+    CHECK(disk->own.log_queue.count + disk->own.background_queue.count == 0);
     ring_finish(&disk->shared.submitted);
-    ring_finish(&disk->own.taking);
-    ring_finish(&disk->own.log);
-    ring_finish(&disk->own.slow);
-    drop_answers(&disk->shared.answered);
-    drop_answers(&disk->loop.taken);
+    ring_finish(&disk->own.incoming);
+    ring_finish(&disk->own.log_queue);
+    ring_finish(&disk->own.background_queue);
+    free_completed_ops(&disk->shared.completed);
+    free_completed_ops(&disk->loop.collected);
     mem_free(disk->loop.passed);
     mem_free(disk->own.ops);
     mem_free(disk->own.results);
@@ -641,11 +641,11 @@ struct store *disk_end(struct disk *disk)
 void disk_stop(struct disk *disk)
 {
     if (disk != NULL) {
-        store_close(disk_end(disk));
+        store_close(disk_stop_keep_store(disk));
     }
 }
 
-void disk_damaged(struct disk *disk)
+void disk_mark_corrupt(struct disk *disk)
 {
     disk->loop.damaged = true;
 }
@@ -661,14 +661,14 @@ void disk_submit(struct disk *disk, const struct store_op *ops, size_t count)
     disk->loop.queued += count;
     CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
     for (size_t i = 0; i < count; i++) {
-        struct item *item = ring_push(&disk->shared.submitted);
+        struct queued_op *item = ring_push(&disk->shared.submitted);
 
-        *item = (struct item){.op = ops[i], .asked_ms = now_ms};
+        *item = (struct queued_op){.op = ops[i], .submitted_ms = now_ms};
     }
-    unlock_with_news(disk);
+    unlock_and_wake_disk_thread(disk);
 }
 
-void disk_warn_above(struct disk *disk, int64_t ms)
+void disk_set_slow_threshold(struct disk *disk, int64_t ms)
 {
     disk->loop.warn_ms = ms;
 }
@@ -680,7 +680,7 @@ uint64_t disk_slow_batches(const struct disk *disk)
 
 int64_t disk_sync_ms(const struct disk *disk)
 {
-    return recent_syncs_ms(&disk->loop.syncs, clock_monotonic_ms());
+    return recent_syncs_average_ms(&disk->loop.syncs, clock_monotonic_ms());
 }
 
 size_t disk_queued(struct disk *disk)
@@ -688,8 +688,8 @@ size_t disk_queued(struct disk *disk)
     return disk->loop.queued;
 }
 
-void disk_pulse(struct disk *disk, enum disk_thread thread,
-                struct disk_pulse *pulse)
+void disk_get_progress(struct disk *disk, enum disk_thread thread,
+                struct disk_progress *pulse)
 {
     pulse->tid = atomic_load(&disk->pulses[thread].tid);
     pulse->moves = atomic_load(&disk->pulses[thread].moves);

@@ -16,19 +16,19 @@ struct event_base;
 typedef void disk_done_fn(void *arg, struct store_result *results,
                           size_t count);
 
-/* Starts the disk threads and takes ownership of the store. disk_take() passes
+/* Starts the disk threads and takes ownership of the store. disk_collect_results() passes
  * results to the done callback. */
 struct disk *disk_start(struct event_base *base, struct store *store,
                         disk_done_fn *done, void *arg);
 /* Completes all submitted operations, joins the threads, frees disk and returns
  * ownership of the store to the caller. */
-struct store *disk_end(struct disk *disk);
-/* Calls disk_end() and closes the store. Accepts NULL. */
+struct store *disk_stop_keep_store(struct disk *disk);
+/* Calls disk_stop_keep_store() and closes the store. Accepts NULL. */
 void disk_stop(struct disk *disk);
 /* Records that the replica has found corruption that the store could not
  * detect. The store is marked as corrupt when it stops, so that a server in an
  * ensemble quarantines its data at the next start. */
-void disk_damaged(struct disk *disk);
+void disk_mark_corrupt(struct disk *disk);
 /* Queues copies of the operations. Takes ownership of their payload references,
  * which are later released on the event loop thread. */
 void disk_submit(struct disk *disk, const struct store_op *ops, size_t count);
@@ -38,15 +38,15 @@ void disk_submit(struct disk *disk, const struct store_op *ops, size_t count);
 typedef bool disk_appended_fn(void *arg, zxid_t zxid);
 /* Announces that the event loop is about to sleep. Returns false if results are
  * waiting, in which case the loop must not sleep. The appended callback may be
- * called until the next disk_take(). If it is NULL, every result wakes the
+ * called until the next disk_collect_results(). If it is NULL, every result wakes the
  * loop. */
-bool disk_may_sleep(struct disk *disk, disk_appended_fn *appended, void *arg);
+bool disk_prepare_loop_sleep(struct disk *disk, disk_appended_fn *appended, void *arg);
 /* Passes the completed results to the done callback. The event loop must call
  * this function after each sleep. */
-void disk_take(struct disk *disk);
+void disk_collect_results(struct disk *disk);
 /* Logs a warning for each log batch that takes longer than ms. A value of 0
  * disables the warning. */
-void disk_warn_above(struct disk *disk, int64_t ms);
+void disk_set_slow_threshold(struct disk *disk, int64_t ms);
 /* Returns the number of log batches that have been logged as slow. */
 uint64_t disk_slow_batches(const struct disk *disk);
 /* Returns the recent average time to write and sync a log batch. */
@@ -54,15 +54,15 @@ int64_t disk_sync_ms(const struct disk *disk);
 /* Identifies the thread that writes the log or the thread that writes
  * checkpoints. */
 enum disk_thread { DISK_LOG, DISK_CHECKPOINT, DISK_THREADS_COUNT };
-struct disk_pulse {
+struct disk_progress {
     int tid;        /* 0 until the thread has started */
     bool busy;      /* true while an operation runs */
     uint64_t moves; /* incremented when an operation starts or ends */
 };
 /* Samples the progress of a disk thread, for the watchdog. Any thread may call
  * this function. */
-void disk_pulse(struct disk *disk, enum disk_thread thread,
-                struct disk_pulse *pulse);
+void disk_get_progress(struct disk *disk, enum disk_thread thread,
+                struct disk_progress *pulse);
 /* Returns the number of operations whose results have not been collected. */
 size_t disk_queued(struct disk *disk);
 /* Returns the store. The caller may use it only for store_stats(). */

@@ -5,29 +5,29 @@
 #include "server/disk.h"
 #include "server/peers/peers.h"
 
-static bool leave(void *arg, zxid_t zxid)
+static bool defer_append_result(void *arg, zxid_t zxid)
 {
     (void)arg;
     (void)zxid;
     return true;
 }
 
-static bool acknowledge(void *peers, zxid_t zxid)
+static bool send_early_ack(void *peers, zxid_t zxid)
 {
     return net_peer_ack(peers, zxid);
 }
 
-bool asleep_begin(struct disk *disk, const struct replica *replica,
+bool early_ack_prepare_sleep(struct disk *disk, const struct replica *replica,
                   struct net_peer *peers)
 {
     struct peer_msg ack;
 
     if (replica_appends_may_wait(replica)) {
-        return disk_may_sleep(disk, leave, NULL);
+        return disk_prepare_loop_sleep(disk, defer_append_result, NULL);
     }
     if (disk_queued(disk) > 0 && replica_only_acks_appends(replica, &ack) &&
-        net_peer_lend(peers, &ack)) {
-        return disk_may_sleep(disk, acknowledge, peers);
+        net_peer_lend_leader_link(peers, &ack)) {
+        return disk_prepare_loop_sleep(disk, send_early_ack, peers);
     }
-    return disk_may_sleep(disk, NULL, NULL);
+    return disk_prepare_loop_sleep(disk, NULL, NULL);
 }

@@ -13,7 +13,7 @@ struct replica;
 /* Chooses how the disk thread handles appends until the next disk_take(). Call
  * this function before the event loop sleeps. peers may be NULL. Returns false
  * if results are waiting, in which case the loop must not sleep. */
-bool asleep_begin(struct disk *disk, const struct replica *replica,
+bool early_ack_prepare_sleep(struct disk *disk, const struct replica *replica,
                   struct net_peer *peers);
 
 #endif

@@ -29,35 +29,35 @@ enum {
     /* The polling interval while files are open. It is short because the store
      * may be waiting for deleted files to be closed. */
     FILES_OPEN_MS = 100,
-    RING_MS = 20,
+    NOTIFY_INTERVAL_MS = 20,
     /* The timeout after which a query fails with ZK_HISTORY_BUSY. A pending
      * query blocks the later requests of its connection, including pings. The
      * event loop sends the error if the history thread is waiting for a disk or
      * a CPU. */
-    QUESTION_MS = 700,
-    OVERDUE_MS = 250,  /* interval of the event loop's check for timeouts */
+    QUERY_TIMEOUT_MS = 700,
+    TIMEOUT_CHECK_MS = 250,  /* interval of the event loop's check for timeouts */
     STORE_WAIT_MS = 5, /* retry delay while the store starts a new chapter */
     NICENESS = 10,
     ARENA_SIZE = 512,
     /* The memory limit for pending queries. Large queries may use only half of
      * the limit, so that they cannot crowd out ordinary queries. */
     PENDING_BYTES_MAX = 16 << 20,
-    LARGE_QUESTION_BYTES = 8 << 10,
+    LARGE_QUERY_BYTES = 8 << 10,
 };
 
-enum message_type { MESSAGE_QUESTION, MESSAGE_RING, MESSAGE_STOP };
+enum message_type { MESSAGE_QUERY, MESSAGE_NOTIFY, MESSAGE_STOP };
 
 /* A message between the event loop and the history thread. A query's message is
  * sent back to the event loop with the reply filled in. */
-struct message {
+struct history_message {
     struct list link;
     enum message_type type;
-    struct history_question question; /* MESSAGE_RING uses only conn_id */
+    struct history_client_query question; /* MESSAGE_NOTIFY uses only conn_id */
     struct arena *arena;              /* owns the memory of the query */
     /* The number of bytes counted in pending_bytes. */
     size_t size;
-    int64_t asked_ms;
-    struct buf bytes; /* the reply, or the path for MESSAGE_RING */
+    int64_t submitted_ms;
+    struct buf bytes; /* the reply, or the path for MESSAGE_NOTIFY */
 };
 
 struct history_thread {
@@ -67,7 +67,7 @@ struct history_thread {
     struct history *history;
     const struct chapters *store;
     pthread_t thread;
-    struct mailbox questions, answers;
+    struct mailbox queries, replies;
     struct event answered, overdue;
     size_t unanswered, pending_bytes;
     atomic_uint_fast64_t zxid;
@@ -80,22 +80,22 @@ struct history_thread {
     zxid_t redactions_version; /* Only the loop uses this field. */
 };
 
-static struct message *message_create(enum message_type type)
+static struct history_message *message_create(enum message_type type)
 {
-    struct message *message = MEM_NEW(struct message);
+    struct history_message *message = MEM_NEW(struct history_message);
 
     message->type = type;
     return message;
 }
 
-static struct message *message_take(struct mailbox *box)
+static struct history_message *message_pop(struct mailbox *box)
 {
     struct list *link = mailbox_take(box);
 
-    return link == NULL ? NULL : LIST_ENTRY(link, struct message, link);
+    return link == NULL ? NULL : LIST_ENTRY(link, struct history_message, link);
 }
 
-static void message_destroy(struct message *message)
+static void message_destroy(struct history_message *message)
 {
     arena_destroy(message->arena);
     buf_finish(&message->bytes);
@@ -103,19 +103,19 @@ static void message_destroy(struct message *message)
 }
 
 static void refuse_as_busy(struct history_thread *thread,
-                           const struct history_question *question,
-                           struct message *message)
+                           const struct history_client_query *question,
+                           struct history_message *message)
 {
-    history_refuse(question, ZK_HISTORY_BUSY,
+    history_reject_query(question, ZK_HISTORY_BUSY,
                    "the history is being indexed, or has many questions",
                    &message->bytes);
-    mailbox_put(&thread->answers, &message->link);
+    mailbox_put(&thread->replies, &message->link);
 }
 
 static bool refuse_if_overdue(struct history_thread *thread,
-                              struct message *message, int64_t now_ms)
+                              struct history_message *message, int64_t now_ms)
 {
-    if (now_ms - message->asked_ms < QUESTION_MS) {
+    if (now_ms - message->submitted_ms < QUERY_TIMEOUT_MS) {
         return false;
     }
     refuse_as_busy(thread, &message->question, message);
@@ -124,19 +124,19 @@ static bool refuse_if_overdue(struct history_thread *thread,
 
 /* ---- functions that run on the history thread ---- */
 
-static void ring(void *arg, uint64_t conn_id, struct slice path)
+static void queue_notification(void *arg, uint64_t conn_id, struct slice path)
 {
     struct history_thread *thread = arg;
-    struct message *message = message_create(MESSAGE_RING);
+    struct history_message *message = message_create(MESSAGE_NOTIFY);
 
     message->question.conn_id = conn_id;
     buf_append(&message->bytes, path);
-    mailbox_put(&thread->answers, &message->link);
+    mailbox_put(&thread->replies, &message->link);
 }
 
 /* Passes the last applied zxid and any new redactions to the history. Returns
  * the current monotonic time. */
-static int64_t advance(struct history_thread *thread)
+static int64_t advance_history(struct history_thread *thread)
 {
     struct history_now now = {atomic_load(&thread->zxid), clock_monotonic_ms(),
                               clock_wall_ms()};
@@ -150,12 +150,12 @@ static int64_t advance(struct history_thread *thread)
     CHECK(pthread_mutex_unlock(&thread->mutex) == 0);
     history_advance(thread->history, now);
     if (arena != NULL) {
-        history_redact(thread->history, redactions, arena);
+        history_apply_redactions(thread->history, redactions, arena);
     }
     return now.monotonic_ms;
 }
 
-static void publish(struct history_thread *thread)
+static void publish_status(struct history_thread *thread)
 {
     CHECK(pthread_mutex_lock(&thread->mutex) == 0);
     history_status(thread->history, &thread->status);
@@ -165,51 +165,51 @@ static void publish(struct history_thread *thread)
 /* Runs a query and sends its reply to the event loop. A query that must wait
  * for more indexing goes to the back of the queue, so that other queries can
  * run in the meantime. */
-static void answer(struct history_thread *thread, struct message *message,
+static void run_query(struct history_thread *thread, struct history_message *message,
                    int64_t now_ms)
 {
     if (refuse_if_overdue(thread, message, now_ms)) {
         return;
     }
-    if (!history_answer(thread->history, &message->question, &message->bytes)) {
-        mailbox_put(&thread->questions, &message->link);
-        publish(thread);
+    if (!history_answer_query(thread->history, &message->question, &message->bytes)) {
+        mailbox_put(&thread->queries, &message->link);
+        publish_status(thread);
         if (thread->status.state != HISTORY_ON) {
             (void)poll(NULL, 0, STORE_WAIT_MS);
         }
         return;
     }
-    mailbox_put(&thread->answers, &message->link);
+    mailbox_put(&thread->replies, &message->link);
 }
 
-static void *run(void *arg)
+static void *history_thread_main(void *arg)
 {
     struct history_thread *thread = arg;
-    struct pollfd questions = {.fd = thread->questions.fd, .events = POLLIN};
-    int64_t rung_ms = 0, worked_ms = 0;
-    bool followed = false;
+    struct pollfd queries = {.fd = thread->queries.fd, .events = POLLIN};
+    int64_t notified_ms = 0, worked_ms = 0;
+    bool has_subscribers = false;
 
     /* Lower this thread's priority, which LevelDB's background thread inherits.
      * If the call fails, the history merely competes with requests for CPU
      * time. */
     (void)setpriority(PRIO_PROCESS, (id_t)portable_gettid(), NICENESS);
     for (;;) {
-        struct message *message = message_take(&thread->questions);
+        struct history_message *message = message_pop(&thread->queries);
         int64_t now_ms;
 
         if (message != NULL && message->type == MESSAGE_STOP) {
             message_destroy(message);
             return NULL;
         }
-        now_ms = advance(thread);
-        if (now_ms - rung_ms >= RING_MS) {
-            rung_ms = now_ms;
-            followed = history_ring(thread->history, ring, thread);
-            publish(thread);
+        now_ms = advance_history(thread);
+        if (now_ms - notified_ms >= NOTIFY_INTERVAL_MS) {
+            notified_ms = now_ms;
+            has_subscribers = history_notify_subscribers(thread->history, queue_notification, thread);
+            publish_status(thread);
         }
         if (message != NULL) {
-            answer(thread, message, now_ms);
-            followed = true;
+            run_query(thread, message, now_ms);
+            has_subscribers = true;
         }
         /* Queries take priority, but background work must still run
          * periodically so that redacted values are eventually erased. */
@@ -217,9 +217,9 @@ static void *run(void *arg)
             continue;
         }
         worked_ms = now_ms;
-        if (!history_work(thread->history) && message == NULL) {
-            (void)poll(&questions, 1, /* errors just cause another pass */
-                       followed ? (int)(rung_ms + RING_MS - now_ms)
+        if (!history_do_background_work(thread->history) && message == NULL) {
+            (void)poll(&queries, 1, /* errors just cause another pass */
+                       has_subscribers ? (int)(notified_ms + NOTIFY_INTERVAL_MS - now_ms)
                        : atomic_load(&thread->store->files_open) ? FILES_OPEN_MS
                                                                  : IDLE_MS);
         }
@@ -231,20 +231,20 @@ static void *run(void *arg)
 /* Passes replies and notifications from the history thread to the replica. Any
  * remaining messages keep the descriptor readable, so the callback runs
  * again. */
-static void on_answers(evutil_socket_t fd, short what, void *arg)
+static void on_replies(evutil_socket_t fd, short what, void *arg)
 {
     struct history_thread *thread = arg;
-    struct message *message;
+    struct history_message *message;
 
     (void)fd;
     (void)what;
-    while ((message = message_take(&thread->answers)) != NULL) {
-        struct replica_input input = {.type = message->type == MESSAGE_RING
-                                                  ? REPLICA_HISTORY_NEWS
+    while ((message = message_pop(&thread->replies)) != NULL) {
+        struct replica_input input = {.type = message->type == MESSAGE_NOTIFY
+                                                  ? REPLICA_HISTORY_CHANGES
                                                   : REPLICA_HISTORY_ANSWER,
                                       .conn_id = message->question.conn_id,
                                       .frame = buf_bytes(&message->bytes)};
-        bool is_page = message->type == MESSAGE_QUESTION;
+        bool is_page = message->type == MESSAGE_QUERY;
 
         thread->input(thread->loop, &input);
         thread->pending_bytes -= message->size;
@@ -256,9 +256,9 @@ static void on_answers(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-static void look_for_overdue(struct history_thread *thread)
+static void schedule_timeout_check(struct history_thread *thread)
 {
-    static const struct timeval soon = {.tv_usec = OVERDUE_MS * 1000L};
+    static const struct timeval soon = {.tv_usec = TIMEOUT_CHECK_MS * 1000L};
 
     if (thread->unanswered > 0 && !evtimer_pending(&thread->overdue, NULL)) {
         CHECK(evtimer_add(&thread->overdue, &soon) == 0);
@@ -266,17 +266,17 @@ static void look_for_overdue(struct history_thread *thread)
 }
 
 /* Fails the queued queries that have timed out. */
-static void on_overdue(evutil_socket_t fd, short what, void *arg)
+static void on_timeout_check(evutil_socket_t fd, short what, void *arg)
 {
     struct history_thread *thread = arg;
     int64_t now_ms = clock_monotonic_ms();
-    struct message *message;
+    struct history_message *message;
     struct list waiting;
 
     (void)fd;
     (void)what;
     list_init(&waiting);
-    while ((message = message_take(&thread->questions)) != NULL) {
+    while ((message = message_pop(&thread->queries)) != NULL) {
         if (!refuse_if_overdue(thread, message, now_ms)) {
             list_push_back(&waiting, &message->link);
         }
@@ -285,9 +285,9 @@ static void on_overdue(evutil_socket_t fd, short what, void *arg)
         struct list *link = waiting.next;
 
         list_remove(link);
-        mailbox_put(&thread->questions, link);
+        mailbox_put(&thread->queries, link);
     }
-    look_for_overdue(thread);
+    schedule_timeout_check(thread);
 }
 
 struct history_thread *history_thread_start(struct event_base *base,
@@ -311,10 +311,10 @@ struct history_thread *history_thread_start(struct event_base *base,
     thread->loop = loop;
     thread->store = options.store;
     thread->status.reason = "historyBytes is 0 on this server";
-    mailbox_init(&thread->answers);
+    mailbox_init(&thread->replies);
     CHECK(pthread_mutex_init(&thread->mutex, NULL) == 0);
-    CHECK(event_assign(&thread->answered, base, thread->answers.fd,
-                       EV_READ | EV_PERSIST, on_answers, thread) == 0);
+    CHECK(event_assign(&thread->answered, base, thread->replies.fd,
+                       EV_READ | EV_PERSIST, on_replies, thread) == 0);
     CHECK(event_add(&thread->answered, NULL) == 0);
     if (config->history_bytes == 0) {
         history_remove(config->data_dir, config->log_dir);
@@ -324,28 +324,28 @@ struct history_thread *history_thread_start(struct event_base *base,
           sizeof(options.hash_seed));
     thread->history = history_open(&options);
     history_status(thread->history, &thread->status);
-    mailbox_init(&thread->questions);
-    CHECK(evtimer_assign(&thread->overdue, base, on_overdue, thread) == 0);
-    if (!thread_try(&thread->thread, run, thread)) {
+    mailbox_init(&thread->queries);
+    CHECK(evtimer_assign(&thread->overdue, base, on_timeout_check, thread) == 0);
+    if (!thread_try_start(&thread->thread, history_thread_main, thread)) {
         history_close(thread->history);
         thread->history = NULL;
-        mailbox_finish(&thread->questions);
+        mailbox_finish(&thread->queries);
         thread->status = (struct history_status){
             .state = HISTORY_PAUSED,
             .reason = "cannot start the history's thread; raise the task limit "
                       "and restart the server"};
         /* Stop retaining files, because no thread would enforce the limits. */
         atomic_store(&options.store->on, false);
-        log_one(LOG_WARN, "history_paused", "reason", thread->status.reason);
+        log_single_field(LOG_WARN, "history_paused", "reason", thread->status.reason);
     }
     return thread;
 }
 
-static void empty(struct mailbox *box)
+static void destroy_mailbox(struct mailbox *box)
 {
-    struct message *message;
+    struct history_message *message;
 
-    while ((message = message_take(box)) != NULL) {
+    while ((message = message_pop(box)) != NULL) {
         message_destroy(message);
     }
     mailbox_finish(box);
@@ -357,14 +357,14 @@ void history_thread_stop(struct history_thread *thread)
         return;
     }
     if (thread->history != NULL) {
-        mailbox_put(&thread->questions, &message_create(MESSAGE_STOP)->link);
+        mailbox_put(&thread->queries, &message_create(MESSAGE_STOP)->link);
         CHECK(pthread_join(thread->thread, NULL) == 0);
         history_close(thread->history);
         (void)event_del(&thread->overdue);
-        empty(&thread->questions);
+        destroy_mailbox(&thread->queries);
     }
     (void)event_del(&thread->answered);
-    empty(&thread->answers);
+    destroy_mailbox(&thread->replies);
     arena_destroy(thread->redactions_arena);
     CHECK(pthread_mutex_destroy(&thread->mutex) == 0);
     mem_free(thread);
@@ -404,38 +404,38 @@ void history_thread_advance(struct history_thread *thread,
     atomic_store_explicit(&thread->zxid, zxid, memory_order_release);
 }
 
-static bool has_room(const struct history_thread *thread,
-                     const struct history_question *question)
+static bool has_memory_for_query(const struct history_thread *thread,
+                     const struct history_client_query *question)
 {
-    return thread->pending_bytes < (question->frame.len > LARGE_QUESTION_BYTES
+    return thread->pending_bytes < (question->frame.len > LARGE_QUERY_BYTES
                                         ? PENDING_BYTES_MAX / 2
                                         : PENDING_BYTES_MAX);
 }
 
-void history_thread_ask(struct history_thread *thread,
-                        const struct history_question *question)
+void history_thread_submit(struct history_thread *thread,
+                        const struct history_client_query *question)
 {
-    struct message *message = message_create(MESSAGE_QUESTION);
+    struct history_message *message = message_create(MESSAGE_QUERY);
 
     message->question.conn_id = question->conn_id;
     thread->unanswered++;
     if (thread->history == NULL) {
-        history_refuse(question, ZK_HISTORY_OFF, thread->status.reason,
+        history_reject_query(question, ZK_HISTORY_OFF, thread->status.reason,
                        &message->bytes);
-        mailbox_put(&thread->answers, &message->link);
+        mailbox_put(&thread->replies, &message->link);
         return;
     }
-    if (!has_room(thread, question)) {
+    if (!has_memory_for_query(thread, question)) {
         refuse_as_busy(thread, question, message);
         return;
     }
     message->arena = arena_create(ARENA_SIZE);
-    message->question = history_question_copy(question, message->arena);
+    message->question = history_client_query_copy(question, message->arena);
     message->size = ARENA_SIZE + arena_used(message->arena);
-    message->asked_ms = clock_monotonic_ms();
+    message->submitted_ms = clock_monotonic_ms();
     thread->pending_bytes += message->size;
-    mailbox_put(&thread->questions, &message->link);
-    look_for_overdue(thread);
+    mailbox_put(&thread->queries, &message->link);
+    schedule_timeout_check(thread);
 }
 
 void history_thread_status(struct history_thread *thread,

@@ -33,8 +33,8 @@ void history_thread_advance(struct history_thread *thread,
                             const struct replica *replica);
 /* Queues a copy of the query. Exactly one REPLICA_HISTORY_ANSWER input
  * follows. */
-void history_thread_ask(struct history_thread *thread,
-                        const struct history_question *question);
+void history_thread_submit(struct history_thread *thread,
+                        const struct history_client_query *question);
 void history_thread_status(struct history_thread *thread,
                            struct history_status *status);
 

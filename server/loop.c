@@ -46,31 +46,31 @@
 #define FRAMES_MAX 4096
 #define OUTPUT_MAX ((size_t)4 * 1024 * 1024)
 #define TIME_MAX_US 5000
-#define LOOK_AT_CLOCK_EVERY 8 /* inputs between clock readings */
-#define STALL_MS_LEAST 5000
+#define CLOCK_CHECK_INPUTS 8 /* inputs between clock readings */
+#define STALL_MS_MIN 5000
 /* How long to read only from other servers, and not from clients, after a
  * suspension. If the process was suspended for more than half the leader
  * timeout, another server may have become the leader. */
-#define DOUBT_MS 200
+#define RESUME_GRACE_MS 200
 /* Shutdown time limits for closing the HTTP API's sessions and then for handing
  * over leadership. If the handover takes longer, the other servers elect a
  * leader after their timeout. */
 #define CLOSE_SESSIONS_MS_MAX 500
 #define HAND_OVER_MS_MAX 1000
 
-bool loop_restarts(const struct loop *loop)
+bool loop_should_restart(const struct loop *loop)
 {
     return loop->joins && loop->failure == 0;
 }
 
 /* Keeps the store and the replica for the next loop, so that a restart need not
  * load the data tree again. Does nothing if the tree lags behind the log. */
-static void leave(struct loop *loop)
+static void save_restart_state(struct loop *loop)
 {
-    if (loop_restarts(loop) && replica_is_complete(loop->replica)) {
-        loop->left->store = disk_end(loop->disk);
-        loop->left->replica = loop->replica;
-        memcpy(loop->left->cluster_id, loop->cluster_id,
+    if (loop_should_restart(loop) && replica_is_complete(loop->replica)) {
+        loop->restart_state->store = disk_stop_keep_store(loop->disk);
+        loop->restart_state->replica = loop->replica;
+        memcpy(loop->restart_state->cluster_id, loop->cluster_id,
                sizeof(loop->cluster_id));
         loop->disk = NULL;
         loop->replica = NULL;
@@ -87,7 +87,7 @@ void loop_destroy(struct loop *loop)
     migrate_close(loop->migrate);
     sasl_stop(loop->sasl);
     history_thread_stop(loop->history);
-    leave(loop);
+    save_restart_state(loop);
     disk_stop(loop->disk);
     members_file_close(loop->members_file);
     replica_effects_finish(&loop->effects);
@@ -103,20 +103,20 @@ void loop_destroy(struct loop *loop)
 static void detect_suspend(struct loop *loop, int64_t now_ms)
 {
     int64_t suspended_ms = clock_boot_ms() - now_ms;
-    int64_t slept_ms = now_ms - loop->sleep.tick_due_ms + suspended_ms -
-                       loop->sleep.suspended_ms;
+    int64_t slept_ms = now_ms - loop->suspend.tick_due_ms + suspended_ms -
+                       loop->suspend.suspended_ms;
 
-    loop->sleep.suspended_ms = suspended_ms;
+    loop->suspend.suspended_ms = suspended_ms;
     if (loop->peers != NULL && slept_ms > loop->config->leader_timeout_ms / 2) {
-        loop->sleep.doubt_until_ms = now_ms + DOUBT_MS;
+        loop->suspend.grace_until_ms = now_ms + RESUME_GRACE_MS;
     }
 }
 
 /* Ends the current timed section, and marks the wake-up as half full or full
  * according to the time it has used. */
-static void section_end(struct loop *loop)
+static void end_timed_section(struct loop *loop)
 {
-    int64_t now_us = steps_next(&loop->steps);
+    int64_t now_us = slow_steps_next_section(&loop->steps);
 
     if (now_us - loop->wakeup.began_us > TIME_MAX_US / 2) {
         loop->wakeup.half_full = true;
@@ -128,7 +128,7 @@ static void read_clocks(struct loop *loop)
 {
     loop->wakeup.fresh = true;
     loop->wakeup.began_us = clock_monotonic_us();
-    steps_begin(&loop->steps, "", loop->wakeup.began_us);
+    slow_steps_begin_section(&loop->steps, "", loop->wakeup.began_us);
     loop->now_ms = loop->wakeup.began_us / 1000;
     loop->wall_ms = clock_wall_ms();
     detect_suspend(loop, loop->now_ms);
@@ -153,7 +153,7 @@ static void run_urgent_effects(struct loop *loop, size_t from)
                       (const char *)e->log.text.ptr);
             loop->failure = ERR_CORRUPT;
             if (e->log.damage) {
-                disk_damaged(loop->disk);
+                disk_mark_corrupt(loop->disk);
             }
         }
     }
@@ -183,9 +183,9 @@ void loop_input(struct loop *loop, struct replica_input *input)
     /* Time several client frames together to save clock readings, unless a
      * frame has started long-running work. */
     if (input->type != REPLICA_CLIENT_FRAME ||
-        loop->wakeup.inputs % LOOK_AT_CLOCK_EVERY == 0 ||
+        loop->wakeup.inputs % CLOCK_CHECK_INPUTS == 0 ||
         replica_has_work(loop->replica)) {
-        section_end(loop);
+        end_timed_section(loop);
     }
 }
 
@@ -214,17 +214,17 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     detect_suspend(loop, now_ms);
-    if (now_ms >= loop->sleep.tick_due_ms + TICK_MS) {
+    if (now_ms >= loop->suspend.tick_due_ms + TICK_MS) {
         input.ticks_late =
-            (uint32_t)((now_ms - loop->sleep.tick_due_ms) / TICK_MS);
-        loop->sleep.tick_due_ms += (int64_t)input.ticks_late * TICK_MS;
+            (uint32_t)((now_ms - loop->suspend.tick_due_ms) / TICK_MS);
+        loop->suspend.tick_due_ms += (int64_t)input.ticks_late * TICK_MS;
     }
-    loop->sleep.tick_due_ms += TICK_MS;
-    input.oracle = oracle_ask(&loop->oracle, loop->config->oracle_path, now_ms);
+    loop->suspend.tick_due_ms += TICK_MS;
+    input.oracle = oracle_poll(&loop->oracle, loop->config->oracle_path, now_ms);
     loop_input(loop, &input);
     report_disk_space(loop);
     if (loop->peers != NULL || loop->config->joins) {
-        waiting_check(&loop->waiting, loop->replica, loop->peers, loop->now_ms);
+        waiting_update(&loop->waiting, loop->replica, loop->peers, loop->now_ms);
     }
     service_status_update(&loop->service_status, loop->replica, loop->peers,
                           loop->migrate != NULL, loop->now_ms);
@@ -243,7 +243,7 @@ static void on_disk_done(void *arg, struct store_result *results, size_t count)
     }
 }
 
-int loop_create(struct config *config, struct restart_state *left,
+int loop_create(struct config *config, struct restart_state *restart_state,
                 struct loop **loop)
 {
     struct loop *made = MEM_NEW(struct loop);
@@ -260,21 +260,21 @@ int loop_create(struct config *config, struct restart_state *left,
     event_config_free(how);
     CHECK(made->base != NULL);
     made->config = config;
-    made->left = left;
+    made->restart_state = restart_state;
     made->steps.what = "";
     replica_effects_init(&made->effects);
-    err = boot_open(config, left, &store, &made->replica);
+    err = boot_open(config, restart_state, &store, &made->replica);
     if (err == 0) {
         made->disk = disk_start(made->base, store, on_disk_done, made);
         made->history =
             history_thread_start(made->base, config, store, loop_input, made);
-        disk_warn_above(made->disk, config->sync_warning_ms);
+        disk_set_slow_threshold(made->disk, config->sync_warning_ms);
         if (config->follows_sources) {
             made->migrate = migrate_open(made->base, config, made);
         } else {
             made->members_file = members_open(made->replica, config);
             err = net_peer_open(made->base, config, made, &made->peers);
-            members_follow(made->replica, config, made->base, made,
+            members_refresh(made->replica, config, made->base, made,
                            &made->peers);
         }
     }
@@ -290,7 +290,7 @@ int loop_create(struct config *config, struct restart_state *left,
     }
     CHECK(event_assign(&made->tick, made->base, -1, EV_PERSIST, on_tick,
                        made) == 0);
-    due_init(&made->due, made->base);
+    deferred_timer_init(&made->deferred_timer, made->base);
     *loop = made;
     return 0;
 }
@@ -305,41 +305,41 @@ static bool has_work(const struct loop *loop)
 
 /* Makes the replica resign during a shutdown, once the HTTP API's sessions are
  * closed or their time limit has passed. */
-static void hand_over(struct loop *loop)
+static void start_handover(struct loop *loop)
 {
     struct replica_input input = {.type = REPLICA_RESIGN};
     int64_t now_ms = clock_monotonic_ms();
 
     if (web_has_sessions(loop->web) &&
-        now_ms - loop->end.ending_since_ms <= CLOSE_SESSIONS_MS_MAX) {
+        now_ms - loop->shutdown.started_ms <= CLOSE_SESSIONS_MS_MAX) {
         return;
     }
     if (loop->peers == NULL) {
-        loop->end.stopping = true; /* there is no server to hand over to */
+        loop->shutdown.stopping = true; /* there is no server to hand over to */
         return;
     }
     loop_input(loop, &input);
-    loop->end.handing_over_since_ms = now_ms;
+    loop->shutdown.handing_over_since_ms = now_ms;
 }
 
 /* Stops the loop once the handover is complete or has timed out. A leader
  * resigns when its learners have its entire log, and the RESIGN message must
  * reach them before the process exits. Other servers can stop immediately. */
-static void end_when_handed_over(struct loop *loop)
+static void stop_if_handed_over(struct loop *loop)
 {
     struct inspect_server server;
-    int64_t took_ms = clock_monotonic_ms() - loop->end.handing_over_since_ms;
+    int64_t took_ms = clock_monotonic_ms() - loop->shutdown.handing_over_since_ms;
 
     inspect_server(loop->replica, &server);
     if (took_ms > HAND_OVER_MS_MAX ||
         (server.role != ZAB_LEADING && !net_peer_is_closing(loop->peers))) {
-        loop->end.stopping = true;
+        loop->shutdown.stopping = true;
     }
 }
 
 /* Runs one wake-up of the event loop: passes all pending inputs to the replica,
  * and then runs all resulting effects. */
-static void wake_up(struct loop *loop)
+static void run_one_wakeup(struct loop *loop)
 {
     bool busy = has_work(loop);
 
@@ -352,42 +352,42 @@ static void wake_up(struct loop *loop)
         loop->steps.what = "clients_waiting";
         net_client_work(loop->clients);
         web_work(loop->web);
-        section_end(loop);
+        end_timed_section(loop);
     }
-    busy = busy || !asleep_begin(loop->disk, loop->replica, loop->peers);
+    busy = busy || !early_ack_prepare_sleep(loop->disk, loop->replica, loop->peers);
     CHECK(event_base_loop(loop->base,
                           EVLOOP_ONCE | (busy ? EVLOOP_NONBLOCK : 0)) >= 0);
-    disk_take(loop->disk);
-    if (due_take(&loop->due) || replica_has_work(loop->replica)) {
+    disk_collect_results(loop->disk);
+    if (deferred_timer_consume(&loop->deferred_timer) || replica_has_work(loop->replica)) {
         struct replica_input input = {.type = REPLICA_CONTINUE};
 
         loop_input(loop, &input);
     }
     if (loop->wakeup.fresh) {
-        section_end(loop);
+        end_timed_section(loop);
     }
     loop_run_effects(loop);
-    due_set(&loop->due, replica_due_ms(loop->replica), loop->now_ms);
-    if (loop->end.handing_over_since_ms != 0) {
-        end_when_handed_over(loop);
-    } else if (loop->end.ending_since_ms != 0) {
-        hand_over(loop);
+    deferred_timer_set(&loop->deferred_timer, replica_due_ms(loop->replica), loop->now_ms);
+    if (loop->shutdown.handing_over_since_ms != 0) {
+        stop_if_handed_over(loop);
+    } else if (loop->shutdown.started_ms != 0) {
+        start_handover(loop);
     }
 }
 
 /* Returns the watchdog's timeout. It equals syncLimit, after which the other
  * servers have dropped this one. A minimum applies because tests set syncLimit
  * so low that a busy machine would exceed it. */
-static int64_t stall_ms_max(const struct config *config)
+static int64_t watchdog_timeout_ms(const struct config *config)
 {
     int64_t max_ms = (int64_t)config->sync_limit * config->tick_ms;
 
-    return max_ms > STALL_MS_LEAST ? max_ms : STALL_MS_LEAST;
+    return max_ms > STALL_MS_MIN ? max_ms : STALL_MS_MIN;
 }
 
 /* Writes the new cluster id to disk. This must be the last disk operation,
  * because a later one could restore the old id. */
-static void join_cluster(struct loop *loop)
+static void write_new_cluster_id(struct loop *loop)
 {
     struct store_op op = {.type = STORE_EPOCHS, .owner = STORE_FOR_REPLICA};
     struct inspect_server server;
@@ -408,8 +408,8 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
     loop->ready = ready;
     loop->ready_arg = arg;
     CHECK(event_add(&loop->tick, &every) == 0);
-    loop->sleep.tick_due_ms = clock_monotonic_ms() + TICK_MS;
-    loop->sleep.suspended_ms = clock_boot_ms() - clock_monotonic_ms();
+    loop->suspend.tick_due_ms = clock_monotonic_ms() + TICK_MS;
+    loop->suspend.suspended_ms = clock_boot_ms() - clock_monotonic_ms();
     net_peer_serve(loop->peers);
     /* Accept clients now, because forming a quorum may take a long time. */
     if (loop->peers != NULL) {
@@ -418,21 +418,21 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
     loop_input(loop, &first); /* start without waiting for the first tick */
     loop_run_effects(loop);
     loop->web = web_start(loop->base, loop->config, loop, loop->clients);
-    loop->watchdog = watchdog_start(loop->disk, stall_ms_max(loop->config),
+    loop->watchdog = watchdog_start(loop->disk, watchdog_timeout_ms(loop->config),
                                     loop->config->ensemble);
     for (size_t i = 0; i < net_client_threads(loop->clients); i++) {
-        watchdog_watch(loop->watchdog, net_client_pulse(loop->clients, i));
+        watchdog_add_client_thread(loop->watchdog, net_client_pulse(loop->clients, i));
     }
-    while (!loop->end.stopping && loop->failure == 0) {
-        wake_up(loop);
-        watchdog_loop_moved(loop->watchdog);
+    while (!loop->shutdown.stopping && loop->failure == 0) {
+        run_one_wakeup(loop);
+        watchdog_note_loop_progress(loop->watchdog);
     }
-    while (loop_restarts(loop) && replica_has_work(loop->replica)) {
-        wake_up(loop); /* complete the tree that the next loop reuses */
+    while (loop_should_restart(loop) && replica_has_work(loop->replica)) {
+        run_one_wakeup(loop); /* complete the tree that the next loop reuses */
     }
     watchdog_stop(loop->watchdog);
-    if (loop_restarts(loop)) {
-        join_cluster(loop);
+    if (loop_should_restart(loop)) {
+        write_new_cluster_id(loop);
     }
     web_stop(loop->web);
     (void)event_del(&loop->tick);
@@ -453,15 +453,15 @@ void loop_prefetch(const struct loop *loop,
     replica_prefetch(loop->replica, frames, count);
 }
 
-static bool is_in_doubt(struct loop *loop)
+static bool recently_resumed(struct loop *loop)
 {
     if (!loop->wakeup.fresh) {
         read_clocks(loop);
     }
-    return loop->now_ms < loop->sleep.doubt_until_ms;
+    return loop->now_ms < loop->suspend.grace_until_ms;
 }
 
-bool loop_peers_full(struct loop *loop)
+bool loop_peer_budget_exhausted(struct loop *loop)
 {
     return loop->wakeup.full || arena_used(loop->effects.bytes) >= OUTPUT_MAX;
 }
@@ -471,17 +471,17 @@ bool loop_is_backlogged(const struct loop *loop)
     return replica_is_backlogged(loop->replica);
 }
 
-bool loop_full(struct loop *loop)
+bool loop_budget_exhausted(struct loop *loop)
 {
-    return loop_peers_full(loop) || loop->wakeup.frames >= FRAMES_MAX ||
-           is_in_doubt(loop);
+    return loop_peer_budget_exhausted(loop) || loop->wakeup.frames >= FRAMES_MAX ||
+           recently_resumed(loop);
 }
 
-bool loop_half_full(struct loop *loop)
+bool loop_budget_half_used(struct loop *loop)
 {
     return loop->wakeup.half_full || loop->wakeup.frames >= FRAMES_MAX / 2 ||
            arena_used(loop->effects.bytes) >= OUTPUT_MAX / 2 ||
-           is_in_doubt(loop);
+           recently_resumed(loop);
 }
 
 void loop_reload(struct loop *loop)
@@ -494,16 +494,16 @@ void loop_reload(struct loop *loop)
     service_status_reloaded(&loop->service_status);
 }
 
-void loop_end(struct loop *loop)
+void loop_request_stop(struct loop *loop)
 {
     notify("STOPPING=1\nSTATUS=stopping");
-    if (loop->end.ending_since_ms != 0) {
-        loop->end.stopping = true; /* a second request stops immediately */
+    if (loop->shutdown.started_ms != 0) {
+        loop->shutdown.stopping = true; /* a second request stops immediately */
         return;
     }
-    loop->end.ending_since_ms = clock_monotonic_ms();
+    loop->shutdown.started_ms = clock_monotonic_ms();
     web_close_sessions(loop->web);
-    hand_over(loop);
+    start_handover(loop);
 }
 
 void loop_adopt_client(struct loop *loop, int fd,
@@ -519,7 +519,7 @@ void loop_adopt_client(struct loop *loop, int fd,
  * ready callback the first time. The listener stays open when the leader is
  * lost, because four-letter commands must still work. The replica then holds or
  * refuses handshakes. */
-static void serve(struct loop *loop, bool on)
+static void set_serving(struct loop *loop, bool on)
 {
     if (loop->migrate != NULL) {
         return; /* ZooKeeper still serves the clients */
@@ -530,7 +530,7 @@ static void serve(struct loop *loop, bool on)
     if (on && loop->ready != NULL) {
         portable_trim_heap(); /* release the memory used to load the tree */
         loop->ready(loop->ready_arg, net_client_port(loop->clients),
-                    web_page(loop->web));
+                    web_console_url(loop->web));
         loop->ready = NULL;
     }
 }
@@ -577,7 +577,7 @@ static void run_effect(struct loop *loop, struct replica_effect *e)
             run_link_effect(loop, e);
             break;
         case REPLICA_MEMBERS:
-            members_follow(loop->replica, loop->config, loop->base, loop,
+            members_refresh(loop->replica, loop->config, loop->base, loop,
                            &loop->peers);
             members_file_write(loop->members_file, loop->replica, loop->config);
             break;
@@ -588,19 +588,19 @@ static void run_effect(struct loop *loop, struct replica_effect *e)
             e->store.payload = NULL; /* loop->ops now owns the payload */
             break;
         case REPLICA_SERVING:
-            serve(loop, e->serving);
+            set_serving(loop, e->serving);
             break;
         case REPLICA_LOG:
-            event_log_effect(e);
+            event_log_write_effect(e);
             break;
         case REPLICA_AUDIT:
-            audit_put(e->frame);
+            audit_write_record(e->frame);
             break;
         case REPLICA_AUTHENTICATE:
-            sasl_take(loop->sasl, e->conn_id, e->token);
+            sasl_submit_token(loop->sasl, e->conn_id, e->token);
             break;
-        case REPLICA_ASK_HISTORY:
-            history_thread_ask(loop->history, e->question);
+        case REPLICA_QUERY_HISTORY:
+            history_thread_submit(loop->history, e->question);
             break;
     }
 }
@@ -615,7 +615,7 @@ void loop_run_effects(struct loop *loop)
         (loop->effects.count == 0 && !net_client_has_work(loop->clients))) {
         return;
     }
-    steps_begin(&loop->steps, "carry_out", clock_monotonic_us());
+    slow_steps_begin_section(&loop->steps, "carry_out", clock_monotonic_us());
     loop->ops_count = 0;
     for (size_t i = 0; i < loop->effects.count; i++) {
         run_effect(loop, &loop->effects.items[i]);
@@ -624,10 +624,10 @@ void loop_run_effects(struct loop *loop)
     net_peer_flush(loop->peers);
     net_client_flush(loop->clients, &loop->effects.bytes);
     replica_effects_clear(&loop->effects);
-    section_end(loop);
+    end_timed_section(loop);
 }
 
-struct arena *loop_bytes(struct loop *loop)
+struct arena *loop_output_arena(struct loop *loop)
 {
     return loop->effects.bytes;
 }
@@ -637,30 +637,30 @@ bool loop_cluster_id(const struct loop *loop, uint8_t *id)
     return inspect_cluster_id(loop->replica, id);
 }
 
-uint32_t loop_version_least(const struct loop *loop)
+uint32_t loop_min_peer_version(const struct loop *loop)
 {
-    return replica_version_least(loop->replica);
+    return replica_min_peer_version(loop->replica);
 }
 
-struct slice loop_operator(const struct loop *loop)
+struct slice loop_operator_digest(const struct loop *loop)
 {
     return inspect_operator(loop->replica);
 }
 
-void loop_replaced(struct loop *loop)
+void loop_stop_as_replaced(struct loop *loop)
 {
-    disk_damaged(loop->disk);
+    disk_mark_corrupt(loop->disk);
     loop_fail(loop, ERR_INVALID);
 }
 
-size_t loop_clients_held(const struct loop *loop)
+size_t loop_total_client_memory(const struct loop *loop)
 {
-    return inspect_held(loop->replica);
+    return inspect_client_memory(loop->replica);
 }
 
-size_t loop_client_held(const struct loop *loop, uint64_t conn_id)
+size_t loop_client_memory(const struct loop *loop, uint64_t conn_id)
 {
-    return inspect_conn_held(loop->replica, conn_id);
+    return inspect_conn_memory(loop->replica, conn_id);
 }
 
 void loop_close_client(struct loop *loop, uint64_t conn_id, const char *why)

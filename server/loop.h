@@ -19,10 +19,10 @@ struct sockaddr_storage;
  * The loop keeps the members in config up to date until loop_destroy(). It
  * takes the restart state of the previous loop, if any, and may store its own
  * state there when it is destroyed. */
-int loop_create(struct config *config, struct restart_state *left,
+int loop_create(struct config *config, struct restart_state *restart_state,
                 struct loop **loop);
 void loop_destroy(struct loop *loop); /* accepts NULL */
-/* loop_run() runs the loop until loop_end() stops it. It returns 0 after a
+/* loop_run() runs the loop until loop_request_stop() stops it. It returns 0 after a
  * clean stop, or an ERR_* value after a logged failure. It calls ready once,
  * when the first client can be served. page is the URL of the web console, or
  * "" if there is none. */
@@ -30,7 +30,7 @@ typedef void loop_ready_fn(void *arg, uint16_t port, const char *page);
 int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg);
 /* Returns true if the caller must create a new loop after loop_run(), because
  * the server has migrated from ZooKeeper and now joins its own ensemble. */
-bool loop_restarts(const struct loop *loop);
+bool loop_should_restart(const struct loop *loop);
 /* Serves a connected socket as a client whose address is `from`, and takes
  * ownership of fd. certificate is the client's X.509 identity, or NULL. */
 void loop_adopt_client(struct loop *loop, int fd,
@@ -40,6 +40,6 @@ void loop_adopt_client(struct loop *loop, int fd,
 void loop_reload(struct loop *loop);
 /* Starts a graceful shutdown, in which a leader first hands over leadership. A
  * second call stops the loop without waiting. SIGTERM calls this function. */
-void loop_end(struct loop *loop);
+void loop_request_stop(struct loop *loop);
 
 #endif

@@ -26,15 +26,15 @@ void loop_fail(struct loop *loop, int err);
 void loop_close_client(struct loop *loop, uint64_t conn_id, const char *why);
 /* Returns the arena for data that is sent to clients. Allocations remain valid
  * until the effects of the current wake-up have run. */
-struct arena *loop_bytes(struct loop *loop);
+struct arena *loop_output_arena(struct loop *loop);
 
 /* Returns true if the current wake-up has reached its limit on input, output or
  * time. The caller should continue in the next wake-up, so that timers and
  * other sockets are not starved. */
-bool loop_full(struct loop *loop);
-bool loop_half_full(struct loop *loop);
-/* Works like loop_full(), but for frames from other servers. */
-bool loop_peers_full(struct loop *loop);
+bool loop_budget_exhausted(struct loop *loop);
+bool loop_budget_half_used(struct loop *loop);
+/* Works like loop_budget_exhausted(), but for frames from other servers. */
+bool loop_peer_budget_exhausted(struct loop *loop);
 /* Returns true if the backlog of unapplied transactions is so large that the
  * server must stop reading from the leader. */
 bool loop_is_backlogged(const struct loop *loop);
@@ -45,22 +45,22 @@ bool loop_cluster_id(const struct loop *loop, uint8_t *id);
 
 /* Returns the lowest version of the peer protocol whose servers can read this
  * server's data. */
-uint32_t loop_version_least(const struct loop *loop);
+uint32_t loop_min_peer_version(const struct loop *loop);
 
 /* Returns the digest of this server's operator credentials, for the handshake
  * between servers. The slice's ptr is NULL if there are no credentials. */
-struct slice loop_operator(const struct loop *loop);
+struct slice loop_operator_digest(const struct loop *loop);
 
 /* Stops serving because the surviving servers have formed a new ensemble that
  * replaces this server's ensemble. The data is quarantined at the next
  * start. */
-void loop_replaced(struct loop *loop);
+void loop_stop_as_replaced(struct loop *loop);
 
-/* The size of the error buffer of loop_migrate_order(). */
+/* The size of the error buffer of loop_run_migrate_command(). */
 #define LOOP_WHY_SIZE 256
 /* Runs a command sent by 'corral migrate'. On failure, returns an ERR_* value
  * and writes the reason to why. */
-int loop_migrate_order(struct loop *loop, struct slice order,
+int loop_run_migrate_command(struct loop *loop, struct slice order,
                        char why[LOOP_WHY_SIZE]);
 /* Assigns this server's data to the cluster with the given id and restarts the
  * loop. The server then either joins its own ensemble or follows ZooKeeper. */
@@ -69,7 +69,7 @@ void loop_join_cluster(struct loop *loop, const uint8_t *id);
 /* These functions return the number of bytes that the replica holds for all
  * clients and for one client, respectively. Disconnecting the clients frees
  * this memory. */
-size_t loop_clients_held(const struct loop *loop);
-size_t loop_client_held(const struct loop *loop, uint64_t conn_id);
+size_t loop_total_client_memory(const struct loop *loop);
+size_t loop_client_memory(const struct loop *loop, uint64_t conn_id);
 
 #endif

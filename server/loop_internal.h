@@ -24,25 +24,25 @@ struct wakeup {
 };
 
 /* State for detecting that the process or the machine was suspended. */
-struct sleep {
+struct suspend_state {
     int64_t tick_due_ms;
     int64_t suspended_ms; /* total time the machine has been suspended */
-    /* clients are not read until this time; see DOUBT_MS */
-    int64_t doubt_until_ms;
+    /* clients are not read until this time; see RESUME_GRACE_MS */
+    int64_t grace_until_ms;
 };
 
 /* The progress of a shutdown. Each time is monotonic, and is 0 until its phase
  * begins. */
-struct end {
-    int64_t ending_since_ms, handing_over_since_ms;
+struct shutdown_state {
+    int64_t started_ms, handing_over_since_ms;
     bool stopping;
 };
 
 struct loop {
-    struct config *config; /* modified only by members_follow() */
+    struct config *config; /* modified only by members_refresh() */
     struct event_base *base;
     struct event tick;
-    struct due due;
+    struct deferred_timer deferred_timer;
     struct oracle oracle;
     struct replica *replica;
     struct disk *disk;
@@ -61,14 +61,14 @@ struct loop {
 
     struct wakeup wakeup;
     int64_t now_ms, wall_ms; /* the most recent clock readings */
-    struct steps steps;
-    struct sleep sleep;
+    struct step_timer steps;
+    struct suspend_state suspend;
     struct waiting waiting;
     struct service_status service_status;
     struct watchdog *watchdog; /* exists only during loop_run() */
-    struct end end;
+    struct shutdown_state shutdown;
     bool joins; /* the data gets cluster_id as its new id when the loop stops */
-    struct restart_state *left;
+    struct restart_state *restart_state;
     uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];
     int failure;          /* 0, or an ERR_* value that has been logged */
     loop_ready_fn *ready; /* set to NULL once it has been called */

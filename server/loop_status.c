@@ -32,11 +32,11 @@ void loop_view(struct loop *loop, struct loop_view *view)
         .disk_slow = disk_slow_batches(loop->disk),
         .disk_sync_ms = disk_sync_ms(loop->disk),
         .slow_steps = loop->steps.slow,
-        .audit_lost = audit_lost(),
+        .audit_lost = audit_lost_count(),
         .uses_tls = days != INT_MAX,
         .certificate_days = days,
     };
-    waiting_view(&loop->waiting, loop->peers, loop->now_ms, view);
+    waiting_fill_view(&loop->waiting, loop->peers, loop->now_ms, view);
     net_client_memory(loop->clients, &view->client_memory);
     history_thread_status(loop->history, &view->history);
     store_stats(disk_store(loop->disk), &view->store);
@@ -56,7 +56,7 @@ bool loop_peer_info(const struct loop *loop, size_t member_index,
 
 bool loop_migrate_view(const struct loop *loop, struct migrate_view *view)
 {
-    return migrate_look(loop->migrate, view);
+    return migrate_get_status(loop->migrate, view);
 }
 
 bool loop_has_migrated(const struct loop *loop)
@@ -68,7 +68,7 @@ bool loop_has_migrated(const struct loop *loop)
     return cluster_has_joined(id);
 }
 
-uint32_t loop_move_attempt(const struct loop *loop)
+uint32_t loop_migration_attempt(const struct loop *loop)
 {
     uint8_t id[PEER_CLUSTER_ID_SIZE];
 
@@ -76,7 +76,7 @@ uint32_t loop_move_attempt(const struct loop *loop)
     return cluster_attempt(id);
 }
 
-int loop_migrate_order(struct loop *loop, struct slice order,
+int loop_run_migrate_command(struct loop *loop, struct slice order,
                        char why[LOOP_WHY_SIZE])
 {
     return migrate_order(loop, loop->migrate, order, why);
@@ -86,10 +86,10 @@ void loop_join_cluster(struct loop *loop, const uint8_t *id)
 {
     memcpy(loop->cluster_id, id, sizeof(loop->cluster_id));
     loop->joins = true;
-    loop->end.stopping = true;
+    loop->shutdown.stopping = true;
 }
 
-struct admin_state *loop_admin(struct loop *loop)
+struct admin_state *loop_admin_state(struct loop *loop)
 {
     return &loop->admin;
 }

@@ -103,7 +103,7 @@ struct options {
 /* Opens /dev/null as standard input, output or error if any of them is closed.
  * Otherwise a data file could get one of those descriptors and be overwritten
  * with log messages. */
-static void take_descriptors(void)
+static void reserve_standard_fds(void)
 {
     int fd = open("/dev/null", O_RDWR);
 
@@ -135,7 +135,7 @@ static void tune_malloc(void)
     portable_tune_heap(2, 1024 * 1024, 8 * 1024 * 1024);
 }
 
-static int level_of(const char *name)
+static int parse_log_level(const char *name)
 {
     static const char *const names[] = {[LOG_ERROR] = "error",
                                         [LOG_WARN] = "warn",
@@ -159,26 +159,26 @@ static int usage_error(const char *what, const char *value)
 
 /* Checks a path argument for obvious typos. Prints an error and returns false
  * if it finds one. */
-static bool may_be_path(const char *path)
+static bool check_path_argument(const char *path)
 {
-    const char *slip = config_path_typo(path);
+    const char *typo = config_path_typo(path);
 
-    if (slip != NULL) {
-        (void)usage_error(slip, path);
+    if (typo != NULL) {
+        (void)usage_error(typo, path);
     }
-    return slip == NULL;
+    return typo == NULL;
 }
 
 /* Stores one command-line option in options. Returns -1 to continue, or the
  * status with which the process must exit. */
-static int take_option(int option, struct options *options)
+static int handle_option(int option, struct options *options)
 {
     int64_t port;
 
     switch (option) {
         case 'd':
             options->data_dir = optarg;
-            return may_be_path(optarg) ? -1 : EXIT_USAGE;
+            return check_path_argument(optarg) ? -1 : EXIT_USAGE;
         case 'p':
             if (!parse_int(slice_from_text(optarg), PARSE_SPACE | PARSE_PLUS, 0,
                            UINT16_MAX, &port)) {
@@ -187,13 +187,13 @@ static int take_option(int option, struct options *options)
             options->port = (int)port;
             return -1;
         case 'l':
-            options->log_level = level_of(optarg);
+            options->log_level = parse_log_level(optarg);
             return options->log_level >= 0
                        ? -1
                        : usage_error("not a log level", optarg);
         case 'f':
             options->log_file = optarg;
-            return may_be_path(optarg) ? -1 : EXIT_USAGE;
+            return check_path_argument(optarg) ? -1 : EXIT_USAGE;
         case 'E':
             options->ephemeral = true;
             return -1;
@@ -207,7 +207,7 @@ static int take_option(int option, struct options *options)
             options->set_aside = true;
             return -1;
         case 'y':
-            options->recovery.sure = true;
+            options->recovery.assume_yes = true;
             return -1;
         case 'K':
             options->recovery.keep_sessions = true;
@@ -253,9 +253,9 @@ static int take_option(int option, struct options *options)
 
 /* Returns the name of an option on the command line that requires
  * --new-ensemble, or NULL if there is no such option. */
-static const char *recovery_option(const struct new_ensemble_options *options)
+static const char *find_recovery_option(const struct new_ensemble_options *options)
 {
-    return options->sure            ? "--yes"
+    return options->assume_yes            ? "--yes"
            : options->keep_sessions ? "--keep-sessions"
            : options->min_zxid != 0 ? "--min-zxid"
                                     : NULL;
@@ -263,7 +263,7 @@ static const char *recovery_option(const struct new_ensemble_options *options)
 
 /* Parses and validates the command line. Returns -1 to continue, or the status
  * with which the process must exit. */
-static int parse(int argc, char **argv, struct options *options)
+static int parse_command_line(int argc, char **argv, struct options *options)
 {
     static const struct option names[] = {
         {"data-dir", required_argument, NULL, 'd'},
@@ -291,7 +291,7 @@ static int parse(int argc, char **argv, struct options *options)
 
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread yet */
     while ((option = getopt_long(argc, argv, "d:p:l:hV", names, NULL)) != -1) {
-        int status = take_option(option, options);
+        int status = handle_option(option, options);
 
         if (status >= 0) {
             return status;
@@ -320,9 +320,9 @@ static int parse(int argc, char **argv, struct options *options)
         return usage_error("not with --ephemeral, whose data are in memory",
                            "--data-dir");
     }
-    if (!options->new_ensemble && recovery_option(&options->recovery) != NULL) {
+    if (!options->new_ensemble && find_recovery_option(&options->recovery) != NULL) {
         return usage_error("only with --new-ensemble",
-                           recovery_option(&options->recovery));
+                           find_recovery_option(&options->recovery));
     }
     options->file = argv[optind];
     if (options->ephemeral && options->file != NULL) {
@@ -343,7 +343,7 @@ static void replace_text(char **text, const char *with)
 
 /* Applies the command-line options, which take precedence over the
  * configuration file. */
-static void overrule(struct config *config, const struct options *options)
+static void apply_option_overrides(struct config *config, const struct options *options)
 {
     if (options->data_dir != NULL) {
         bool same = config->log_dir == NULL || config->data_dir == NULL ||
@@ -369,7 +369,7 @@ static void overrule(struct config *config, const struct options *options)
 
 /* Returns true if the required hash algorithms are available, and prints an
  * error otherwise. */
-static bool has_digests(void)
+static bool check_hash_algorithms(void)
 {
     struct buf why = {0};
     int err = tls_digests_check(&why);
@@ -385,18 +385,18 @@ static bool has_digests(void)
 /* ---- logging ---- */
 
 /* Buffers a log line until the log's destination is known. */
-static void hold_line(void *arg, struct slice line)
+static void buffer_log_line(void *arg, struct slice line)
 {
     buf_append(arg, line);
 }
 
-static void print_held(void *arg)
+static void print_buffered_log(void *arg)
 {
     struct buf *held = arg;
     struct buf marked = {0};
     const struct buf *lines = held;
 
-    if (journal_reads(STDERR_FILENO)) {
+    if (journal_is_connected(STDERR_FILENO)) {
         journal_append(buf_bytes(held), &marked);
         lines = &marked;
     }
@@ -407,7 +407,7 @@ static void print_held(void *arg)
 
 /* Starts the log writer, logs the version, and then writes the buffered lines.
  * Returns -1 if the log file cannot be opened. */
-static int begin_log(const struct config *config, struct buf *held)
+static int start_logging(const struct config *config, struct buf *held)
 {
     struct log_line line;
 
@@ -430,7 +430,7 @@ static int begin_log(const struct config *config, struct buf *held)
     return 0;
 }
 
-static int begin_audit(const struct config *config)
+static int start_audit_log(const struct config *config)
 {
     if (config->audit_enable && audit_start(config->audit_file) != 0) {
         int err = errno;
@@ -457,7 +457,7 @@ struct service {
 
 /* Appends an example command for first-time users. The command runs the corral
  * program in the same directory as corrald. */
-static void put_next_command(const struct service *service, uint16_t port,
+static void append_example_command(const struct service *service, uint16_t port,
                              struct buf *text)
 {
     const char *slash = strrchr(service->program, '/');
@@ -473,7 +473,7 @@ static void put_next_command(const struct service *service, uint16_t port,
 
 /* Writes the ready message to standard output and frees it. Avoids stdio,
  * because exit() would wait for the stdio lock if the write blocked. */
-static void *print_ready(void *arg)
+static void *write_ready_message(void *arg)
 {
     (void)!write(STDOUT_FILENO, arg, strlen(arg)); /* stdout may be closed */
     mem_free(arg);
@@ -482,7 +482,7 @@ static void *print_ready(void *arg)
 
 /* Announces the client address and the web console's URL once the server is
  * ready. */
-static void say_ready(void *arg, uint16_t port, const char *page)
+static void announce_ready(void *arg, uint16_t port, const char *page)
 {
     struct service *service = arg;
     const struct config *config = &service->config;
@@ -496,7 +496,7 @@ static void say_ready(void *arg, uint16_t port, const char *page)
 
     log_event(LOG_INFO, "serving", "port=%u", port);
     if (service->ephemeral.dir != NULL) {
-        ephemeral_follow_starter(&service->ephemeral);
+        ephemeral_exit_with_parent(&service->ephemeral);
     } else {
         buf_append_text(&text, "corrald: serving on ");
     }
@@ -505,20 +505,20 @@ static void say_ready(void *arg, uint16_t port, const char *page)
         buf_printf(&text, "corrald: web page at %s\n", page);
     }
     if (config->file == NULL && isatty(STDOUT_FILENO) == 1) {
-        put_next_command(service, port, &text);
+        append_example_command(service, port, &text);
     }
-    if (journal_reads(STDOUT_FILENO)) {
+    if (journal_is_connected(STDOUT_FILENO)) {
         journal_append(buf_bytes(&text), &marked);
     }
     line = text_copy(buf_bytes(marked.len > 0 ? &marked : &text));
     buf_finish(&marked);
     buf_finish(&text);
     if (poll(&out, 1, 0) == 1) {
-        (void)print_ready(line);
+        (void)write_ready_message(line);
     } else { /* nobody may be reading the pipe, and the loop must not block */
         pthread_t thread;
 
-        thread_start(&thread, print_ready, line);
+        thread_start(&thread, write_ready_message, line);
         CHECK(pthread_detach(thread) == 0);
     }
     if (service->terminal >= 0) {
@@ -530,23 +530,23 @@ static void say_ready(void *arg, uint16_t port, const char *page)
 
 /* Runs the event loop, recreating it after a migration, and returns the exit
  * status. */
-static int serve(struct service *service)
+static int run_server(struct service *service)
 {
-    struct restart_state left = {0};
+    struct restart_state restart_state = {0};
     struct loop *loop;
-    int err = begin_audit(&service->config);
+    int err = start_audit_log(&service->config);
     bool again = err == 0;
 
     archive_start(&service->config);
     while (again) {
-        err = loop_create(&service->config, &left, &loop);
-        audit_server("serverStart", err == 0 ? "success" : "failure");
+        err = loop_create(&service->config, &restart_state, &loop);
+        audit_write_server_event("serverStart", err == 0 ? "success" : "failure");
         again = err == 0;
         if (err == 0) {
-            err = loop_run(loop, say_ready, service);
-            again = loop_restarts(loop);
+            err = loop_run(loop, announce_ready, service);
+            again = loop_should_restart(loop);
             loop_destroy(loop);
-            audit_server("serverStop", "invoked");
+            audit_write_server_event("serverStop", "invoked");
         }
     }
     archive_stop();
@@ -564,14 +564,14 @@ static int serve(struct service *service)
 
 /* Prints the result of --check-config. Also warns if the directories contain
  * ZooKeeper data, which would prevent a start even with a valid file. */
-static void print_checked(const struct config *config)
+static void print_config_check(const struct config *config)
 {
-    struct buf text = {0}, zookeepers = {0};
+    struct buf text = {0}, zookeeper_message = {0};
 
-    if (zookeeper_data_find(config->data_dir, config->log_dir, &zookeepers)) {
-        log_one(LOG_WARN, "config", "text", buf_text(&zookeepers));
+    if (zookeeper_data_find(config->data_dir, config->log_dir, &zookeeper_message)) {
+        log_single_field(LOG_WARN, "config", "text", buf_text(&zookeeper_message));
     }
-    buf_finish(&zookeepers);
+    buf_finish(&zookeeper_message);
     config_print(config, &text);
     (void)printf("# %s: ok\n%.*s", config->file, (int)text.len,
                  (const char *)text.data);
@@ -580,7 +580,7 @@ static void print_checked(const struct config *config)
 
 /* Reads the configuration file and applies the command-line options. Returns -1
  * to continue, or the status with which the process must exit. */
-static int configure(const struct options *options, struct config *config)
+static int load_config(const struct options *options, struct config *config)
 {
     const char *file =
         options->check_file != NULL ? options->check_file : options->file;
@@ -589,9 +589,9 @@ static int configure(const struct options *options, struct config *config)
     if (file != NULL && config_read(config, file, options->data_dir) != 0) {
         return EXIT_FAILURE;
     }
-    overrule(config, options);
+    apply_option_overrides(config, options);
     if (options->check_file != NULL) {
-        print_checked(config);
+        print_config_check(config);
         return EXIT_SUCCESS;
     }
     if (options->ephemeral) {
@@ -600,12 +600,12 @@ static int configure(const struct options *options, struct config *config)
     return -1;
 }
 
-static int begin_ephemeral(struct options *options, struct service *service)
+static int set_up_ephemeral_mode(struct options *options, struct service *service)
 {
     if (!options->ephemeral) {
         return 0;
     }
-    if (ephemeral_begin(&service->ephemeral) != 0) {
+    if (ephemeral_create_dir(&service->ephemeral) != 0) {
         return -1;
     }
     options->data_dir = service->ephemeral.dir;
@@ -616,7 +616,7 @@ static int begin_ephemeral(struct options *options, struct service *service)
 
 /* ---- offline commands ---- */
 
-static int export_data(const char *to, const struct import_place *from,
+static int export_data(const char *to, const struct import_location *from,
                        const struct config *config)
 {
     struct export_options how = {.from = *from, .to = to};
@@ -635,9 +635,9 @@ static int export_data(const char *to, const struct import_place *from,
     return status;
 }
 
-static int move_data(const struct options *options, const struct config *config)
+static int run_import_or_export(const struct options *options, const struct config *config)
 {
-    const struct import_place ours = {
+    const struct import_location ours = {
         .data_dir = config->data_dir,
         .log_dir = config->log_dir,
         .server_id = config->ensemble ? config->my_id : 0,
@@ -646,7 +646,7 @@ static int move_data(const struct options *options, const struct config *config)
         .from = options->import_from,
         .from_log = options->import_log,
         .to = ours,
-        .data_max = config_data_max(config),
+        .data_max = config_max_znode_size(config),
         .check = options->check,
     };
     int status;
@@ -662,7 +662,7 @@ static int move_data(const struct options *options, const struct config *config)
 
 /* Implements --import-first, which imports any ZooKeeper data in dataDir before
  * the first start. Returns false after printing the reason for a failure. */
-static bool import_first(const struct options *options,
+static bool import_before_first_start(const struct options *options,
                          const struct config *config)
 {
     struct options import = *options;
@@ -677,14 +677,14 @@ static bool import_first(const struct options *options,
         buf_finish(&newer);
         return false;
     }
-    if (!zookeeper_data_is_new(config->data_dir, config->log_dir)) {
+    if (!zookeeper_data_needs_import(config->data_dir, config->log_dir)) {
         return true;
     }
     import.import_from = config->data_dir;
     if (!zookeeper_data_is_used(config->data_dir, config->log_dir)) {
         import.import_log = "none";
     }
-    return move_data(&import, config) == EXIT_SUCCESS && fflush(stdout) == 0;
+    return run_import_or_export(&import, config) == EXIT_SUCCESS && fflush(stdout) == 0;
 }
 
 int main(int argc, char **argv)
@@ -692,19 +692,19 @@ int main(int argc, char **argv)
     struct options options = {.port = -1, .log_level = -1};
     struct service service = {.program = argv[0], .terminal = -1};
     struct buf held = {0};
-    int status = parse(argc, argv, &options);
+    int status = parse_command_line(argc, argv, &options);
 
     if (status >= 0) {
         return status;
     }
-    take_descriptors();
+    reserve_standard_fds();
     signals_prepare();
     raise_fd_limit();
     tune_malloc();
-    log_set_sink(hold_line, &held);
-    log_set_flush(print_held);
-    status = has_digests() && begin_ephemeral(&options, &service) == 0
-                 ? configure(&options, &service.config)
+    log_set_sink(buffer_log_line, &held);
+    log_set_flush(print_buffered_log);
+    status = check_hash_algorithms() && set_up_ephemeral_mode(&options, &service) == 0
+                 ? load_config(&options, &service.config)
                  : EXIT_FAILURE;
     if (status < 0 && options.new_ensemble) {
         log_flush();
@@ -715,26 +715,26 @@ int main(int argc, char **argv)
         log_flush();
         log_set_level(LOG_WARN);
         status = options.downgrade ? downgrade_run(&service.config)
-                                   : own_data_set_aside(&service.config);
+                                   : own_data_quarantine(&service.config);
         log_flush();
     } else if (status < 0 &&
                (options.import_from != NULL || options.export_to != NULL)) {
-        status = move_data(&options, &service.config);
-    } else if (status < 0 && !import_first(&options, &service.config)) {
+        status = run_import_or_export(&options, &service.config);
+    } else if (status < 0 && !import_before_first_start(&options, &service.config)) {
         status = EXIT_FAILURE;
     } else if (status < 0) {
-        notify_find();
+        notify_init();
         ticket_set_up(service.config.sasl.keytab);
         log_set_level((enum log_level)service.config.log_level);
         if (service.config.log_file != NULL) {
             service.terminal = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3);
         }
-        status = begin_log(&service.config, &held) == 0 ? serve(&service)
+        status = start_logging(&service.config, &held) == 0 ? run_server(&service)
                                                         : EXIT_FAILURE;
     } else {
         log_flush();
     }
-    ephemeral_end(&service.ephemeral);
+    ephemeral_remove_dir(&service.ephemeral);
     config_finish(&service.config);
     buf_finish(&held);
     return status;

@@ -12,7 +12,7 @@
 #include "server/config/config.h"
 #include "server/peers/peers.h"
 
-struct table {
+struct member_addresses {
     struct inspect_member members[INSPECT_MEMBERS_MAX];
     /* The address of each member. host is NULL if the address is unknown. */
     struct server_line lines[INSPECT_MEMBERS_MAX];
@@ -23,7 +23,7 @@ struct table {
 
 /* Determines each member's address from the stored membership, falling back to
  * the configuration. */
-static void read_lines(struct table *table, const struct config *config)
+static void resolve_server_lines(struct member_addresses *table, const struct config *config)
 {
     for (size_t i = 0; i < table->count; i++) {
         const struct inspect_member *member = &table->members[i];
@@ -44,7 +44,7 @@ static void read_lines(struct table *table, const struct config *config)
 }
 
 /* Returns true if the server line matches a current member's id and address. */
-static bool is_in_force(const struct table *table,
+static bool matches_current_member(const struct member_addresses *table,
                         const struct server_line *line)
 {
     struct buf ours = {0}, theirs = {0};
@@ -66,7 +66,7 @@ static bool is_in_force(const struct table *table,
  * Such edits have no effect, because only a server without data uses those
  * lines. This server's own line is exempt, because other servers may need a
  * different address to reach it. */
-static void warn_of_edits(const struct table *table,
+static void warn_about_ignored_edits(const struct member_addresses *table,
                           const struct config *config)
 {
     struct buf names = {0};
@@ -75,7 +75,7 @@ static void warn_of_edits(const struct table *table,
     for (size_t i = 0; i < config->servers_count; i++) {
         const struct server_line *server = &config->servers[i];
 
-        if (server->id != config->my_id && !is_in_force(table, server)) {
+        if (server->id != config->my_id && !matches_current_member(table, server)) {
             buf_printf(&names, "%sserver.%" PRIu64, names.len > 0 ? ", " : "",
                        server_number(server->id));
         }
@@ -94,7 +94,7 @@ static void warn_of_edits(const struct table *table,
 /* Replaces the server lines in config with the current members, sorted by id
  * instead of by slot. This server keeps its own line after it is removed,
  * because the other servers must be able to reach it to add it again. */
-static void configure(const struct table *table, const struct replica *replica,
+static void update_config_members(const struct member_addresses *table, const struct replica *replica,
                       struct config *config)
 {
     struct server_line *lines = MEM_ARRAY(struct server_line, table->count + 1);
@@ -119,7 +119,7 @@ static void configure(const struct table *table, const struct replica *replica,
     config_members_set(config, lines, count, zxid);
 }
 
-static void link_up(const struct table *table, struct net_peer *peers)
+static void update_peer_links(const struct member_addresses *table, struct net_peer *peers)
 {
     struct net_peer_member members[INSPECT_MEMBERS_MAX];
 
@@ -133,25 +133,25 @@ static void link_up(const struct table *table, struct net_peer *peers)
             .named = member->named && table->lines[i].host != NULL,
         };
     }
-    net_peer_members(peers, members, table->count);
+    net_peer_set_members(peers, members, table->count);
 }
 
 /* Reads the replica's members and applies them to peers and config. `begins` is
  * true at startup, when config still holds the contents of its files. */
-static void read_table(const struct replica *replica, struct config *config,
+static void apply_membership(const struct replica *replica, struct config *config,
                        struct net_peer *peers, bool begins)
 {
     struct arena *arena = arena_create(4096);
-    struct table *table = MEM_NEW(struct table);
+    struct member_addresses *table = MEM_NEW(struct member_addresses);
 
     table->count = inspect_members(replica, arena, table->members);
-    read_lines(table, config);
-    link_up(table, peers);
+    resolve_server_lines(table, config);
+    update_peer_links(table, peers);
     if (table->changed && begins) {
-        warn_of_edits(table, config);
+        warn_about_ignored_edits(table, config);
     }
     if (table->changed) {
-        configure(table, replica, config);
+        update_config_members(table, replica, config);
     }
     for (size_t i = 0; i < table->count; i++) {
         server_line_finish(&table->lines[i]);
@@ -165,20 +165,20 @@ struct members_file *members_open(const struct replica *replica,
 {
     struct members_file *file = members_file_open(config);
 
-    read_table(replica, config, NULL, true);
+    apply_membership(replica, config, NULL, true);
     return file;
 }
 
-void members_follow(const struct replica *replica, struct config *config,
+void members_refresh(const struct replica *replica, struct config *config,
                     struct event_base *base, struct loop *loop,
                     struct net_peer **peers)
 {
     if (config->follows_sources) {
         return;
     }
-    read_table(replica, config, *peers, false);
-    if (*peers == NULL && config_has_others(config) &&
-        net_peer_grow(base, config, loop, peers) == 0) {
-        read_table(replica, config, *peers, false);
+    apply_membership(replica, config, *peers, false);
+    if (*peers == NULL && config_has_other_servers(config) &&
+        net_peer_open_at_runtime(base, config, loop, peers) == 0) {
+        apply_membership(replica, config, *peers, false);
     }
 }

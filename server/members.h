@@ -21,12 +21,12 @@ struct members_file *members_open(const struct replica *replica,
 /* Reads the membership again and updates config and the links. Opens *peers
  * when a standalone server gains its first peer. Does nothing during a
  * migration from ZooKeeper. */
-void members_follow(const struct replica *replica, struct config *config,
+void members_refresh(const struct replica *replica, struct config *config,
                     struct event_base *base, struct loop *loop,
                     struct net_peer **peers);
 
 /* Creates the writer of the dynamicConfigFile. config must still be as it was
- * read, so call this function before members_follow(). */
+ * read, so call this function before members_refresh(). */
 struct members_file *members_file_open(const struct config *config);
 /* Writes the latest membership, unless it has been written already. As in
  * ZooKeeper, the members go to a new file next to zoo.cfg, and zoo.cfg is

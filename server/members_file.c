@@ -24,10 +24,10 @@
 
 #define CONFIG_SIZE_MAX ((size_t)1024 * 1024)
 
-struct job {
+struct members_write_job {
     char *config_file;
     char *my_id_file;
-    char *kept_file; /* path of CONFIG_KEPT_MEMBERS in the data directory */
+    char *kept_file; /* path of CONFIG_MEMBERS_FILE in the data directory */
     struct server_line own;
     bool all;           /* this server's peer ports listened on all addresses */
     struct buf members; /* the contents of the dynamic file */
@@ -38,11 +38,11 @@ struct members_file {
     pthread_mutex_t mutex;
     pthread_t thread;
     bool started, busy;
-    struct job *next; /* the latest pending write, or NULL */
+    struct members_write_job *next; /* the latest pending write, or NULL */
     uint64_t zxid;    /* version of the last membership that was submitted */
 };
 
-static void job_free(struct job *job)
+static void job_free(struct members_write_job *job)
 {
     if (job != NULL) {
         mem_free(job->config_file);
@@ -55,7 +55,7 @@ static void job_free(struct job *job)
 }
 
 /* Writes all bytes to fd and syncs the file. Returns 0 or an errno value. */
-static int write_all(int fd, const struct buf *bytes)
+static int write_and_sync(int fd, const struct buf *bytes)
 {
     size_t done = 0;
 
@@ -72,7 +72,7 @@ static int write_all(int fd, const struct buf *bytes)
 
 /* Atomically replaces the file at path, copying the owner and mode from `like`.
  * Returns 0 or an errno value. */
-static int replace(const char *path, const struct buf *bytes,
+static int replace_file(const char *path, const struct buf *bytes,
                    const struct stat *like)
 {
     char *temporary = text_printf("%s.corral-tmp", path);
@@ -85,7 +85,7 @@ static int replace(const char *path, const struct buf *bytes,
     }
     err = fd < 0 || fchmod(fd, like->st_mode & 0777) != 0
               ? errno
-              : write_all(fd, bytes);
+              : write_and_sync(fd, bytes);
     if (fd >= 0) {
         (void)close(fd); /* the data has already been synced */
     }
@@ -102,22 +102,22 @@ static int replace(const char *path, const struct buf *bytes,
 static int read_file(const char *path, struct buf *bytes, struct stat *status)
 {
     if (stat(path, status) != 0 ||
-        text_file_bytes(path, CONFIG_SIZE_MAX, bytes) != 0) {
+        text_file_read_raw(path, CONFIG_SIZE_MAX, bytes) != 0) {
         return errno;
     }
     return bytes->len > CONFIG_SIZE_MAX ? EFBIG : 0;
 }
 
-static int create(const char *path, const struct buf *bytes,
+static int create_file_if_missing(const char *path, const struct buf *bytes,
                   const struct stat *like)
 {
-    return access(path, F_OK) == 0 ? 0 : replace(path, bytes, like);
+    return access(path, F_OK) == 0 ? 0 : replace_file(path, bytes, like);
 }
 
 /* Writes the dynamic file, a backup of zoo.cfg and myid, and only then the new
  * zoo.cfg, which depends on them. All files get the permissions of zoo.cfg,
  * because it may contain passwords. */
-static int write_files(const struct job *job, const char *config_file,
+static int write_config_files(const struct members_write_job *job, const char *config_file,
                        const char *dynamic)
 {
     struct buf before = {0}, text = {0}, after = {0}, my_id = {0};
@@ -131,18 +131,18 @@ static int write_files(const struct job *job, const char *config_file,
         err = EILSEQ;
     }
     if (err == 0) {
-        err = replace(dynamic, &job->members, &like);
+        err = replace_file(dynamic, &job->members, &like);
     }
     if (err == 0) {
-        err = create(backup, &before, &like);
+        err = create_file_if_missing(backup, &before, &like);
     }
     if (err == 0) { /* a formerly standalone server may have no myid */
-        err = create(job->my_id_file, &my_id, &like);
+        err = create_file_if_missing(job->my_id_file, &my_id, &like);
     }
     if (err == 0) {
         config_edit_members(buf_bytes(&text), dynamic, &job->own, job->all,
                             &after);
-        err = replace(config_file, &after, &like);
+        err = replace_file(config_file, &after, &like);
     }
     buf_wipe(&before);
     buf_wipe(&text);
@@ -152,12 +152,12 @@ static int write_files(const struct job *job, const char *config_file,
     return err;
 }
 
-/* Returns true if the file exists and write_beside_data() did not write it. */
-static bool is_foreign(const char *kept_file)
+/* Returns true if the file exists and write_members_to_data_dir() did not write it. */
+static bool is_foreign_file(const char *kept_file)
 {
     struct buf bytes = {0};
     bool foreign =
-        text_file_bytes(kept_file, CONFIG_SIZE_MAX, &bytes) == 0 &&
+        text_file_read_raw(kept_file, CONFIG_SIZE_MAX, &bytes) == 0 &&
         bytes.len > 0 &&
         !slice_starts_with(buf_bytes(&bytes), SLICE_LITERAL("version="));
 
@@ -168,7 +168,7 @@ static bool is_foreign(const char *kept_file)
 /* Saves the membership in the data directory, as a fallback when zoo.cfg cannot
  * be written. The next start can then find the other servers even if the data
  * is corrupt. */
-static int write_beside_data(const struct job *job)
+static int write_members_to_data_dir(const struct members_write_job *job)
 {
     const struct stat like = {
         .st_mode = 0644, .st_uid = geteuid(), .st_gid = getegid()};
@@ -178,13 +178,13 @@ static int write_beside_data(const struct job *job)
     buf_printf(&text, "version=%" PRIx64 "\n", job->zxid);
     buf_append(&text, buf_bytes(&job->members));
     buf_printf(&my_id, "%" PRIu64 "\n", server_number(job->own.id));
-    err = create(job->my_id_file, &my_id, &like);
+    err = create_file_if_missing(job->my_id_file, &my_id, &like);
     if (err == 0) {
-        owner_inherit(job->my_id_file);
-        err = replace(job->kept_file, &text, &like);
+        owner_inherit_from_parent(job->my_id_file);
+        err = replace_file(job->kept_file, &text, &like);
     }
     if (err == 0) {
-        owner_inherit(job->kept_file);
+        owner_inherit_from_parent(job->kept_file);
     }
     buf_finish(&text);
     buf_finish(&my_id);
@@ -194,7 +194,7 @@ static int write_beside_data(const struct job *job)
 /* Writes the files for one membership change and logs the outcome. The dynamic
  * file is named by its absolute path, because the next start may use another
  * working directory. */
-static void do_job(const struct job *job)
+static void run_write_job(const struct members_write_job *job)
 {
     char *config_file = realpath(job->config_file, NULL);
     int err = errno;
@@ -204,7 +204,7 @@ static void do_job(const struct job *job)
     struct log_line line;
 
     if (config_file != NULL) {
-        err = write_files(job, config_file, dynamic);
+        err = write_config_files(job, config_file, dynamic);
     }
     log_begin(&line, err == 0 ? LOG_INFO : LOG_WARN,
               err == 0 ? "members_written" : "members_not_written");
@@ -212,11 +212,11 @@ static void do_job(const struct job *job)
     if (err != 0) {
         log_text(&line, "reason", errno_text(err));
     }
-    if (is_foreign(job->kept_file)) {
+    if (is_foreign_file(job->kept_file)) {
         log_text(&line, "foreign_file", job->kept_file);
     } else if (err == 0) {
         (void)unlink(job->kept_file); /* the file may not exist */
-    } else if (write_beside_data(job) == 0) {
+    } else if (write_members_to_data_dir(job) == 0) {
         log_text(&line, "instead", job->kept_file);
     }
     log_end(&line);
@@ -224,12 +224,12 @@ static void do_job(const struct job *job)
     free(config_file); /* allocated by realpath() */
 }
 
-static void *run(void *arg)
+static void *writer_thread_main(void *arg)
 {
     struct members_file *file = arg;
 
     for (;;) {
-        struct job *job;
+        struct members_write_job *job;
 
         (void)pthread_mutex_lock(&file->mutex);
         job = file->next;
@@ -239,14 +239,14 @@ static void *run(void *arg)
         if (job == NULL) {
             return NULL;
         }
-        do_job(job);
+        run_write_job(job);
         job_free(job);
     }
 }
 
 /* Queues the job, replacing any job that has not started, and starts the writer
  * thread if it is not running. */
-static void submit(struct members_file *file, struct job *job)
+static void submit_write_job(struct members_file *file, struct members_write_job *job)
 {
     bool idle;
 
@@ -262,7 +262,7 @@ static void submit(struct members_file *file, struct job *job)
             (void)pthread_join(file->thread, NULL);
         }
         file->started = true;
-        thread_start(&file->thread, run, file);
+        thread_start(&file->thread, writer_thread_main, file);
     }
 }
 
@@ -270,7 +270,7 @@ static void submit(struct members_file *file, struct job *job)
  * removed, its own line is added, so that it can restart and wait to be added
  * again. With hierarchical quorums, it belongs to no group and gets weight
  * 0. */
-static void put_members(struct slice text, const struct server_line *self,
+static void format_dynamic_config(struct slice text, const struct server_line *self,
                         struct buf *out)
 {
     const uint8_t *version = memmem(text.ptr, text.len, "version=", 8);
@@ -304,9 +304,9 @@ void members_file_write(struct members_file *file,
                         const struct replica *replica,
                         const struct config *config)
 {
-    const struct server_line *self = config_self(config);
+    const struct server_line *self = config_own_server_line(config);
     struct slice text;
-    struct job *job;
+    struct members_write_job *job;
     zxid_t zxid;
 
     if (file == NULL || config->file == NULL || self == NULL ||
@@ -317,15 +317,15 @@ void members_file_write(struct members_file *file,
         return;
     }
     file->zxid = zxid;
-    job = MEM_NEW(struct job);
+    job = MEM_NEW(struct members_write_job);
     job->config_file = mem_copy_text(config->file);
     job->my_id_file = text_printf("%s/myid", config->data_dir);
-    job->kept_file = text_printf("%s/" CONFIG_KEPT_MEMBERS, config->data_dir);
+    job->kept_file = text_printf("%s/" CONFIG_MEMBERS_FILE, config->data_dir);
     job->own = server_line_copy(self);
-    job->all = config->own_was_any && !config_is_any(self->host);
-    put_members(text, self, &job->members);
+    job->all = config->own_was_any && !config_is_wildcard_address(self->host);
+    format_dynamic_config(text, self, &job->members);
     job->zxid = zxid;
-    submit(file, job);
+    submit_write_job(file, job);
 }
 
 void members_file_close(struct members_file *file)

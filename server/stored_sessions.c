@@ -11,7 +11,7 @@
 #define READ_BYTES (1U << 20)
 #define ARENA_SIZE ((size_t)64 * 1024)
 
-static void set_open(struct map *sessions, uint64_t id, bool open)
+static void set_session_open(struct map *sessions, uint64_t id, bool open)
 {
     struct map_link *link = map_find_number(sessions, id);
 
@@ -34,7 +34,7 @@ static int scan_records(struct slice list, struct map *sessions)
             if (record_get_session(&entry, &session) != 0) {
                 return ERR_CORRUPT;
             }
-            set_open(sessions, session.id, true);
+            set_session_open(sessions, session.id, true);
         }
     }
     return err == ERR_NOT_FOUND ? 0 : err;
@@ -55,7 +55,7 @@ static int scan_transactions(struct slice list, struct map *sessions)
             break;
         }
         if (txn.op == ZK_OP_CREATE_SESSION || txn.op == ZK_OP_CLOSE_SESSION) {
-            set_open(sessions, txn.session_id, txn.op == ZK_OP_CREATE_SESSION);
+            set_session_open(sessions, txn.session_id, txn.op == ZK_OP_CREATE_SESSION);
         }
     }
     arena_destroy(arena);
@@ -64,7 +64,7 @@ static int scan_transactions(struct slice list, struct map *sessions)
 
 /* Reads the entire checkpoint, or the entire log after op.zxid, and updates the
  * set of open sessions. */
-static int scan(struct store *store, struct store_op op, struct map *sessions)
+static int scan_for_sessions(struct store *store, struct store_op op, struct map *sessions)
 {
     struct store_result result = {0};
     int err = 0;
@@ -87,7 +87,7 @@ static int scan(struct store *store, struct store_op op, struct map *sessions)
 
 /* Appends a closeSession transaction for each session. All transactions are
  * submitted in one call, so that the log is synced only once. */
-static int append_closes(struct store *store, const struct map *sessions,
+static int append_close_session_txns(struct store *store, const struct map *sessions,
                          int64_t time_ms, zxid_t *last)
 {
     size_t count = 0;
@@ -124,25 +124,25 @@ static int append_closes(struct store *store, const struct map *sessions,
 int stored_sessions_close(struct store *store, int64_t time_ms, zxid_t *last,
                           size_t *count)
 {
-    zxid_t checkpoint = store_durable(store)->zxid_checkpoint;
+    zxid_t checkpoint = store_durable_state(store)->zxid_checkpoint;
     struct map_link *link;
     struct map sessions;
     int err;
 
     map_init(&sessions, (uint64_t)time_ms);
-    err = scan(store, (struct store_op){.type = STORE_READ_SNAP}, &sessions);
-    if (err == 0 && store_durable(store)->zxid_last > checkpoint) {
+    err = scan_for_sessions(store, (struct store_op){.type = STORE_READ_SNAP}, &sessions);
+    if (err == 0 && store_durable_state(store)->zxid_last > checkpoint) {
         err =
-            scan(store,
+            scan_for_sessions(store,
                  (struct store_op){.type = STORE_READ_LOG, .zxid = checkpoint},
                  &sessions);
     }
     *count = map_count(&sessions);
     if (err == 0 && *count > 0) {
-        err = append_closes(store, &sessions, time_ms, last);
+        err = append_close_session_txns(store, &sessions, time_ms, last);
     }
     while ((link = map_first(&sessions)) != NULL) {
-        set_open(&sessions, link->key.number, false);
+        set_session_open(&sessions, link->key.number, false);
     }
     map_finish(&sessions);
     return err;

@@ -5,7 +5,7 @@
 #define CORRAL_SERVER_VIEW_H
 
 #include "proto/peer.h"
-#include "server/archive.h" /* archive_count() */
+#include "server/archive.h" /* archive_get_counts() */
 #include "server/history/status.h"
 #include "server/process/waiting.h"
 #include "store/store.h"
@@ -88,7 +88,7 @@ bool loop_migrate_view(const struct loop *loop, struct migrate_view *view);
 bool loop_has_migrated(const struct loop *loop);
 /* Returns the number of the current migration attempt (see
  * server/migrate/cluster.h). */
-uint32_t loop_move_attempt(const struct loop *loop);
+uint32_t loop_migration_attempt(const struct loop *loop);
 /* Fills in the status of the links to a member. Returns false if there is no
  * such member or the server is standalone. */
 bool loop_peer_info(const struct loop *loop, size_t member_index,

@@ -45,8 +45,8 @@ struct web {
     struct http *main, *metrics; /* each is NULL unless it is open */
     /* the TLS settings used to load the certificates */
     struct config_tls certificates;
-    struct reading *reading; /* the certificate load in progress, or NULL */
-    bool again;              /* another SIGHUP arrived during the load */
+    struct certificate_load *certificate_load; /* the certificate load in progress, or NULL */
+    bool reload_again;              /* another SIGHUP arrived during the load */
     struct tls_context *tls;
     /* derives client identities from certificates; NULL uses the subject */
     struct tls_id_rule *ids;
@@ -55,7 +55,7 @@ struct web {
     char page[128];
 };
 
-static size_t memory_max(const struct config *config)
+static size_t http_memory_limit(const struct config *config)
 {
     return memory_limit(config->http_memory_max, MEMORY_SHARE,
                         config->reply_size_max);
@@ -63,24 +63,24 @@ static size_t memory_max(const struct config *config)
 
 /* Returns the size limit for request bodies. It is normally twice the largest
  * write, because a multi carries its data in base64. */
-static size_t body_max(const struct config *config)
+static size_t http_body_limit(const struct config *config)
 {
     size_t max = 2 * (size_t)config->frame_size_max;
 
     return config->follows_sources || max > BODY_MAX ? BODY_MAX : max;
 }
 
-static size_t sessions_max(const struct config *config)
+static size_t api_session_limit(const struct config *config)
 {
-    size_t files = descriptors_share(config).http_sessions;
-    size_t memory = memory_max(config) / SESSION_MEMORY;
+    size_t files = descriptors_get_limits(config).http_sessions;
+    size_t memory = http_memory_limit(config) / SESSION_MEMORY;
 
     return memory > 0 && memory < files ? memory : files;
 }
 
 /* Returns the admin listener's address, which defaults to the loopback
  * address. */
-static const char *address_of(const struct config_admin *admin)
+static const char *admin_address(const struct config_admin *admin)
 {
     return admin->address != NULL ? admin->address : "127.0.0.1";
 }
@@ -89,7 +89,7 @@ static const char *address_of(const struct config_admin *admin)
  * for the client port and in Java. */
 static const char *address_to_bind(const char *address)
 {
-    return address != NULL && config_is_any(address) ? NULL : address;
+    return address != NULL && config_is_wildcard_address(address) ? NULL : address;
 }
 
 static bool uses_tls(const struct config_admin *admin)
@@ -97,7 +97,7 @@ static bool uses_tls(const struct config_admin *admin)
     return admin->unified || admin->https_only;
 }
 
-static void log_closed(enum log_level level, const char *key,
+static void log_listener_error(enum log_level level, const char *key,
                        const struct buf *why)
 {
     struct log_line line;
@@ -110,7 +110,7 @@ static void log_closed(enum log_level level, const char *key,
 
 /* Starts loading the HTTPS certificates. As in ZooKeeper, the listener uses the
  * quorum certificates, or the client certificates if there are none. */
-static void begin_reading(struct web *web)
+static void start_certificate_load(struct web *web)
 {
     const struct config *config = web->config;
 
@@ -120,18 +120,18 @@ static void begin_reading(struct web *web)
     web->certificates.client_auth =
         config->admin.client_auth ? TLS_PEER_MUST : TLS_PEER_MAY;
     web->certificates.check_client_name = false;
-    web->reading = certificates_begin(&web->certificates, false);
+    web->certificate_load = certificates_start_load(&web->certificates, false);
 }
 
 /* Waits for the certificates to load and installs them. A failure is logged,
  * and the previous certificates stay in use. */
-static void end_reading(struct web *web)
+static void finish_certificate_load(struct web *web)
 {
     struct tls_context *made = NULL, *none;
     struct buf why = {0};
 
-    if (certificates_end(web->reading, &made, &none, &why) != 0) {
-        log_closed(LOG_WARN, "admin.portUnification", &why);
+    if (certificates_finish_load(web->certificate_load, &made, &none, &why) != 0) {
+        log_listener_error(LOG_WARN, "admin.portUnification", &why);
     } else {
         if (web->main != NULL) {
             http_set_tls(web->main, made);
@@ -140,17 +140,17 @@ static void end_reading(struct web *web)
         web->tls = made;
     }
     buf_finish(&why);
-    web->reading = NULL;
+    web->certificate_load = NULL;
 }
 
 /* Opens the admin listener. A failure is logged as a warning only if the port
  * was configured explicitly, because two servers on one machine share the
  * default port. */
-static void open_main(struct web *web)
+static void open_admin_listener(struct web *web)
 {
     const struct config_admin *admin = &web->config->admin;
     struct http_settings settings = {
-        .address = address_to_bind(address_of(admin)),
+        .address = address_to_bind(admin_address(admin)),
         .port = admin->port,
         .names = admin->names,
         .speaks = admin->https_only ? HTTP_TLS
@@ -158,46 +158,46 @@ static void open_main(struct web *web)
                                     : HTTP_PLAIN,
         .nice = NICE,
         .idle_ms = admin->idle_ms,
-        .connections_max = descriptors_share(web->config).http,
-        .memory_max = memory_max(web->config),
-        .body_max = body_max(web->config),
+        .connections_max = descriptors_get_limits(web->config).http,
+        .memory_max = http_memory_limit(web->config),
+        .body_max = http_body_limit(web->config),
     };
     struct buf why = {0};
 
     if (uses_tls(admin)) {
-        begin_reading(web);
-        end_reading(web);
+        start_certificate_load(web);
+        finish_certificate_load(web);
     }
     if (!uses_tls(admin) || web->tls != NULL) {
         settings.tls = web->tls;
-        (void)config_tls_id_rule(&web->config->client_ids, &web->ids, &why);
+        (void)config_tls_create_id_rule(&web->config->client_ids, &web->ids, &why);
         settings.ids = web->ids;
         if (http_open(&settings, &web->main, &why) != 0) {
-            log_closed(admin->port_given ? LOG_WARN : LOG_INFO,
+            log_listener_error(admin->port_given ? LOG_WARN : LOG_INFO,
                        "admin.serverPort", &why);
         }
     }
     buf_finish(&why);
 }
 
-static void open_metrics(struct web *web)
+static void open_metrics_listener(struct web *web)
 {
     const struct config_admin *admin = &web->config->admin;
     struct http_settings settings = {
         .address = address_to_bind(admin->metrics_address),
         .port = admin->metrics_port,
         .nice = NICE,
-        .connections_max = descriptors_share(web->config).metrics,
-        .memory_max = memory_max(web->config)};
+        .connections_max = descriptors_get_limits(web->config).metrics,
+        .memory_max = http_memory_limit(web->config)};
     struct buf why = {0};
 
     if (http_open(&settings, &web->metrics, &why) != 0) {
-        log_closed(LOG_WARN, "metricsProvider.httpPort", &why);
+        log_listener_error(LOG_WARN, "metricsProvider.httpPort", &why);
     }
     buf_finish(&why);
 }
 
-static void log_open(const char *what, const char *address, uint16_t port)
+static void log_listener_opened(const char *what, const char *address, uint16_t port)
 {
     struct log_line line;
 
@@ -208,14 +208,14 @@ static void log_open(const char *what, const char *address, uint16_t port)
     log_end(&line);
 }
 
-static void set_page(struct web *web, const char *address)
+static void set_console_url(struct web *web, const char *address)
 {
     bool six = strchr(address, ':') != NULL;
 
     (void)snprintf(
         web->page, sizeof(web->page), six ? "%s://[%s]:%u/" : "%s://%s:%u/",
         web->config->admin.https_only ? "https" : "http",
-        config_is_any(address) ? "localhost" : address, http_port(web->main));
+        config_is_wildcard_address(address) ? "localhost" : address, http_port(web->main));
 }
 
 static void ignore_log(void *arg, enum corral_log_level level, const char *line)
@@ -228,7 +228,7 @@ static void ignore_log(void *arg, enum corral_log_level level, const char *line)
 /* Configures /v1/ensemble to connect with this server's own certificate, for
  * use when there is no plaintext client port. If another server rejects the
  * certificate, the response reports that. */
-static void ask_by_tls(struct web *web, struct corral_options *options)
+static void set_client_tls_options(struct web *web, struct corral_options *options)
 {
     const struct config_tls *tls = &web->config->client_tls;
     const struct config_store *own = tls->client_key_store.file != NULL
@@ -243,7 +243,7 @@ static void ask_by_tls(struct web *web, struct corral_options *options)
 }
 
 /* Returns true if only the users listed in jaas.conf may connect. */
-static bool only_sasl(const struct config *config)
+static bool requires_sasl_users(const struct config *config)
 {
     return config->schemes_required != NULL &&
            strcmp(config->schemes_required, "sasl") == 0 &&
@@ -251,7 +251,7 @@ static bool only_sasl(const struct config *config)
 }
 
 /* Sets up the HTTP API, whose sessions all connect to this server. */
-static void serve_api(struct web *web, const struct net_client *clients)
+static void set_up_api(struct web *web, const struct net_client *clients)
 {
     uint16_t client_port = net_client_port(clients);
     char machine[HOST_NAME_MAX + 1] = "localhost", name[sizeof(machine) + 8];
@@ -267,9 +267,9 @@ static void serve_api(struct web *web, const struct net_client *clients)
                                      .log = ignore_log};
 
     if (!plain) {
-        ask_by_tls(web, &options);
+        set_client_tls_options(web, &options);
     }
-    address = address == NULL || config_is_any(address) ? "127.0.0.1" : address;
+    address = address == NULL || config_is_wildcard_address(address) ? "127.0.0.1" : address;
     (void)snprintf(web->clients, sizeof(web->clients),
                    strchr(address, ':') != NULL ? "[%s]:%u" : "%s:%u", address,
                    client_port);
@@ -283,9 +283,9 @@ static void serve_api(struct web *web, const struct net_client *clients)
                                                   .options = &options,
                                                   .connect = web_connect,
                                                   .arg = web->connect,
-                                                  .sasl = only_sasl(config),
+                                                  .sasl = requires_sasl_users(config),
                                                   .operator_file = operator},
-                       1, sessions_max(config));
+                       1, api_session_limit(config));
     mem_free(operator);
     if (!config->admin.api_unrestricted) {
         web->access = api_access_create(config, clients, &web->certificates);
@@ -293,22 +293,22 @@ static void serve_api(struct web *web, const struct net_client *clients)
     }
 }
 
-static void serve(struct web *web, const struct net_client *clients)
+static void start_listeners(struct web *web, const struct net_client *clients)
 {
     const struct config_admin *admin = &web->config->admin;
 
     if (web->main != NULL) {
-        set_page(web, address_of(admin));
+        set_console_url(web, admin_address(admin));
         admin_web_route(web->admin, web->main,
                         admin->url != NULL ? admin->url : "/commands");
-        console_route(web->main);
-        serve_api(web, clients);
-        log_open("admin", address_of(admin), http_port(web->main));
+        console_add_route(web->main);
+        set_up_api(web, clients);
+        log_listener_opened("admin", admin_address(admin), http_port(web->main));
         http_start(web->main);
     }
     if (web->metrics != NULL) {
         admin_web_route_metrics(web->admin, web->metrics);
-        log_open("metrics", admin->metrics_address, http_port(web->metrics));
+        log_listener_opened("metrics", admin->metrics_address, http_port(web->metrics));
         http_start(web->metrics);
     }
 }
@@ -320,10 +320,10 @@ struct web *web_start(struct event_base *base, const struct config *config,
 
     web->config = config;
     if (config->admin.enabled) {
-        open_main(web);
+        open_admin_listener(web);
     }
     if (config->admin.metrics_port != 0) {
-        open_metrics(web);
+        open_metrics_listener(web);
     }
     if (web->main == NULL && web->metrics == NULL) {
         tls_context_destroy(web->tls);
@@ -333,7 +333,7 @@ struct web *web_start(struct event_base *base, const struct config *config,
     }
     web->admin = admin_web_create(base, loop);
     web->connect = web_connect_create(base, loop);
-    serve(web, clients);
+    start_listeners(web, clients);
     return web;
 }
 
@@ -355,8 +355,8 @@ void web_stop(struct web *web)
     if (web == NULL) {
         return;
     }
-    if (web->reading != NULL) {
-        end_reading(web);
+    if (web->certificate_load != NULL) {
+        finish_certificate_load(web);
     }
     admin_web_stop(web->admin);
     if (web->gateway != NULL) {
@@ -377,7 +377,7 @@ void web_stop(struct web *web)
     mem_free(web);
 }
 
-const char *web_page(const struct web *web)
+const char *web_console_url(const struct web *web)
 {
     return web != NULL ? web->page : "";
 }
@@ -386,7 +386,7 @@ bool web_has_work(const struct web *web)
 {
     return web != NULL &&
            (admin_web_has_work(web->admin) ||
-            (web->reading != NULL && certificates_are_read(web->reading)));
+            (web->certificate_load != NULL && certificates_are_loaded(web->certificate_load)));
 }
 
 void web_work(struct web *web)
@@ -395,11 +395,11 @@ void web_work(struct web *web)
         return;
     }
     admin_web_work(web->admin);
-    if (web->reading != NULL && certificates_are_read(web->reading)) {
-        end_reading(web);
-        if (web->again) {
-            web->again = false;
-            begin_reading(web);
+    if (web->certificate_load != NULL && certificates_are_loaded(web->certificate_load)) {
+        finish_certificate_load(web);
+        if (web->reload_again) {
+            web->reload_again = false;
+            start_certificate_load(web);
         }
     }
 }
@@ -407,10 +407,10 @@ void web_work(struct web *web)
 void web_reload(struct web *web)
 {
     if (web != NULL && web->tls != NULL) {
-        if (web->reading == NULL) {
-            begin_reading(web);
+        if (web->certificate_load == NULL) {
+            start_certificate_load(web);
         } else {
-            web->again = true;
+            web->reload_again = true;
         }
     }
 }

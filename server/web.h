@@ -24,7 +24,7 @@ bool web_has_sessions(const struct web *web);
 void web_stop(struct web *web);
 /* Returns the web console's URL for a browser on this machine, or "" if there
  * is no console. */
-const char *web_page(const struct web *web);
+const char *web_console_url(const struct web *web);
 bool web_has_work(const struct web *web);
 void web_work(struct web *web);
 /* Reloads the certificates in the background. New connections use them once

@@ -31,21 +31,21 @@ static void pending_client_free(struct pending_client *client)
 }
 
 /* Removes and returns the next pending client, or NULL if there is none. */
-static struct pending_client *take(struct web_connect *connect)
+static struct pending_client *pop_pending_client(struct web_connect *connect)
 {
     struct list *link = mailbox_take(&connect->waiting);
 
     return link == NULL ? NULL : LIST_ENTRY(link, struct pending_client, link);
 }
 
-static void on_wake(evutil_socket_t fd, short what, void *arg)
+static void on_pending_clients(evutil_socket_t fd, short what, void *arg)
 {
     struct web_connect *connect = arg;
     struct pending_client *client;
 
     (void)fd;
     (void)what;
-    while ((client = take(connect)) != NULL) {
+    while ((client = pop_pending_client(connect)) != NULL) {
         loop_adopt_client(connect->loop, client->fd, &client->from,
                           client->certificate);
         pending_client_free(client);
@@ -60,7 +60,7 @@ struct web_connect *web_connect_create(struct event_base *base,
     connect->loop = loop;
     mailbox_init(&connect->waiting);
     connect->wake = event_new(base, connect->waiting.fd, EV_READ | EV_PERSIST,
-                              on_wake, connect);
+                              on_pending_clients, connect);
     CHECK(connect->wake != NULL && event_add(connect->wake, NULL) == 0);
     return connect;
 }
@@ -69,7 +69,7 @@ void web_connect_destroy(struct web_connect *connect)
 {
     struct pending_client *client;
 
-    while ((client = take(connect)) != NULL) {
+    while ((client = pop_pending_client(connect)) != NULL) {
         (void)close(client->fd);
         pending_client_free(client);
     }

@@ -40,7 +40,7 @@ size_t auth_list_bytes(const struct auth_list *list)
     return bytes;
 }
 
-static bool is_there(const struct auth_list *list, struct slice scheme,
+static bool auth_list_contains(const struct auth_list *list, struct slice scheme,
                      struct slice id)
 {
     for (size_t i = 0; i < list->count; i++) {
@@ -57,7 +57,7 @@ void auth_list_add(struct auth_list *list, struct slice scheme, struct slice id,
 {
     uint8_t *text;
 
-    if (is_there(list, scheme, id)) {
+    if (auth_list_contains(list, scheme, id)) {
         return;
     }
     text = mem_alloc(scheme.len + id.len);
@@ -107,7 +107,7 @@ void auth_add_certificate(struct auth_list *list, struct slice ids,
 
     while (!last) {
         size_t len = ids.len;
-        struct slice id = parse_field(&ids, (uint8_t)UTF8_NEVER[0]);
+        struct slice id = parse_field(&ids, (uint8_t)UTF8_INVALID_BYTE[0]);
 
         last = id.len == len;
         if (!slice_is_absent(super_id) && slice_equal(id, super_id)) {
@@ -128,7 +128,7 @@ static bool has_scheme(const struct auth_list *list, struct slice scheme)
     return false;
 }
 
-static bool is_same(struct slice id, struct slice super)
+static bool matches_superuser_id(struct slice id, struct slice super)
 {
     return !slice_is_absent(super) && slice_equal(id, super);
 }
@@ -160,10 +160,10 @@ bool auth_is_operator(const struct auth_policy *policy, struct slice id)
             return true;
         }
     }
-    return is_same(id, policy->operator_digest);
+    return matches_superuser_id(id, policy->operator_digest);
 }
 
-static enum zk_code digest_packet(struct auth_list *list,
+static enum zk_code handle_digest_auth(struct auth_list *list,
                                   struct slice credentials,
                                   const struct auth_policy *policy)
 {
@@ -175,11 +175,11 @@ static enum zk_code digest_packet(struct auth_list *list,
         return ZK_AUTH_FAILED;
     }
     id = slice_make(text, write_digest_id(credentials, text));
-    super = is_same(id, policy->super_digest) || auth_is_operator(policy, id);
+    super = matches_superuser_id(id, policy->super_digest) || auth_is_operator(policy, id);
     if (!super && !policy->digest_enabled) {
         return ZK_AUTH_FAILED;
     }
-    if (!is_there(list, SLICE_LITERAL("digest"), id) &&
+    if (!auth_list_contains(list, SLICE_LITERAL("digest"), id) &&
         list->count + (super ? 2 : 1) > IDS_MAX) {
         return ZK_AUTH_FAILED;
     }
@@ -190,7 +190,7 @@ static enum zk_code digest_packet(struct auth_list *list,
     return ZK_OK;
 }
 
-bool auth_names_have(struct slice names, struct slice name)
+bool auth_name_list_contains(struct slice names, struct slice name)
 {
     for (;;) {
         struct slice field = parse_until(names, ',');
@@ -208,25 +208,25 @@ bool auth_names_have(struct slice names, struct slice name)
 /* Handles the "ensemble" scheme, which rejects clients that expect a different
  * ensemble and adds no identity. As in ZooKeeper, an empty name is accepted,
  * and the server may have a comma-separated list of names. */
-static enum zk_code ensemble_packet(struct slice name, struct slice names)
+static enum zk_code handle_ensemble_auth(struct slice name, struct slice names)
 {
-    return name.len == 0 || auth_names_have(names, name) ? ZK_OK
+    return name.len == 0 || auth_name_list_contains(names, name) ? ZK_OK
                                                          : ZK_AUTH_FAILED;
 }
 
-enum zk_code auth_packet(struct auth_list *list,
+enum zk_code auth_handle_packet(struct auth_list *list,
                          const struct zk_auth_request *request,
                          const struct auth_policy *policy)
 {
     if (slice_equal(request->scheme, SLICE_LITERAL("digest"))) {
-        return digest_packet(list, request->auth, policy);
+        return handle_digest_auth(list, request->auth, policy);
     }
     if (slice_equal(request->scheme, SLICE_LITERAL("ip"))) {
         return ZK_OK; /* Every connection already has its "ip" identity. */
     }
     if (!slice_is_absent(policy->ensemble_name) &&
         slice_equal(request->scheme, SLICE_LITERAL("ensemble"))) {
-        return ensemble_packet(request->auth, policy->ensemble_name);
+        return handle_ensemble_auth(request->auth, policy->ensemble_name);
     }
     /* The TLS handshake has already authenticated an x509 client. */
     return slice_equal(request->scheme, SLICE_LITERAL("x509")) &&
@@ -260,33 +260,33 @@ const struct zk_auth *auth_primary_id(const struct zk_auth *ids, size_t count)
     return NULL;
 }
 
-struct who_text {
+struct author_text {
     uint8_t bytes[TXN_WHO_SIZE_MAX];
     size_t len, names;
     bool full;
 };
 
-static void who_put(struct who_text *who, struct slice piece)
+static void author_append(struct author_text *author, struct slice piece)
 {
-    who->full = who->full || piece.len > sizeof(who->bytes) - who->len;
-    if (!who->full && piece.len > 0) {
-        memcpy(who->bytes + who->len, piece.ptr, piece.len);
-        who->len += piece.len;
+    author->full = author->full || piece.len > sizeof(author->bytes) - author->len;
+    if (!author->full && piece.len > 0) {
+        memcpy(author->bytes + author->len, piece.ptr, piece.len);
+        author->len += piece.len;
     }
 }
 
-static void who_put_escaped(struct who_text *who, struct slice text)
+static void author_append_escaped(struct author_text *author, struct slice text)
 {
     static const char digits[] = "0123456789ABCDEF";
 
-    while (text.len > 0 && !who->full) {
+    while (text.len > 0 && !author->full) {
         uint32_t character = 0;
         size_t len = utf8_decode(text, &character);
         char escaped[3 * 4];
 
         if (len > 0 && character >= ' ' && character != ',' &&
             character != '%' && (character < 0x7f || character > 0x9f)) {
-            who_put(who, slice_make(text.ptr, len));
+            author_append(author, slice_make(text.ptr, len));
         } else {
             len = len == 0 ? 1 : len;
             for (size_t i = 0; i < len; i++) {
@@ -294,43 +294,43 @@ static void who_put_escaped(struct who_text *who, struct slice text)
                 escaped[3 * i + 1] = digits[text.ptr[i] >> 4];
                 escaped[3 * i + 2] = digits[text.ptr[i] & 15];
             }
-            who_put(who, slice_make(escaped, 3 * len));
+            author_append(author, slice_make(escaped, 3 * len));
         }
         text = slice_after(text, len);
     }
 }
 
-static void who_put_name(struct who_text *who, const struct zk_auth *id)
+static void author_append_identity(struct author_text *author, const struct zk_auth *id)
 {
-    who_put(who, who->names++ == 0 ? SLICE_LITERAL(" ") : SLICE_LITERAL(","));
-    who_put_escaped(who, id->scheme);
-    who_put(who, SLICE_LITERAL(":"));
-    who_put_escaped(who, auth_user(id));
+    author_append(author, author->names++ == 0 ? SLICE_LITERAL(" ") : SLICE_LITERAL(","));
+    author_append_escaped(author, id->scheme);
+    author_append(author, SLICE_LITERAL(":"));
+    author_append_escaped(author, auth_user(id));
 }
 
 /* Lists digest users last, because a client can choose those names freely and
  * could otherwise push verified names past the length limit. */
-struct slice auth_who(const struct zk_auth *ids, size_t count,
+struct slice auth_format_author(const struct zk_auth *ids, size_t count,
                       struct arena *arena)
 {
-    struct who_text who = {0};
+    struct author_text author = {0};
 
-    for (size_t i = 0; i < count && who.len == 0; i++) {
+    for (size_t i = 0; i < count && author.len == 0; i++) {
         if (slice_equal_text(ids[i].scheme, "ip")) {
-            who_put_escaped(&who, ids[i].id);
+            author_append_escaped(&author, ids[i].id);
         }
     }
     for (size_t i = 0; i < count; i++) {
         if (!slice_equal_text(ids[i].scheme, "ip") &&
             !slice_equal_text(ids[i].scheme, "super") &&
             !slice_equal_text(ids[i].scheme, "digest")) {
-            who_put_name(&who, &ids[i]);
+            author_append_identity(&author, &ids[i]);
         }
     }
     for (size_t i = 0; i < count; i++) {
         if (slice_equal_text(ids[i].scheme, "digest")) {
-            who_put_name(&who, &ids[i]);
+            author_append_identity(&author, &ids[i]);
         }
     }
-    return arena_copy(arena, slice_make(who.bytes, who.len));
+    return arena_copy(arena, slice_make(author.bytes, author.len));
 }

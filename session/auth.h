@@ -30,7 +30,7 @@ const struct zk_auth *auth_copy(const struct zk_auth *ids, size_t count,
 void auth_add_address(struct auth_list *list, struct slice address);
 
 /* Adds the "x509" identities from a client certificate. `ids` contains one or
- * more names separated by UTF8_NEVER. Also adds the "super" identity if one of
+ * more names separated by UTF8_INVALID_BYTE. Also adds the "super" identity if one of
  * the names equals super_id, whose ptr is NULL if no superuser is
  * configured. */
 void auth_add_certificate(struct auth_list *list, struct slice ids,
@@ -55,7 +55,7 @@ struct auth_policy {
  * to a limit of 64. Returns ZK_OK on success. On ZK_AUTH_FAILED, the caller
  * must send the reply and close the connection. Credentials are never
  * logged. */
-enum zk_code auth_packet(struct auth_list *list,
+enum zk_code auth_handle_packet(struct auth_list *list,
                          const struct zk_auth_request *request,
                          const struct auth_policy *policy);
 
@@ -64,7 +64,7 @@ bool auth_is_operator(const struct auth_policy *policy, struct slice id);
 
 /* Returns true if the comma-separated list contains the name. Whitespace around
  * list items is ignored. */
-bool auth_names_have(struct slice names, struct slice name);
+bool auth_name_list_contains(struct slice names, struct slice name);
 
 /* Returns the user name of an identity for logging, which omits the hash of a
  * digest ID. The result points into *auth. */
@@ -78,7 +78,7 @@ const struct zk_auth *auth_primary_id(const struct zk_auth *ids, size_t count);
  * field in proto/txn.h). The result is allocated in the arena. Commas, percent
  * signs, control characters and invalid UTF-8 bytes are escaped as %XX. Text
  * that is too long is truncated at a character boundary. */
-struct slice auth_who(const struct zk_auth *ids, size_t count,
+struct slice auth_format_author(const struct zk_auth *ids, size_t count,
                       struct arena *arena);
 
 /* Converts "user:password" to the digest ID "user:<base64>", which contains the

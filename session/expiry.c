@@ -22,14 +22,14 @@ void expiry_finish(struct expiry *expiry)
     map_finish(&expiry->buckets);
 }
 
-void expiry_forget(struct expiry *expiry, struct session *session)
+void expiry_remove_session(struct expiry *expiry, struct session *session)
 {
     struct expiry_bucket *bucket = session->bucket;
 
     if (bucket == NULL) {
         return;
     }
-    list_remove(&session->peers);
+    list_remove(&session->bucket_link);
     session->bucket = NULL;
     if (--bucket->sessions_count == 0) {
         map_remove(&expiry->buckets, &bucket->link);
@@ -48,11 +48,11 @@ void session_set_closing(struct session *session, bool closing)
         return;
     }
     /* A closing session keeps its bucket and deadline, but leaves the bucket's
-     * list so that session_expired() does not return it. */
+     * list so that session_find_expired() does not return it. */
     if (closing) {
-        list_remove(&session->peers);
+        list_remove(&session->bucket_link);
     } else {
-        list_push_back(&session->bucket->sessions, &session->peers);
+        list_push_back(&session->bucket->sessions, &session->bucket_link);
     }
 }
 
@@ -61,7 +61,7 @@ bool session_closing(const struct session *session)
     return session->closing;
 }
 
-static struct expiry_bucket *of_time(struct list *link)
+static struct expiry_bucket *bucket_from_link(struct list *link)
 {
     return LIST_ENTRY(link, struct expiry_bucket, by_time);
 }
@@ -72,14 +72,14 @@ static void insert_sorted(struct expiry *expiry, struct expiry_bucket *bucket)
 {
     struct list *at = expiry->by_time.prev;
 
-    while (at != &expiry->by_time && of_time(at)->at_ms > bucket->at_ms) {
+    while (at != &expiry->by_time && bucket_from_link(at)->at_ms > bucket->at_ms) {
         at = at->prev;
     }
     list_push_front(at, &bucket->by_time);
 }
 
 /* Returns the bucket for a deadline, creating it if necessary. */
-static struct expiry_bucket *bucket_at(struct expiry *expiry, int64_t at_ms)
+static struct expiry_bucket *find_or_create_bucket(struct expiry *expiry, int64_t at_ms)
 {
     struct map_link *link = map_find_number(&expiry->buckets, (uint64_t)at_ms);
     struct expiry_bucket *bucket;
@@ -102,25 +102,25 @@ void session_touch(struct session_table *table, struct session *session,
 {
     struct expiry *expiry = &table->expiry;
     int64_t wanted = now_ms - expiry->shift_ms + session->lease_ms;
-    int64_t over = wanted % expiry->bucket_ms;
+    int64_t remainder_ms = wanted % expiry->bucket_ms;
     int64_t at_ms;
     struct expiry_bucket *bucket;
 
     CHECK(session->lease_ms >= 0);
-    if (over < 0) {
+    if (remainder_ms < 0) {
         /* The deadline is negative if shift_ms exceeds the clock value. */
-        over += expiry->bucket_ms;
+        remainder_ms += expiry->bucket_ms;
     }
-    at_ms = over == 0 ? wanted : wanted + expiry->bucket_ms - over;
+    at_ms = remainder_ms == 0 ? wanted : wanted + expiry->bucket_ms - remainder_ms;
     if (session->bucket != NULL && session->bucket->at_ms == at_ms) {
         return;
     }
-    bucket = bucket_at(expiry, at_ms);
+    bucket = find_or_create_bucket(expiry, at_ms);
     bucket->sessions_count++;
-    expiry_forget(expiry, session);
+    expiry_remove_session(expiry, session);
     session->bucket = bucket;
     if (!session->closing) {
-        list_push_back(&bucket->sessions, &session->peers);
+        list_push_back(&bucket->sessions, &session->bucket_link);
     }
 }
 
@@ -138,12 +138,12 @@ void session_touch_all(struct session_table *table, int64_t now_ms)
     }
 }
 
-void session_forget_deadlines(struct session_table *table)
+void session_clear_deadlines(struct session_table *table)
 {
     struct session *session = NULL;
 
     while ((session = session_next(table, session)) != NULL) {
-        expiry_forget(&table->expiry, session);
+        expiry_remove_session(&table->expiry, session);
     }
     table->expiry.shift_ms = 0;
 }
@@ -161,24 +161,24 @@ int64_t session_deadline_ms(const struct session *session)
     return bucket == NULL ? 0 : bucket->at_ms + bucket->expiry->shift_ms;
 }
 
-size_t session_expired(struct session_table *table, int64_t now_ms, size_t max,
+size_t session_find_expired(struct session_table *table, int64_t now_ms, size_t max,
                        struct arena *arena, uint64_t **ids)
 {
     struct expiry *expiry = &table->expiry;
-    size_t count = 0, room = 0;
+    size_t count = 0, capacity = 0;
 
     LIST_EACH (&expiry->by_time, time, later) {
-        struct expiry_bucket *bucket = of_time(time);
+        struct expiry_bucket *bucket = bucket_from_link(time);
 
         if (bucket->at_ms + expiry->shift_ms > now_ms) {
             break;
         }
-        room += bucket->sessions_count;
+        capacity += bucket->sessions_count;
     }
-    room = min_size(room, max);
-    *ids = ARENA_NEW(arena, uint64_t, room);
+    capacity = min_size(capacity, max);
+    *ids = ARENA_NEW(arena, uint64_t, capacity);
     LIST_EACH (&expiry->by_time, time, later) {
-        struct expiry_bucket *bucket = of_time(time);
+        struct expiry_bucket *bucket = bucket_from_link(time);
 
         if (bucket->at_ms + expiry->shift_ms > now_ms) {
             break;
@@ -187,7 +187,7 @@ size_t session_expired(struct session_table *table, int64_t now_ms, size_t max,
             if (count == max) {
                 return count;
             }
-            (*ids)[count++] = session_id(LIST_ENTRY(at, struct session, peers));
+            (*ids)[count++] = session_id(LIST_ENTRY(at, struct session, bucket_link));
         }
     }
     return count;

@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "proto/server_id.h"
 
-#define LOCAL (UINT64_C(1) << 55)
+#define LOCAL_SESSION_BIT (UINT64_C(1) << 55)
 
 /* The zxid alone makes the ID unique. The server number is included only to
  * help people who read logs. Server 255 uses 0 instead, because an ephemeral
@@ -18,12 +18,12 @@ uint64_t session_id_make(uint64_t server_id, zxid_t zxid)
 
 uint64_t session_id_make_local(uint64_t server_id, uint64_t number)
 {
-    return session_id_make(server_id, 0) | LOCAL | (number & (LOCAL - 1));
+    return session_id_make(server_id, 0) | LOCAL_SESSION_BIT | (number & (LOCAL_SESSION_BIT - 1));
 }
 
 /* Also accepts IDs whose epoch bits are zero, which is how earlier releases
  * marked local sessions. */
 bool session_id_is_local(uint64_t id)
 {
-    return (id & LOCAL) != 0 || (id >> 32 & 0xffffff) == 0;
+    return (id & LOCAL_SESSION_BIT) != 0 || (id >> 32 & 0xffffff) == 0;
 }

@@ -8,7 +8,7 @@
  * few outstanding requests. */
 #define INLINE_ITEMS ((size_t)2)
 
-struct item {
+struct reply_queue_item {
     uint64_t origin_request;
     struct blob *bytes;
     enum reply_queue_type type;
@@ -17,7 +17,7 @@ struct item {
 /* A ring buffer. Positions increase over the lifetime of the connection, and
  * position p is stored in items[p % capacity]. */
 struct reply_queue {
-    struct item *items;
+    struct reply_queue_item *items;
     size_t capacity; /* Always a power of two. */
     uint64_t first, end;
     /* Position at which to start searching for the next reply's request, since
@@ -25,10 +25,10 @@ struct reply_queue {
     uint64_t answer_from;
     size_t frames, bytes;
     size_t *total;
-    struct item inline_items[INLINE_ITEMS];
+    struct reply_queue_item inline_items[INLINE_ITEMS];
 };
 
-static void use_inline(struct reply_queue *queue)
+static void use_inline_storage(struct reply_queue *queue)
 {
     queue->items = queue->inline_items;
     queue->capacity = INLINE_ITEMS;
@@ -39,7 +39,7 @@ struct reply_queue *reply_queue_create(size_t *total)
     struct reply_queue *queue = MEM_NEW(struct reply_queue);
 
     queue->total = total;
-    use_inline(queue);
+    use_inline_storage(queue);
     return queue;
 }
 
@@ -48,14 +48,14 @@ bool reply_queue_empty(const struct reply_queue *queue)
     return queue->first == queue->end;
 }
 
-static struct item *item_at(const struct reply_queue *queue, uint64_t position)
+static struct reply_queue_item *item_at(const struct reply_queue *queue, uint64_t position)
 {
     return &queue->items[position % queue->capacity];
 }
 
 void reply_queue_pop(struct reply_queue *queue)
 {
-    struct item *item;
+    struct reply_queue_item *item;
 
     CHECK(!reply_queue_empty(queue));
     item = item_at(queue, queue->first);
@@ -72,7 +72,7 @@ void reply_queue_pop(struct reply_queue *queue)
     queue->first++;
     if (reply_queue_empty(queue) && queue->items != queue->inline_items) {
         mem_free(queue->items);
-        use_inline(queue);
+        use_inline_storage(queue);
     }
 }
 
@@ -92,7 +92,7 @@ size_t reply_queue_count(const struct reply_queue *queue)
     return (size_t)(queue->end - queue->first);
 }
 
-size_t reply_queue_frames(const struct reply_queue *queue)
+size_t reply_queue_read_count(const struct reply_queue *queue)
 {
     return queue->frames;
 }
@@ -102,13 +102,13 @@ size_t reply_queue_bytes(const struct reply_queue *queue)
     return queue->bytes;
 }
 
-static void push(struct reply_queue *queue, struct item item)
+static void push_item(struct reply_queue *queue, struct reply_queue_item item)
 {
     size_t count = reply_queue_count(queue);
 
     if (count == queue->capacity) {
         size_t capacity = queue->capacity < 8 ? 8 : queue->capacity * 2;
-        struct item *items = MEM_ARRAY(struct item, capacity);
+        struct reply_queue_item *items = MEM_ARRAY(struct reply_queue_item, capacity);
 
         for (uint64_t at = queue->first; at < queue->end; at++) {
             items[at % capacity] = *item_at(queue, at);
@@ -126,11 +126,11 @@ static void push(struct reply_queue *queue, struct item item)
 void reply_queue_push_waiting(struct reply_queue *queue,
                               uint64_t origin_request)
 {
-    push(queue, (struct item){.type = REPLY_QUEUE_WAITING,
+    push_item(queue, (struct reply_queue_item){.type = REPLY_QUEUE_WAITING,
                               .origin_request = origin_request});
 }
 
-static void hold(struct reply_queue *queue, const struct blob *bytes)
+static void account_bytes(struct reply_queue *queue, const struct blob *bytes)
 {
     size_t len = blob_bytes(bytes).len;
 
@@ -141,22 +141,22 @@ static void hold(struct reply_queue *queue, const struct blob *bytes)
 void reply_queue_push_frame(struct reply_queue *queue, struct blob *frame)
 {
     CHECK(frame != NULL);
-    push(queue, (struct item){.type = REPLY_QUEUE_FRAME, .bytes = frame});
+    push_item(queue, (struct reply_queue_item){.type = REPLY_QUEUE_FRAME, .bytes = frame});
     queue->frames++;
-    hold(queue, frame);
+    account_bytes(queue, frame);
 }
 
 void reply_queue_push_reply(struct reply_queue *queue, struct blob *packet)
 {
     CHECK(packet != NULL);
-    push(queue, (struct item){.type = REPLY_QUEUE_REPLY, .bytes = packet});
-    hold(queue, packet);
+    push_item(queue, (struct reply_queue_item){.type = REPLY_QUEUE_REPLY, .bytes = packet});
+    account_bytes(queue, packet);
 }
 
 bool reply_queue_head(const struct reply_queue *queue,
                       struct reply_queue_head *head)
 {
-    const struct item *item;
+    const struct reply_queue_item *item;
 
     if (reply_queue_empty(queue)) {
         return false;
@@ -168,10 +168,10 @@ bool reply_queue_head(const struct reply_queue *queue,
     return true;
 }
 
-static bool waits_for(const struct reply_queue *queue, uint64_t position,
+static bool item_awaits_request(const struct reply_queue *queue, uint64_t position,
                       uint64_t origin_request)
 {
-    const struct item *item;
+    const struct reply_queue_item *item;
 
     if (position >= queue->end) {
         return false;
@@ -189,18 +189,18 @@ static bool find_waiting(const struct reply_queue *queue,
     if (from < queue->first || from > queue->end) {
         from = queue->first;
     }
-    if (waits_for(queue, queue->first, origin_request)) {
+    if (item_awaits_request(queue, queue->first, origin_request)) {
         *position = queue->first;
         return true;
     }
     for (uint64_t at = from; at < queue->end; at++) {
-        if (waits_for(queue, at, origin_request)) {
+        if (item_awaits_request(queue, at, origin_request)) {
             *position = at;
             return true;
         }
     }
     for (uint64_t at = queue->first; at < from; at++) {
-        if (waits_for(queue, at, origin_request)) {
+        if (item_awaits_request(queue, at, origin_request)) {
             *position = at;
             return true;
         }
@@ -208,7 +208,7 @@ static bool find_waiting(const struct reply_queue *queue,
     return false;
 }
 
-bool reply_queue_answer(struct reply_queue *queue, uint64_t origin_request,
+bool reply_queue_set_reply(struct reply_queue *queue, uint64_t origin_request,
                         struct blob *packet)
 {
     uint64_t position;
@@ -219,8 +219,8 @@ bool reply_queue_answer(struct reply_queue *queue, uint64_t origin_request,
         return false;
     }
     *item_at(queue, position) =
-        (struct item){.type = REPLY_QUEUE_REPLY, .bytes = packet};
-    hold(queue, packet);
+        (struct reply_queue_item){.type = REPLY_QUEUE_REPLY, .bytes = packet};
+    account_bytes(queue, packet);
     queue->answer_from = position + 1;
     return true;
 }

@@ -32,7 +32,7 @@ void reply_queue_destroy(struct reply_queue *queue);
 bool reply_queue_empty(const struct reply_queue *queue);
 size_t reply_queue_count(const struct reply_queue *queue);
 /* Returns the number of queued read requests. */
-size_t reply_queue_frames(const struct reply_queue *queue);
+size_t reply_queue_read_count(const struct reply_queue *queue);
 /* Returns the total size of the queued request frames and replies. */
 size_t reply_queue_bytes(const struct reply_queue *queue);
 
@@ -60,7 +60,7 @@ void reply_queue_pop(struct reply_queue *queue);
  * there is no such placeholder. Takes ownership of the packet reference in
  * either case. Usually runs in constant time, because it checks the head
  * first. */
-bool reply_queue_answer(struct reply_queue *queue, uint64_t origin_request,
+bool reply_queue_set_reply(struct reply_queue *queue, uint64_t origin_request,
                         struct blob *packet);
 
 #endif

@@ -53,7 +53,7 @@ struct session *session_next(const struct session_table *table,
 /* Returns the creation zxid to store for a new session. This is 0 for a session
  * that Apache ZooKeeper created (origin_id 0), because ZooKeeper's snapshots do
  * not record that zxid. */
-static inline zxid_t session_begin_zxid(uint64_t origin_id, zxid_t zxid)
+static inline zxid_t session_creation_zxid(uint64_t origin_id, zxid_t zxid)
 {
     return origin_id == 0 ? 0 : zxid;
 }
@@ -95,10 +95,10 @@ uint64_t session_attachment(const struct session *session);
  * is included once per window of zxids, and again after the owner or the
  * identities change. Comparing ids_count is sufficient, because a connection
  * never loses identities. Leader only. */
-bool session_who_due(struct session *session, zxid_t zxid, size_t ids_count);
+bool session_must_record_author(struct session *session, zxid_t zxid, size_t ids_count);
 /* Makes the session's next transaction include its author. */
-void session_who_forget(struct session *session);
-void session_who_forget_all(struct session_table *table);
+void session_reset_author(struct session *session);
+void session_reset_all_authors(struct session_table *table);
 
 /* Sets the session's deadline to now_ms plus its timeout, rounded up to the
  * next bucket. Deadlines are tracked only on the leader. A session without a
@@ -108,7 +108,7 @@ void session_touch(struct session_table *table, struct session *session,
 /* Prefetches a session into the CPU cache ahead of session_touch(). */
 void session_prefetch(const struct session *session);
 void session_touch_all(struct session_table *table, int64_t now_ms);
-void session_forget_deadlines(struct session_table *table);
+void session_clear_deadlines(struct session_table *table);
 /* Postpones every deadline by late_ms, the time for which this process was
  * suspended. */
 void session_extend_all(struct session_table *table, int64_t late_ms);
@@ -117,13 +117,13 @@ int64_t session_deadline_ms(const struct session *session);
 /* Finds up to max expired sessions, earliest first, and returns their number.
  * Sets *ids to an array allocated in the arena. A session is reported again by
  * each call until it is removed, touched or marked as closing. */
-size_t session_expired(struct session_table *table, int64_t now_ms, size_t max,
+size_t session_find_expired(struct session_table *table, int64_t now_ms, size_t max,
                        struct arena *arena, uint64_t **ids);
 
 /* Appends up to max checkpoint records for added and removed sessions to
  * `list`, and marks those sessions as clean. Returns false if more changes
  * remain. znode/tree.h has the equivalent for znodes. */
-bool session_dirty_take(struct session_table *table, size_t max,
+bool session_encode_dirty(struct session_table *table, size_t max,
                         struct buf *list);
 size_t session_dirty_count(const struct session_table *table);
 /* Removes all sessions in preparation for loading a checkpoint. */

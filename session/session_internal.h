@@ -12,7 +12,7 @@ struct session {
     struct map_link link; /* Entry in the session table, keyed by session ID. */
     /* Entry in the expiry bucket's list. Unlinked while the session is
      * closing. */
-    struct list peers;
+    struct list bucket_link;
     struct list dirty;
     /* The expiry bucket, or NULL if the session has no deadline. */
     struct expiry_bucket *bucket;
@@ -22,7 +22,7 @@ struct session {
     uint64_t attachment;
     /* The zxid window in which the author was last recorded, combined with the
      * number of identities plus 1. 0 if no author has been recorded. */
-    uint64_t who_said;
+    uint64_t author_recorded;
     int32_t timeout_ms; /* The replicated timeout from createSession. */
     /* The timeout that the attached client negotiated, which is used for
      * expiry. */
@@ -71,6 +71,6 @@ void expiry_init(struct expiry *expiry, uint64_t hash_seed, int32_t bucket_ms);
 /* Frees the expiry state. No session may still have a deadline. */
 void expiry_finish(struct expiry *expiry);
 /* Clears a session's deadline, and frees its bucket if that becomes empty. */
-void expiry_forget(struct expiry *expiry, struct session *session);
+void expiry_remove_session(struct expiry *expiry, struct session *session);
 
 #endif

@@ -21,19 +21,19 @@ struct session_table *session_table_create(uint64_t hash_seed,
     return table;
 }
 
-static struct session *of_link(struct map_link *link)
+static struct session *session_from_link(struct map_link *link)
 {
     return MAP_ENTRY(link, struct session, link);
 }
 
-static void forget_all(struct session_table *table)
+static void remove_all_sessions(struct session_table *table)
 {
     struct map_link *link;
 
-    session_forget_deadlines(table);
+    session_clear_deadlines(table);
     while ((link = map_first(&table->sessions)) != NULL) {
         map_remove(&table->sessions, link);
-        mem_free(of_link(link));
+        mem_free(session_from_link(link));
     }
     list_init(&table->dirty);
     table->dirty_count = 0;
@@ -45,7 +45,7 @@ void session_table_destroy(struct session_table *table)
     if (table == NULL) {
         return;
     }
-    forget_all(table);
+    remove_all_sessions(table);
     expiry_finish(&table->expiry);
     map_finish(&table->sessions);
     mem_free(table->removed);
@@ -70,7 +70,7 @@ uint64_t session_id(const struct session *session)
 /* Returns the hash of a session's replicated fields. The table's digest is the
  * sum of these hashes, so it can be updated incrementally and in any order. The
  * hash is unseeded because replicas compare their digests. */
-static uint64_t digest_of(const struct session *session)
+static uint64_t hash_session(const struct session *session)
 {
     uint8_t bytes[36];
 
@@ -81,19 +81,19 @@ static uint64_t digest_of(const struct session *session)
     return hash_bytes(0, slice_make(bytes, sizeof(bytes)));
 }
 
-static struct session *add(struct session_table *table,
+static struct session *insert_session(struct session_table *table,
                            const struct session_record *record)
 {
     struct session *session = MEM_NEW(struct session);
 
-    list_init(&session->peers);
+    list_init(&session->bucket_link);
     list_init(&session->dirty);
     session->zxid = record->zxid;
     session->timeout_ms = record->timeout_ms;
     session->lease_ms = record->timeout_ms;
     memcpy(session->password, record->password, sizeof(session->password));
     map_add_number(&table->sessions, &session->link, record->id);
-    table->digest += digest_of(session);
+    table->digest += hash_session(session);
     return session;
 }
 
@@ -106,7 +106,7 @@ struct session *session_add(struct session_table *table, uint64_t id,
     struct session *session;
 
     memcpy(record.password, password, sizeof(record.password));
-    session = add(table, &record);
+    session = insert_session(table, &record);
     list_push_back(&table->dirty, &session->dirty);
     table->dirty_count++;
     return session;
@@ -116,12 +116,12 @@ struct session *session_find(const struct session_table *table, uint64_t id)
 {
     struct map_link *link = map_find_number(&table->sessions, id);
 
-    return link == NULL ? NULL : of_link(link);
+    return link == NULL ? NULL : session_from_link(link);
 }
 
 void session_remove(struct session_table *table, struct session *session)
 {
-    expiry_forget(&table->expiry, session);
+    expiry_remove_session(&table->expiry, session);
     if (list_empty(&session->dirty)) {
         table->removed = mem_grow(table->removed, &table->removed_capacity,
                                   table->removed_count + 1, sizeof(uint64_t));
@@ -132,7 +132,7 @@ void session_remove(struct session_table *table, struct session *session)
         list_remove(&session->dirty);
         table->dirty_count--;
     }
-    table->digest -= digest_of(session);
+    table->digest -= hash_session(session);
     map_remove(&table->sessions, &session->link);
     mem_free(session);
 }
@@ -144,7 +144,7 @@ struct session *session_next(const struct session_table *table,
                                 ? map_first(&table->sessions)
                                 : map_next(&table->sessions, &after->link);
 
-    return link == NULL ? NULL : of_link(link);
+    return link == NULL ? NULL : session_from_link(link);
 }
 
 int32_t session_timeout_ms(const struct session *session)
@@ -198,32 +198,32 @@ void session_set_owner(struct session *session, uint64_t server_id,
     CHECK(server_id <= SERVER_ID_MAX);
     session->owner = (uint16_t)server_id;
     session->attachment = attachment;
-    session_who_forget(session);
+    session_reset_author(session);
 }
 
-bool session_who_due(struct session *session, zxid_t zxid, size_t ids_count)
+bool session_must_record_author(struct session *session, zxid_t zxid, size_t ids_count)
 {
     /* Pack both values into one word. The window takes the upper 50 bits, and a
      * connection has at most a few hundred identities. */
-    uint64_t said =
+    uint64_t recorded =
         zxid >> TXN_WHO_WINDOW_BITS << TXN_WHO_WINDOW_BITS | (ids_count + 1);
-    bool due = session->who_said != said;
+    bool due = session->author_recorded != recorded;
 
-    session->who_said = said;
+    session->author_recorded = recorded;
     return due;
 }
 
-void session_who_forget(struct session *session)
+void session_reset_author(struct session *session)
 {
-    session->who_said = 0;
+    session->author_recorded = 0;
 }
 
-void session_who_forget_all(struct session_table *table)
+void session_reset_all_authors(struct session_table *table)
 {
     struct session *session = NULL;
 
     while ((session = session_next(table, session)) != NULL) {
-        session->who_said = 0;
+        session->author_recorded = 0;
     }
 }
 
@@ -237,7 +237,7 @@ uint64_t session_attachment(const struct session *session)
     return session->attachment;
 }
 
-bool session_dirty_take(struct session_table *table, size_t max,
+bool session_encode_dirty(struct session_table *table, size_t max,
                         struct buf *list)
 {
     size_t taken = 0;
@@ -278,7 +278,7 @@ size_t session_dirty_count(const struct session_table *table)
 
 void session_load_begin(struct session_table *table)
 {
-    forget_all(table);
+    remove_all_sessions(table);
     table->removed_count = table->removed_taken = 0;
 }
 
@@ -289,6 +289,6 @@ int session_load(struct session_table *table,
         session_find(table, record->id) != NULL) {
         return ERR_CORRUPT;
     }
-    (void)add(table, record); /* The table owns the new session. */
+    (void)insert_session(table, record); /* The table owns the new session. */
     return 0;
 }

@@ -22,23 +22,23 @@
 #define BLOCK_SIZE ((size_t)1 << 20)
 
 /* The state of archiving one segment. */
-struct job {
-    struct volume volume;
+struct archive_job {
+    struct store_fs fs;
     struct state state;
     struct log_walk walk;
-    char from[VOLUME_PATH_SIZE], part[VOLUME_PATH_SIZE];
+    char from[STORE_PATH_SIZE], part[STORE_PATH_SIZE];
     uint32_t generation;
     int fd;
     uint64_t written;
     struct backup_chain chain;
     struct buf records, bytes;
     zxid_t first, last;
-    bool damaged;
+    bool corrupt;
 };
 
 /* Finds the oldest waiting segment and stores its path and generation in the
  * job. Returns 1 if there is such a segment, 0 if there is none, or ERR_IO. */
-static int find(struct archive *archive, struct job *job)
+static int find_oldest_segment(struct archive *archive, struct archive_job *job)
 {
     DIR *dir = opendir(archive->log_dir);
     uint64_t best = UINT64_MAX;
@@ -50,11 +50,11 @@ static int find(struct archive *archive, struct job *job)
                        "open %.400s: %s", archive->log_dir, errno_text(errno));
         return ERR_IO;
     }
-    (void)snprintf(job->volume.data_dir, sizeof(job->volume.data_dir), "%s",
+    (void)snprintf(job->fs.data_dir, sizeof(job->fs.data_dir), "%s",
                    archive->data_dir);
-    (void)snprintf(job->volume.log_dir, sizeof(job->volume.log_dir), "%s",
+    (void)snprintf(job->fs.log_dir, sizeof(job->fs.log_dir), "%s",
                    archive->log_dir);
-    while ((name = file_next(&dir)) != NULL) {
+    while ((name = file_next_dir_entry(&dir)) != NULL) {
         uint32_t generation;
         uint64_t first;
 
@@ -68,7 +68,7 @@ static int find(struct archive *archive, struct job *job)
         if (first < best) {
             best = first;
             job->generation = generation;
-            volume_path(job->from, archive->log_dir, name);
+            store_fs_join_path(job->from, archive->log_dir, name);
         }
     }
     return archive->waiting > 0;
@@ -77,24 +77,24 @@ static int find(struct archive *archive, struct job *job)
 /* Checks whether the walk stopped at the real end of the segment, and sets
  * job->damaged if it did not. The store has already verified the file, but the
  * disk may have corrupted the file since then. Returns 0 or ERR_IO. */
-static int check_segment_end(struct job *job, enum log_item item)
+static int check_segment_end(struct archive_job *job, enum log_item item)
 {
     struct log_walk *walk = &job->walk;
     const char *what = item == LOG_BAD ? walk->reason : "batches are missing";
     uint64_t at = walk->item;
     bool dirty;
-    int err = log_walk_resume(walk, &dirty);
+    int err = log_walk_skip_to_next_batch(walk, &dirty);
 
-    job->damaged = err == 0 || item == LOG_BAD || job->first == 0;
-    if (job->damaged) {
-        (void)volume_damage(&job->volume, job->from, at, what);
+    job->corrupt = err == 0 || item == LOG_BAD || job->first == 0;
+    if (job->corrupt) {
+        (void)store_fs_report_corruption(&job->fs, job->from, at, what);
     }
     return err == ERR_IO ? err : 0;
 }
 
 /* Writes the buffered records to the archive file as one block. If last is
  * true, also writes the empty block that terminates the file. */
-static int put_block(struct job *job, bool last)
+static int write_block(struct archive_job *job, bool last)
 {
     int err;
 
@@ -104,7 +104,7 @@ static int put_block(struct job *job, bool last)
     if (last) {
         backup_put_block(&job->bytes, &job->chain, (struct slice){0});
     }
-    err = file_write(&job->volume, job->fd, job->part, buf_bytes(&job->bytes),
+    err = file_write(&job->fs, job->fd, job->part, buf_bytes(&job->bytes),
                      job->written);
     job->written += job->bytes.len;
     buf_clear(&job->bytes);
@@ -112,7 +112,7 @@ static int put_block(struct job *job, bool last)
     return err;
 }
 
-static int64_t wall_ms_of(const char *path)
+static int64_t file_mtime_ms(const char *path)
 {
     struct stat stat_;
 
@@ -120,7 +120,7 @@ static int64_t wall_ms_of(const char *path)
 }
 
 /* Copies the segment's records to the temporary archive file. */
-static int copy(struct job *job)
+static int copy_records(struct archive_job *job)
 {
     struct log_walk *walk = &job->walk;
     enum log_item item;
@@ -133,7 +133,7 @@ static int copy(struct job *job)
         if (item == LOG_BATCH && job->written == 0 && job->bytes.len == 0) {
             struct backup_head head = {.kind = BACKUP_LOG,
                                        .zxid = walk->header.before,
-                                       .time_ms = wall_ms_of(job->from)};
+                                       .time_ms = file_mtime_ms(job->from)};
 
             memcpy(head.cluster_id, job->state.cluster_id,
                    sizeof(head.cluster_id));
@@ -142,18 +142,18 @@ static int copy(struct job *job)
             job->first = job->first == 0 ? walk->zxid : job->first;
             job->last = walk->zxid;
             record_put_log(&job->records, walk->zxid, walk->payload);
-            err = job->records.len < BLOCK_SIZE ? 0 : put_block(job, false);
+            err = job->records.len < BLOCK_SIZE ? 0 : write_block(job, false);
         } else if (item == LOG_FAILED) {
             err = ERR_IO;
         } else if (item != LOG_BATCH) {
             err = check_segment_end(job, item);
-            return err != 0 ? err : put_block(job, true);
+            return err != 0 ? err : write_block(job, true);
         }
     }
     return err;
 }
 
-static void archived_name(char *name, size_t size, zxid_t first, zxid_t last)
+static void format_archive_name(char *name, size_t size, zxid_t first, zxid_t last)
 {
     (void)snprintf(name, size, "log.%016" PRIx64 "-%016" PRIx64, first, last);
 }
@@ -162,7 +162,7 @@ static void archived_name(char *name, size_t size, zxid_t first, zxid_t last)
  * which this ensemble was created. A new ensemble inherits the last segments of
  * its predecessor. If the predecessor has already archived them, its backups
  * depend on those files, so they must not be overwritten. */
-static bool is_of_old_ensemble(const struct job *job, const char *path)
+static bool archived_by_old_ensemble(const struct archive_job *job, const char *path)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     uint8_t bytes[BACKUP_HEAD_SIZE];
@@ -178,57 +178,57 @@ static bool is_of_old_ensemble(const struct job *job, const char *path)
     return whole &&
            backup_get_head(slice_make(bytes, sizeof(bytes)), &chain, &head) ==
                0 &&
-           cluster_id_follows(job->state.cluster_id, head.cluster_id);
+           cluster_id_is_successor(job->state.cluster_id, head.cluster_id);
 }
 
 /* Gives the temporary archive file its final name, and deletes the segment.
  * Replacing an existing file is safe: servers that share an archive may split
  * the log at different points, but files with the same name contain the same
  * transactions. */
-static int put_in_place(const struct archive *archive, struct job *job)
+static int install_archive_file(const struct archive *archive, struct archive_job *job)
 {
-    char to[VOLUME_PATH_SIZE];
+    char to[STORE_PATH_SIZE];
     char name[64];
     int err = 0;
 
-    archived_name(name, sizeof(name), job->first, job->last);
-    volume_path(to, archive->dir, name);
-    if (job->first == 0 /* no records */ || is_of_old_ensemble(job, to)) {
-        err = file_unlink(&job->volume, job->part);
+    format_archive_name(name, sizeof(name), job->first, job->last);
+    store_fs_join_path(to, archive->dir, name);
+    if (job->first == 0 /* no records */ || archived_by_old_ensemble(job, to)) {
+        err = file_unlink(&job->fs, job->part);
     } else if (rename(job->part, to) != 0) {
-        err = volume_fail(&job->volume, "rename", job->part);
+        err = store_fs_report_errno(&job->fs, "rename", job->part);
     } else {
-        err = file_sync_dir(&job->volume, archive->dir);
+        err = file_sync_dir(&job->fs, archive->dir);
     }
-    return err != 0 ? err : file_unlink(&job->volume, job->from);
+    return err != 0 ? err : file_unlink(&job->fs, job->from);
 }
 
-int archive_next(struct archive *archive)
+int archive_next_segment(struct archive *archive)
 {
-    struct job *job = MEM_NEW(struct job);
+    struct archive_job *job = MEM_NEW(struct archive_job);
     struct state_found found;
-    int err = find(archive, job);
+    int err = find_oldest_segment(archive, job);
 
     if (err <= 0) {
         mem_free(job);
         return err;
     }
-    job->volume.sync = true;
-    err = state_load(&job->volume, &job->state, &found);
+    job->fs.sync = true;
+    err = state_load(&job->fs, &job->state, &found);
     /* Include the salt in the temporary name, because other servers may share
      * the archive directory. */
     (void)snprintf(job->part, sizeof(job->part), "%.4000s/%016" PRIx64 ".part",
                    archive->dir, job->state.salt);
     if (err == 0) {
-        err = log_walk_open(&job->walk, &job->volume, job->from, 0);
+        err = log_walk_open(&job->walk, &job->fs, job->from, 0);
     }
     if (err == 0) {
-        err = file_open(&job->volume, job->part, O_WRONLY | O_CREAT | O_TRUNC,
+        err = file_open(&job->fs, job->part, O_WRONLY | O_CREAT | O_TRUNC,
                         &job->fd);
         if (err == 0) {
-            err = copy(job);
+            err = copy_records(job);
             if (err == 0) {
-                err = file_sync_all(&job->volume, job->fd, job->part);
+                err = file_sync_all(&job->fs, job->fd, job->part);
             }
             /* The file is synced or has already failed. */
             (void)close(job->fd);
@@ -236,33 +236,33 @@ int archive_next(struct archive *archive)
         log_walk_close(&job->walk);
     }
     if (err == 0) {
-        err = put_in_place(archive, job);
+        err = install_archive_file(archive, job);
     }
     if (err != 0) {
         (void)unlink(job->part);
     }
-    if (err != 0 || job->damaged) {
+    if (err != 0 || job->corrupt) {
         (void)snprintf(archive->error, sizeof(archive->error), "%s",
-                       job->volume.failure);
+                       job->fs.failure);
     }
     buf_finish(&job->records);
     buf_finish(&job->bytes);
     if (err != 0) {
         err = ERR_IO;
     } else {
-        err = job->damaged ? ERR_CORRUPT : 1;
+        err = job->corrupt ? ERR_CORRUPT : 1;
     }
     mem_free(job);
     return err;
 }
 
-int archive_give_up(struct archive *archive)
+int archive_discard_oldest(struct archive *archive)
 {
-    struct job *job = MEM_NEW(struct job);
-    int err = find(archive, job);
+    struct archive_job *job = MEM_NEW(struct archive_job);
+    int err = find_oldest_segment(archive, job);
 
     if (err > 0) {
-        err = file_unlink(&job->volume, job->from);
+        err = file_unlink(&job->fs, job->from);
     }
     mem_free(job);
     return err;
@@ -271,7 +271,7 @@ int archive_give_up(struct archive *archive)
 /* Returns true if name is the name of an archive file. The check is exact
  * because the directory may also contain the active logs of Corral or
  * ZooKeeper. */
-static bool is_archived(const char *name)
+static bool is_archive_file_name(const char *name)
 {
     zxid_t first, last;
     char again[64];
@@ -280,7 +280,7 @@ static bool is_archived(const char *name)
                &first, &last) != 2) {
         return false;
     }
-    archived_name(again, sizeof(again), first, last);
+    format_archive_name(again, sizeof(again), first, last);
     return strcmp(again, name) == 0;
 }
 
@@ -293,11 +293,11 @@ int archive_expire(struct archive *archive, int64_t before_s)
     if (dir == NULL) {
         return ERR_IO;
     }
-    while ((name = file_next(&dir)) != NULL) {
-        char path[VOLUME_PATH_SIZE];
+    while ((name = file_next_dir_entry(&dir)) != NULL) {
+        char path[STORE_PATH_SIZE];
 
-        volume_path(path, archive->dir, name);
-        if (is_archived(name) && wall_ms_of(path) / 1000 < before_s &&
+        store_fs_join_path(path, archive->dir, name);
+        if (is_archive_file_name(name) && file_mtime_ms(path) / 1000 < before_s &&
             unlink(path) == 0) {
             count++;
         }

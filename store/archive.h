@@ -24,10 +24,10 @@ struct archive {
  * is waiting. Returns ERR_CORRUPT if the segment is corrupt and was archived
  * only up to the corruption, or ERR_IO if the segment is still waiting because
  * of an I/O error. */
-int archive_next(struct archive *archive);
+int archive_next_segment(struct archive *archive);
 /* Deletes the oldest waiting segment without archiving it. Returns 0 or
  * ERR_IO. */
-int archive_give_up(struct archive *archive);
+int archive_discard_oldest(struct archive *archive);
 /* Deletes the archived files that were written before before_s, a Unix time in
  * seconds. Returns the number of deleted files, or ERR_IO. */
 int archive_expire(struct archive *archive, int64_t before_s);

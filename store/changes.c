@@ -18,7 +18,7 @@ void changes_add(struct changes *changes, struct slice raw)
 
 /* Orders entries by key. Among entries with the same key, the newest comes
  * first. */
-static int compare(const void *a, const void *b)
+static int compare_entries(const void *a, const void *b)
 {
     const struct run_entry *left = a;
     const struct run_entry *right = b;
@@ -54,7 +54,7 @@ void changes_sort(struct changes *changes)
             .deleted = slice_is_absent(entry.value),
         };
     }
-    qsort(changes->entries, changes->count, sizeof(*changes->entries), compare);
+    qsort(changes->entries, changes->count, sizeof(*changes->entries), compare_entries);
     for (size_t i = 0; i < changes->count; i++) {
         if (kept == 0 || !slice_equal(changes->entries[i].key,
                                       changes->entries[kept - 1].key)) {
@@ -81,7 +81,7 @@ void changes_clear(struct changes *changes)
     *changes = (struct changes){0};
 }
 
-void changes_shrink(struct changes *changes)
+void changes_compact(struct changes *changes)
 {
     struct buf list = {0};
 

@@ -23,7 +23,7 @@ void changes_sort(struct changes *changes);
 size_t changes_bytes(const struct changes *changes);
 /* Frees the entries that newer entries have superseded. Call changes_sort()
  * first. */
-void changes_shrink(struct changes *changes);
+void changes_compact(struct changes *changes);
 /* Frees all memory and leaves the buffer empty. */
 void changes_clear(struct changes *changes);
 

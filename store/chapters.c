@@ -23,7 +23,7 @@
 #define HEAD_MAGIC SLICE_LITERAL("CORRALH1")
 enum { HEAD_SIZE = 52, HEAD_CRC_AT = 48 };
 
-static void encode(const struct chapter_head *head, uint8_t *to)
+static void encode_head(const struct chapter_head *head, uint8_t *to)
 {
     memcpy(to, HEAD_MAGIC.ptr, HEAD_MAGIC.len);
     bytes_store64(to + 8, head->salt);
@@ -35,7 +35,7 @@ static void encode(const struct chapter_head *head, uint8_t *to)
     bytes_store32(to + HEAD_CRC_AT, crc32c(0, slice_make(to, HEAD_CRC_AT)));
 }
 
-bool chapters_may_try_again(int error)
+bool chapters_error_is_transient(int error)
 {
     return error == EMFILE || error == ENFILE || error == ENOMEM;
 }
@@ -44,15 +44,15 @@ bool chapters_may_try_again(int error)
  * missing, corrupt or inaccessible, or ERR_IO after a temporary error. */
 static int read_head(const char *dir, struct chapter_head *head)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     uint8_t from[HEAD_SIZE];
     ssize_t len;
     int fd;
 
-    volume_path(path, dir, "head");
+    store_fs_join_path(path, dir, "head");
     fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0) {
-        return chapters_may_try_again(errno) ? ERR_IO : ERR_CORRUPT;
+        return chapters_error_is_transient(errno) ? ERR_IO : ERR_CORRUPT;
     }
     len = read(fd, from, sizeof(from));
     (void)close(fd); /* Nothing was written, so ignore errors. */
@@ -73,13 +73,13 @@ static int read_head(const char *dir, struct chapter_head *head)
 
 bool chapter_has_head(const char *dir)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
 
-    volume_path(path, dir, "head");
+    store_fs_join_path(path, dir, "head");
     return access(path, F_OK) == 0 || errno != ENOENT;
 }
 
-bool chapter_head_is_ours(const char *path)
+bool chapter_is_head_file(const char *path)
 {
     uint8_t from[HEAD_SIZE + 1] = {0};
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -97,21 +97,21 @@ bool chapter_head_is_ours(const char *path)
 }
 
 /* Writes the head file of the chapter in dir. On failure, returns false and
- * sets errno, as make_dir() and link_into() do. */
+ * sets errno, as make_dir() and link_into_dir() do. */
 static bool write_head(const char *dir, const struct chapter_head *head)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     uint8_t bytes[HEAD_SIZE];
     bool written;
     int fd;
 
-    encode(head, bytes);
-    volume_path(path, dir, "head");
+    encode_head(head, bytes);
+    store_fs_join_path(path, dir, "head");
     fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0) {
         return false;
     }
-    owner_inherit(path);
+    owner_inherit_from_parent(path);
     errno = ENOSPC; /* A short write does not set errno. */
     written = write(fd, bytes, sizeof(bytes)) == HEAD_SIZE;
     return close(fd) == 0 && written;
@@ -122,15 +122,15 @@ static bool make_dir(const char *path)
     if (mkdir(path, 0700) != 0) {
         return errno == EEXIST;
     }
-    owner_inherit(path);
+    owner_inherit_from_parent(path);
     return true;
 }
 
-static bool link_into(const char *dir, const char *path)
+static bool link_into_dir(const char *dir, const char *path)
 {
-    char to[VOLUME_PATH_SIZE];
+    char to[STORE_PATH_SIZE];
 
-    volume_path(to, dir, strrchr(path, '/') + 1);
+    store_fs_join_path(to, dir, strrchr(path, '/') + 1);
     return link(path, to) == 0 || errno == EEXIST;
 }
 
@@ -147,7 +147,7 @@ void chapter_path(const char *dir, uint64_t number, char *path)
     char name[32];
 
     (void)snprintf(name, sizeof(name), "%" PRIu64, number);
-    volume_path(path, dir, name);
+    store_fs_join_path(path, dir, name);
 }
 
 int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
@@ -159,9 +159,9 @@ int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
 
     *heads = NULL;
     *count = 0;
-    while ((name = file_next(&listing)) != NULL) {
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
         struct chapter_head head = {.number = strtoull(name, NULL, 10)};
-        char path[VOLUME_PATH_SIZE];
+        char path[STORE_PATH_SIZE];
         int err;
 
         chapter_path(dir, head.number, path);
@@ -173,7 +173,7 @@ int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
             *heads = mem_grow(*heads, &capacity, *count + 1, sizeof(head));
             (*heads)[(*count)++] = head;
         } else if (err == ERR_CORRUPT) {
-            chapter_remove_remains(path);
+            chapter_remove_leftovers(path);
         } else {
             failed = err;
         }
@@ -186,13 +186,13 @@ int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
 
 /* Returns the zxid in the name of the newest retained segment of this log's
  * generation, or 0 if there is no such segment. */
-static zxid_t last_kept(const struct chapters *chapters, const struct log *log)
+static zxid_t last_retained_segment(const struct chapters *chapters, const struct log *log)
 {
     DIR *listing = opendir(chapters->log_dir);
     const char *name;
     zxid_t last = 0;
 
-    while ((name = file_next(&listing)) != NULL) {
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
         uint32_t generation;
         zxid_t first;
 
@@ -207,33 +207,33 @@ static zxid_t last_kept(const struct chapters *chapters, const struct log *log)
 /* Returns true if the history is newer than the log. This happens if an
  * operator restores an older copy of the data directory but keeps the history.
  * The history is then invalid, because its zxids may be reused. */
-static bool is_ahead(const struct chapters *chapters,
+static bool history_is_ahead_of_log(const struct chapters *chapters,
                      const struct chapter_head *last, const struct log *log)
 {
     return last->generation > log->generation ||
            (last->generation == log->generation && last->base > log->last) ||
            (log->count > 0 &&
-            last_kept(chapters, log) > log->segments[0].first);
+            last_retained_segment(chapters, log) > log->segments[0].first);
 }
 
 /* Returns true if the last chapter appears to continue into the active log.
  * There may be a gap because an older release deletes segments without
  * retaining them. If any segments were retained, the history thread reads them
  * immediately and detects such a gap itself. */
-static bool leads_to_log(const struct chapters *chapters,
+static bool history_continues_into_log(const struct chapters *chapters,
                          const struct chapter_head *last, const struct log *log)
 {
     return last->generation == log->generation &&
-           (last->base >= log->floor || last_kept(chapters, log) != 0);
+           (last->base >= log->floor || last_retained_segment(chapters, log) != 0);
 }
 
 void chapters_init(struct chapters *chapters, const char *data_dir,
                    const char *log_dir)
 {
-    (void)snprintf(chapters->live_data_dir, VOLUME_PATH_SIZE, "%s", data_dir);
-    (void)snprintf(chapters->live_log_dir, VOLUME_PATH_SIZE, "%s", log_dir);
-    volume_path(chapters->data_dir, data_dir, CHAPTERS_DIR);
-    volume_path(chapters->log_dir, log_dir, CHAPTERS_DIR);
+    (void)snprintf(chapters->live_data_dir, STORE_PATH_SIZE, "%s", data_dir);
+    (void)snprintf(chapters->live_log_dir, STORE_PATH_SIZE, "%s", log_dir);
+    store_fs_join_path(chapters->data_dir, data_dir, CHAPTERS_DIR);
+    store_fs_join_path(chapters->log_dir, log_dir, CHAPTERS_DIR);
 }
 
 void chapters_open(struct chapters *chapters, const struct state *state,
@@ -251,11 +251,11 @@ void chapters_open(struct chapters *chapters, const struct state *state,
      * quarantine changes the salt but preserves the data ID. */
     if (last != NULL &&
         (last->salt == state->salt || last->data_id == state->data_id) &&
-        !is_ahead(chapters, last, log)) {
+        !history_is_ahead_of_log(chapters, last, log)) {
         chapters->last_number = last->number;
         chapters->last_base = last->base;
     } else {
-        chapters_remove(chapters, "the chapter belongs to other data, or to a "
+        chapters_remove_all(chapters, "the chapter belongs to other data, or to a "
                                   "later state of this data");
         last = NULL;
     }
@@ -267,17 +267,17 @@ void chapters_open(struct chapters *chapters, const struct state *state,
     atomic_store(&chapters->on, true);
     atomic_store(&chapters->generation, state->generation);
     atomic_store(&chapters->wanted,
-                 last == NULL || !leads_to_log(chapters, last, log));
+                 last == NULL || !history_continues_into_log(chapters, last, log));
     mem_free(heads);
 }
 
 /* Uses an estimate for the size of the tree. The total size of the checkpoint
  * files is unsuitable, because deltas and a running merge can make the files
  * several times larger than the tree. */
-void chapters_update(struct chapters *chapters,
+void chapters_update_sizes(struct chapters *chapters,
                      const struct checkpoint *checkpoint)
 {
-    const struct checkpoint_part *live = &checkpoint->live;
+    const struct checkpoint_files *live = &checkpoint->live;
     uint64_t limit = atomic_load(&chapters->chapter_bytes);
     uint64_t tree_bytes = checkpoint->tree_bytes, files_bytes = 0, none = 0;
 
@@ -301,7 +301,7 @@ void chapters_update(struct chapters *chapters,
     }
 }
 
-bool chapters_want(const struct chapters *chapters, zxid_t base)
+bool chapters_want_new_chapter(const struct chapters *chapters, zxid_t base)
 {
     uint64_t wanted = atomic_load(&chapters->wanted);
 
@@ -309,7 +309,7 @@ bool chapters_want(const struct chapters *chapters, zxid_t base)
 }
 
 /* Describes errno after a failure to link a file into the history. */
-static const char *link_failure(bool in_log_dir)
+static const char *describe_link_error(bool in_log_dir)
 {
     if (errno == ENOSPC || errno == EDQUOT) {
         return CHAPTERS_NO_SPACE;
@@ -327,12 +327,12 @@ static const char *link_failure(bool in_log_dir)
  * necessary because the first real link may be created much later, when the
  * operator already relies on the history. On failure, returns false and sets
  * errno. */
-static bool can_link(const char *live_dir, const char *dir)
+static bool can_hard_link(const char *live_dir, const char *dir)
 {
-    char from[VOLUME_PATH_SIZE], to[VOLUME_PATH_SIZE];
+    char from[STORE_PATH_SIZE], to[STORE_PATH_SIZE];
 
-    volume_path(from, live_dir, "lock");
-    volume_path(to, dir, CHAPTERS_PROBE);
+    store_fs_join_path(from, live_dir, "lock");
+    store_fs_join_path(to, dir, CHAPTERS_PROBE);
     return make_dir(dir) && (link(from, to) == 0 || errno == EEXIST) &&
            unlink(to) == 0;
 }
@@ -341,36 +341,36 @@ static bool can_link(const char *live_dir, const char *dir)
  * for the failure. */
 static const char *create_chapter(struct chapters *chapters,
                                   const struct chapter_head *head,
-                                  const struct checkpoint_part *live)
+                                  const struct checkpoint_files *live)
 {
-    char unfinished[VOLUME_PATH_SIZE], path[VOLUME_PATH_SIZE];
+    char unfinished[STORE_PATH_SIZE], path[STORE_PATH_SIZE];
     const char *failure;
     struct stat st;
     bool made;
 
-    if (!can_link(chapters->live_data_dir, chapters->data_dir)) {
-        return link_failure(false);
+    if (!can_hard_link(chapters->live_data_dir, chapters->data_dir)) {
+        return describe_link_error(false);
     }
-    if (!can_link(chapters->live_log_dir, chapters->log_dir)) {
-        return link_failure(true);
+    if (!can_hard_link(chapters->live_log_dir, chapters->log_dir)) {
+        return describe_link_error(true);
     }
     do { /* Skip numbers whose names are taken by unrelated files. */
         chapter_path(chapters->data_dir, ++chapters->last_number, path);
     } while (lstat(path, &st) == 0);
-    volume_path(unfinished, chapters->data_dir, CHAPTERS_UNFINISHED);
+    store_fs_join_path(unfinished, chapters->data_dir, CHAPTERS_UNFINISHED);
     chapter_remove(unfinished);
     made = make_dir(unfinished) && write_head(unfinished, head);
     for (size_t i = 0; made && i < live->count; i++) {
-        made = link_into(unfinished, live->runs[i]->path);
+        made = link_into_dir(unfinished, live->runs[i]->path);
     }
     made = made && rename(unfinished, path) == 0;
-    failure = made ? NULL : link_failure(false);
+    failure = made ? NULL : describe_link_error(false);
     chapter_remove(unfinished);
     return failure;
 }
 
-void chapters_begin(struct chapters *chapters, const struct state *state,
-                    const struct checkpoint_part *live, bool replaces)
+void chapters_begin_new(struct chapters *chapters, const struct state *state,
+                    const struct checkpoint_files *live, bool replaces)
 {
     struct chapter_head head = {.salt = state->salt,
                                 .data_id = state->data_id,
@@ -395,7 +395,7 @@ void chapters_begin(struct chapters *chapters, const struct state *state,
 static const char *link_segment(struct chapters *chapters, const char *path)
 {
     if (!make_dir(chapters->log_dir)) {
-        return link_failure(true);
+        return describe_link_error(true);
     }
     /* Delete old chapters to free space, because losing this segment would
      * leave a gap in the history. */
@@ -404,10 +404,10 @@ static const char *link_segment(struct chapters *chapters, const char *path)
             return CHAPTERS_NO_SPACE;
         }
     }
-    return link_into(chapters->log_dir, path) ? NULL : link_failure(true);
+    return link_into_dir(chapters->log_dir, path) ? NULL : describe_link_error(true);
 }
 
-void chapters_keep_segment(struct chapters *chapters, const char *path,
+void chapters_retain_segment(struct chapters *chapters, const char *path,
                            zxid_t before, zxid_t last)
 {
     bool on = atomic_load(&chapters->on);

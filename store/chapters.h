@@ -18,7 +18,7 @@
 #include "store/volume.h"
 
 struct checkpoint;
-struct checkpoint_part;
+struct checkpoint_files;
 struct log;
 struct state;
 
@@ -97,8 +97,8 @@ struct chapters {
      * are retained. */
     uint64_t data_free_min, log_free_min;
     uint64_t segment_size;
-    char data_dir[VOLUME_PATH_SIZE], log_dir[VOLUME_PATH_SIZE];
-    char live_data_dir[VOLUME_PATH_SIZE], live_log_dir[VOLUME_PATH_SIZE];
+    char data_dir[STORE_PATH_SIZE], log_dir[STORE_PATH_SIZE];
+    char live_data_dir[STORE_PATH_SIZE], live_log_dir[STORE_PATH_SIZE];
 };
 
 /* ---- Functions that the store calls. */
@@ -113,21 +113,21 @@ void chapters_open(struct chapters *chapters, const struct state *state,
                    const struct log *log, uint64_t data_reserve,
                    uint64_t log_reserve);
 /* Publishes the checkpoint's size, and requests a new chapter if the current
- * chapter has reached chapter_bytes. Must not be called while a checkpoint
+ * chapter has reached target_chapter_size. Must not be called while a checkpoint
  * operation is running. */
-void chapters_update(struct chapters *chapters,
+void chapters_update_sizes(struct chapters *chapters,
                      const struct checkpoint *checkpoint);
 /* Returns true if a new chapter has been requested and a checkpoint at the zxid
  * `base` is recent enough to begin it. */
-bool chapters_want(const struct chapters *chapters, zxid_t base);
+bool chapters_want_new_chapter(const struct chapters *chapters, zxid_t base);
 /* Begins a new chapter with the checkpoint files in `live` as its base. Must
  * not be called while a checkpoint operation is running. */
-void chapters_begin(struct chapters *chapters, const struct state *state,
-                    const struct checkpoint_part *live, bool replaces);
+void chapters_begin_new(struct chapters *chapters, const struct state *state,
+                    const struct checkpoint_files *live, bool replaces);
 /* Retains a finished log segment that contains the zxids after `before` up to
  * and including `last`. Both are 0 for a segment left over from an earlier
  * generation. */
-void chapters_keep_segment(struct chapters *chapters, const char *path,
+void chapters_retain_segment(struct chapters *chapters, const char *path,
                            zxid_t before, zxid_t last);
 
 /* ---- Functions that both the disk thread and the history thread call. */
@@ -139,37 +139,37 @@ int chapters_list(const char *dir, struct chapter_head **heads, size_t *count);
 void chapter_path(const char *dir, uint64_t number, char *path);
 /* Returns true if this errno from open() indicates a temporary shortage of
  * resources rather than a problem with the file. */
-bool chapters_may_try_again(int error);
+bool chapters_error_is_transient(int error);
 /* Returns false if the chapter in this directory was deleted. */
 bool chapter_has_head(const char *dir);
 /* Returns true if the file is the head file of a chapter, even if the file is
  * corrupted. */
-bool chapter_head_is_ours(const char *path);
+bool chapter_is_head_file(const char *path);
 
 /* ---- chapters_remove.c. These functions never delete files that the history
  * did not create. */
 
 /* Deletes the whole history, and logs the reason for each chapter. */
-void chapters_remove(const struct chapters *chapters, const char *reason);
+void chapters_remove_all(const struct chapters *chapters, const char *reason);
 /* Deletes the oldest chapter and the segments that only it needs. Returns false
  * if there was nothing to delete. */
 bool chapters_drop_oldest(struct chapters *chapters);
-/* Implements volume.make_room. Either deletes the oldest chapter, or waits for
+/* Implements volume.reclaim_space. Either deletes the oldest chapter, or waits for
  * the history thread to close the files of a chapter that was deleted
  * earlier. */
-bool chapters_make_room(void *arg);
+bool chapters_reclaim_space(void *arg);
 /* Deletes the files and the directory of a chapter. */
 void chapter_remove(const char *dir);
 /* Deletes a directory that has no valid head, but only if everything in the
  * directory belongs to a chapter. */
-void chapter_remove_remains(const char *dir);
+void chapter_remove_leftovers(const char *dir);
 /* Deletes a LevelDB database directory. */
 void chapter_remove_database(const char *dir);
 /* Deletes the file if it is a log segment. Returns true if the file was
  * deleted. */
 bool chapters_remove_segment(const char *path, uint32_t generation);
 /* Logs that a chapter is being deleted. last is 0 if it is unknown. */
-void chapter_log_drop(enum log_level level, const char *dir, zxid_t first,
+void chapter_log_deletion(enum log_level level, const char *dir, zxid_t first,
                       zxid_t last, const char *reason);
 
 #endif

@@ -17,7 +17,7 @@
 /* How long a write waits for the history to close deleted files. */
 enum { CLOSE_WAIT_MS = 1000 };
 
-static bool has_type(const char *path, mode_t type)
+static bool has_file_type(const char *path, mode_t type)
 {
     struct stat st;
 
@@ -64,14 +64,14 @@ static bool is_run_name(const char *name)
  * wastes disk space. */
 static void remove_files(const char *dir, bool (*accepts)(const char *name))
 {
-    DIR *listing = has_type(dir, S_IFDIR) ? opendir(dir) : NULL;
-    char path[VOLUME_PATH_SIZE];
+    DIR *listing = has_file_type(dir, S_IFDIR) ? opendir(dir) : NULL;
+    char path[STORE_PATH_SIZE];
     const char *name;
 
-    while ((name = file_next(&listing)) != NULL) {
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
         if (accepts(name)) {
-            volume_path(path, dir, name);
-            (void)(has_type(path, S_IFREG) && unlink(path));
+            store_fs_join_path(path, dir, name);
+            (void)(has_file_type(path, S_IFREG) && unlink(path));
         }
     }
     (void)rmdir(dir);
@@ -84,13 +84,13 @@ void chapter_remove_database(const char *dir)
 
 void chapter_remove(const char *dir)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
 
-    volume_path(path, dir, "head");
+    store_fs_join_path(path, dir, "head");
     (void)unlink(path);
-    volume_path(path, dir, CHAPTER_INDEX);
+    store_fs_join_path(path, dir, CHAPTER_INDEX);
     chapter_remove_database(path);
-    volume_path(path, dir, CHAPTER_SCRATCH);
+    store_fs_join_path(path, dir, CHAPTER_SCRATCH);
     chapter_remove_database(path);
     remove_files(dir, is_run_name);
 }
@@ -99,28 +99,28 @@ void chapter_remove(const char *dir)
  * head file that is empty after a crash, or corrupted but recognizable. */
 static bool is_chapter_entry(const char *dir, const char *name)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     struct stat st;
 
     if (strcmp(name, "head") != 0 && strcmp(name, CHAPTER_INDEX) != 0 &&
         strcmp(name, CHAPTER_SCRATCH) != 0) {
         return is_run_name(name);
     }
-    volume_path(path, dir, name);
+    store_fs_join_path(path, dir, name);
     if (strcmp(name, "head") != 0) {
-        return has_type(path, S_IFDIR);
+        return has_file_type(path, S_IFDIR);
     }
     return lstat(path, &st) == 0 && S_ISREG(st.st_mode) &&
-           (st.st_size == 0 || chapter_head_is_ours(path));
+           (st.st_size == 0 || chapter_is_head_file(path));
 }
 
-void chapter_remove_remains(const char *dir)
+void chapter_remove_leftovers(const char *dir)
 {
-    DIR *listing = has_type(dir, S_IFDIR) ? opendir(dir) : NULL;
+    DIR *listing = has_file_type(dir, S_IFDIR) ? opendir(dir) : NULL;
     size_t ours = 0, others = 0;
     const char *name;
 
-    while ((name = file_next(&listing)) != NULL) {
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
         if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0) {
             ++*(is_chapter_entry(dir, name) ? &ours : &others);
         }
@@ -136,7 +136,7 @@ void chapter_remove_remains(const char *dir)
 bool chapters_remove_segment(const char *path, uint32_t generation)
 {
     uint8_t header[LOG_HEADER_SIZE];
-    int fd = has_type(path, S_IFREG) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    int fd = has_file_type(path, S_IFREG) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
     bool ours = fd >= 0 && read(fd, header, sizeof(header)) == sizeof(header) &&
                 (bytes_load32(header + 4) == LOG_MAGIC ||
                  (generation != 0 && bytes_load32(header + 40) == generation));
@@ -148,14 +148,14 @@ bool chapters_remove_segment(const char *path, uint32_t generation)
 }
 
 /* Returns the first zxid of the segment in which the chapter's log begins. */
-static zxid_t first_needed(const char *dir, const struct chapter_head *head)
+static zxid_t first_needed_segment(const char *dir, const struct chapter_head *head)
 {
     DIR *listing = opendir(dir);
     zxid_t needed = 0, first;
     uint32_t generation;
     const char *name;
 
-    while ((name = file_next(&listing)) != NULL) {
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
         if (log_parse_name(name, &generation, &first) &&
             generation == head->generation && first <= head->base + 1 &&
             first > needed) {
@@ -171,31 +171,31 @@ static bool remove_segments(const struct chapters *chapters,
                             const struct chapter_head *oldest)
 {
     zxid_t needed = 0, first;
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     bool removed = false;
     uint32_t generation;
     const char *name;
     DIR *listing;
 
     if (oldest != NULL) {
-        zxid_t live = first_needed(chapters->live_log_dir, oldest);
+        zxid_t live = first_needed_segment(chapters->live_log_dir, oldest);
 
-        needed = first_needed(chapters->log_dir, oldest);
+        needed = first_needed_segment(chapters->log_dir, oldest);
         needed = live > needed ? live : needed;
     }
     listing = opendir(chapters->log_dir);
-    while ((name = file_next(&listing)) != NULL) {
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
         if (log_parse_name(name, &generation, &first) &&
             (oldest == NULL || generation < oldest->generation ||
              (generation == oldest->generation && first < needed))) {
-            volume_path(path, chapters->log_dir, name);
+            store_fs_join_path(path, chapters->log_dir, name);
             removed = chapters_remove_segment(path, generation) || removed;
         }
     }
     return removed;
 }
 
-void chapter_log_drop(enum log_level level, const char *dir, zxid_t first,
+void chapter_log_deletion(enum log_level level, const char *dir, zxid_t first,
                       zxid_t last, const char *reason)
 {
     struct log_line line;
@@ -214,22 +214,22 @@ void chapter_log_drop(enum log_level level, const char *dir, zxid_t first,
 }
 
 /* Deletes heads[0], which is followed by count - 1 newer chapters. */
-static void drop_first(const struct chapters *chapters,
+static void delete_first_chapter(const struct chapters *chapters,
                        const struct chapter_head *heads, size_t count,
                        const char *reason)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
 
     chapter_path(chapters->data_dir, heads[0].number, path);
-    chapter_log_drop(LOG_WARN, path, heads[0].base,
+    chapter_log_deletion(LOG_WARN, path, heads[0].base,
                      count > 1 ? heads[1].base : 0, reason);
     chapter_remove(path);
 }
 
 /* Returns true if the file begins with the CRC of its remaining bytes. */
-static bool has_checksum(const char *path)
+static bool has_valid_checksum(const char *path)
 {
-    int fd = has_type(path, S_IFREG) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    int fd = has_file_type(path, S_IFREG) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
     uint8_t stored[4], bytes[4096];
     uint32_t crc = 0;
     ssize_t len;
@@ -246,28 +246,28 @@ static bool has_checksum(const char *path)
     return valid && bytes_load32(stored) == crc;
 }
 
-void chapters_remove(const struct chapters *chapters, const char *reason)
+void chapters_remove_all(const struct chapters *chapters, const char *reason)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     struct chapter_head *heads;
     size_t count;
 
     (void)chapters_list(chapters->data_dir, &heads, &count);
     for (size_t i = 0; i < count; i++) {
-        drop_first(chapters, heads + i, count - i, reason);
+        delete_first_chapter(chapters, heads + i, count - i, reason);
     }
     mem_free(heads);
     (void)remove_segments(chapters, NULL);
-    volume_path(path, chapters->data_dir, CHAPTERS_UNFINISHED);
+    store_fs_join_path(path, chapters->data_dir, CHAPTERS_UNFINISHED);
     chapter_remove(path);
-    volume_path(path, chapters->data_dir, CHAPTERS_REDACTIONS);
-    if (has_checksum(path)) {
+    store_fs_join_path(path, chapters->data_dir, CHAPTERS_REDACTIONS);
+    if (has_valid_checksum(path)) {
         (void)unlink(path);
     }
     for (int i = 0; i < 2; i++) {
         const char *dir = i == 0 ? chapters->data_dir : chapters->log_dir;
 
-        volume_path(path, dir, CHAPTERS_TEMPORARY);
+        store_fs_join_path(path, dir, CHAPTERS_TEMPORARY);
         (void)unlink(path);
         (void)rmdir(dir); /* This fails if other files remain. */
     }
@@ -282,13 +282,13 @@ bool chapters_drop_oldest(struct chapters *chapters)
     if (chapters_list(chapters->data_dir, &heads, &count) == 0 && count == 0) {
         removed = remove_segments(chapters, NULL);
     } else if (count > 0) {
-        char path[VOLUME_PATH_SIZE];
+        char path[STORE_PATH_SIZE];
 
         /* Increment the counter twice. The first increment invalidates queries
          * that are reading the files, and the second tells the history thread
          * that the files have been deleted. */
         atomic_fetch_add(&chapters->removals, 1);
-        drop_first(chapters, heads, count, CHAPTERS_NO_SPACE);
+        delete_first_chapter(chapters, heads, count, CHAPTERS_NO_SPACE);
         chapter_path(chapters->data_dir, heads[0].number, path);
         removed = !chapter_has_head(path);
         (void)remove_segments(chapters, count > 1 ? &heads[1] : NULL);
@@ -301,7 +301,7 @@ bool chapters_drop_oldest(struct chapters *chapters)
 /* Frees disk space by deleting a chapter, or by waiting for the history thread
  * to close an already deleted chapter. Waiting is necessary because a deleted
  * file occupies disk space for as long as it is open or mapped. */
-bool chapters_make_room(void *arg)
+bool chapters_reclaim_space(void *arg)
 {
     struct chapters *chapters = arg;
     uint64_t removals = atomic_load(&chapters->removals);

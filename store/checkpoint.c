@@ -26,19 +26,19 @@
 #define MERGE_FACTOR 8
 #define MERGE_BYTES_MIN ((uint64_t)1 << 20)
 
-int checkpoint_open(struct checkpoint *checkpoint, struct volume *volume,
+int checkpoint_open(struct checkpoint *checkpoint, struct store_fs *fs,
                     const char *dir, uint32_t generation)
 {
     int err;
 
     *checkpoint = (struct checkpoint){
-        .volume = volume,
+        .fs = fs,
         .live.generation = generation,
         .spill_bytes = SPILL_BYTES,
         .garbage = true,
     };
     memcpy(checkpoint->live.dir, dir, strlen(dir) + 1);
-    err = checkpoint_open_part(&checkpoint->live, volume);
+    err = checkpoint_files_open(&checkpoint->live, fs);
     checkpoint->marker = checkpoint->live.marker;
     return err;
 }
@@ -49,17 +49,17 @@ void checkpoint_close(struct checkpoint *checkpoint)
         checkpoint_read_close(checkpoint, checkpoint->readers[0].owner,
                               checkpoint->readers[0].id);
     }
-    checkpoint_merge_drop(checkpoint);
-    checkpoint_stage_drop(checkpoint);
-    checkpoint_incoming_drop(checkpoint);
-    checkpoint_close_part(&checkpoint->live);
+    checkpoint_merge_abort(checkpoint);
+    checkpoint_stage_abort(checkpoint);
+    checkpoint_discard_incoming(checkpoint);
+    checkpoint_files_close(&checkpoint->live);
     changes_clear(&checkpoint->changes);
     mem_free(checkpoint->readers);
     *checkpoint = (struct checkpoint){0};
 }
 
 /* Verifies the records, and fills in the marker if it is among them. */
-static int verify(struct slice records, struct marker_record *marker)
+static int verify_records(struct slice records, struct marker_record *marker)
 {
     struct slice list = records;
     struct record_entry entry;
@@ -70,7 +70,7 @@ static int verify(struct slice records, struct marker_record *marker)
         struct slice value;
 
         if (!slice_is_absent(entry.value) &&
-            (record_open(entry.key, sealed, &value) != 0 ||
+            (record_verify_value(entry.key, sealed, &value) != 0 ||
              (slice_equal_text(entry.key, "m") &&
               record_get_marker(&entry, marker) != 0))) {
             return ERR_MALFORMED;
@@ -81,7 +81,7 @@ static int verify(struct slice records, struct marker_record *marker)
 
 /* Returns the size of the buffered changes at which they are flushed to a
  * delta. */
-static uint64_t delta_bytes(const struct checkpoint *checkpoint)
+static uint64_t flush_threshold(const struct checkpoint *checkpoint)
 {
     uint64_t bytes = 0;
 
@@ -94,14 +94,14 @@ static uint64_t delta_bytes(const struct checkpoint *checkpoint)
 
 /* Returns true if the buffered changes should be written to disk now. May
  * compact the buffer instead, if it consists mostly of superseded records. */
-static bool is_worth_a_file(struct checkpoint *checkpoint)
+static bool should_flush(struct checkpoint *checkpoint)
 {
     struct changes *changes = &checkpoint->changes;
     uint64_t txns = checkpoint->marker.znode_count / TXNS_SHARE;
-    uint64_t bytes = delta_bytes(checkpoint);
+    uint64_t bytes = flush_threshold(checkpoint);
 
     txns = txns > TXNS_MIN ? txns : TXNS_MIN;
-    if (checkpoint->file_wanted || checkpoint_is_sparse(checkpoint) ||
+    if (checkpoint->flush_requested || checkpoint_is_mostly_obsolete(checkpoint) ||
         checkpoint->marker.zxid - checkpoint->live.marker.zxid >= txns) {
         return true;
     }
@@ -112,7 +112,7 @@ static bool is_worth_a_file(struct checkpoint *checkpoint)
     if (changes_bytes(changes) >= bytes / 2) {
         return true;
     }
-    changes_shrink(changes);
+    changes_compact(changes);
     return false;
 }
 
@@ -122,19 +122,19 @@ static bool is_worth_a_file(struct checkpoint *checkpoint)
  * rewritten. */
 static bool has_small_delta(const struct checkpoint *checkpoint)
 {
-    const struct checkpoint_part *live = &checkpoint->live;
+    const struct checkpoint_files *live = &checkpoint->live;
 
     return live->count > 1 && live->count > checkpoint->merge.count &&
-           live->runs[live->count - 1]->size < delta_bytes(checkpoint) / 2;
+           live->runs[live->count - 1]->size < flush_threshold(checkpoint) / 2;
 }
 
 /* Loads a delta's records into the buffer, in front of the buffered changes,
  * which are newer. */
-static int take_back(struct checkpoint *checkpoint, struct run *delta)
+static int reload_delta(struct checkpoint *checkpoint, struct run *delta)
 {
     struct changes all = {0};
     struct run_cursor cursor;
-    int err = run_cursor_open(&cursor, checkpoint->volume, delta);
+    int err = run_cursor_open(&cursor, checkpoint->fs, delta);
 
     while (err == 0 && cursor.entry.key.len > 0) {
         changes_add(&all, cursor.entry.raw);
@@ -149,22 +149,22 @@ static int take_back(struct checkpoint *checkpoint, struct run *delta)
 
 static int write_changes(struct checkpoint *checkpoint)
 {
-    struct checkpoint_part *live = &checkpoint->live;
+    struct checkpoint_files *live = &checkpoint->live;
     uint64_t last = live->count == 0 ? 0 : live->runs[live->count - 1]->number;
     int err = 0;
 
     if (has_small_delta(checkpoint)) {
-        err = take_back(checkpoint, live->runs[live->count - 1]);
+        err = reload_delta(checkpoint, live->runs[live->count - 1]);
         last--;
     }
     return err != 0 ? err
-                    : checkpoint_write_run(live, checkpoint->volume, last + 1,
+                    : checkpoint_write_run(live, checkpoint->fs, last + 1,
                                            &checkpoint->changes);
 }
 
 int checkpoint_flush(struct checkpoint *checkpoint)
 {
-    struct checkpoint_part *live = &checkpoint->live;
+    struct checkpoint_files *live = &checkpoint->live;
     int err = 0;
 
     if (checkpoint->incoming.complete) {
@@ -176,7 +176,7 @@ int checkpoint_flush(struct checkpoint *checkpoint)
     }
     if (err == 0) {
         live->marker = checkpoint->marker;
-        checkpoint->file_wanted = false;
+        checkpoint->flush_requested = false;
         changes_clear(&checkpoint->changes);
     }
     return err;
@@ -188,7 +188,7 @@ int checkpoint_write_part(struct checkpoint *checkpoint, struct slice records)
     struct marker_record marker = {0};
     int err;
 
-    if (verify(records, &marker) != 0 || marker.zxid != 0) {
+    if (verify_records(records, &marker) != 0 || marker.zxid != 0) {
         return ERR_MALFORMED;
     }
     changes_add(&incoming->changes, records);
@@ -203,7 +203,7 @@ int checkpoint_write_part(struct checkpoint *checkpoint, struct slice records)
 }
 
 /* Adds the last part of a checkpoint to the parts that came before it. */
-static void complete(struct checkpoint *checkpoint, struct slice records)
+static void add_last_part(struct checkpoint *checkpoint, struct slice records)
 {
     struct checkpoint_incoming *incoming = &checkpoint->incoming;
 
@@ -220,7 +220,7 @@ static void complete(struct checkpoint *checkpoint, struct slice records)
         changes_add(&checkpoint->changes, buf_bytes(&incoming->changes.list));
     }
     changes_add(&checkpoint->changes, records);
-    checkpoint_incoming_drop(checkpoint);
+    checkpoint_discard_incoming(checkpoint);
 }
 
 int checkpoint_write(struct checkpoint *checkpoint, zxid_t zxid,
@@ -230,13 +230,13 @@ int checkpoint_write(struct checkpoint *checkpoint, zxid_t zxid,
     struct marker_record marker = {0};
     int err = 0;
 
-    if (verify(records, &marker) != 0 || marker.zxid == 0 ||
+    if (verify_records(records, &marker) != 0 || marker.zxid == 0 ||
         marker.zxid != zxid) {
         return ERR_MALFORMED;
     }
-    complete(checkpoint, records);
+    add_last_part(checkpoint, records);
     checkpoint->marker = marker;
-    if (checkpoint->incoming.complete || is_worth_a_file(checkpoint)) {
+    if (checkpoint->incoming.complete || should_flush(checkpoint)) {
         err = checkpoint_flush(checkpoint);
     }
     if (err == 0) {

@@ -29,10 +29,10 @@ struct checkpoint_reader {
 };
 
 /* The checkpoint files of one generation. */
-struct checkpoint_part {
+struct checkpoint_files {
     bool open;
     uint32_t generation;
-    char dir[VOLUME_PATH_SIZE];
+    char dir[STORE_PATH_SIZE];
     /* The base, followed by the deltas. An empty checkpoint has no runs. */
     struct run **runs;
     size_t count, capacity;
@@ -43,7 +43,7 @@ struct checkpoint_part {
 /* The state of a snapshot that is being received and written to a new base
  * run. */
 struct checkpoint_stage {
-    struct checkpoint_part *part; /* Currently unused. */
+    struct checkpoint_files *part; /* Currently unused. */
     struct run_writer base;
     struct buf last;        /* The last key that was written to the base. */
     struct changes changes; /* The records that arrived out of key order. */
@@ -75,11 +75,11 @@ struct checkpoint_incoming {
 };
 
 struct checkpoint {
-    struct volume *volume;
-    struct checkpoint_part live;
+    struct store_fs *fs;
+    struct checkpoint_files live;
     /* The files of an incoming snapshot. Open only while one is being
      * received. */
-    struct checkpoint_part next;
+    struct checkpoint_files next;
     struct checkpoint_stage stage;
     struct checkpoint_merge merge;
     struct checkpoint_incoming incoming;
@@ -92,13 +92,13 @@ struct checkpoint {
     struct marker_record marker;
     /* True if the log or the history needs the buffered changes to be
      * flushed. */
-    bool file_wanted;
+    bool flush_requested;
     /* The estimated size of all current records, or 0 if unknown. */
     uint64_t tree_bytes;
     /* The disk space that an incremental merge may use, in bytes. */
-    uint64_t merge_room;
+    uint64_t merge_space;
     /* The disk space available to a merge that finishes in one call. */
-    uint64_t merge_room_briefly;
+    uint64_t merge_space_transient;
     /* The value of tree_bytes when the last merge ran out of space, or 0. */
     uint64_t merge_failed;
     struct checkpoint_reader *readers;
@@ -110,7 +110,7 @@ struct checkpoint {
 /* ---- checkpoint.c. These functions return ERR_BUSY if the disk is full. */
 /* Opens the checkpoint in dir without modifying any file. A missing directory
  * is treated as an empty checkpoint. */
-int checkpoint_open(struct checkpoint *checkpoint, struct volume *volume,
+int checkpoint_open(struct checkpoint *checkpoint, struct store_fs *fs,
                     const char *dir, uint32_t generation);
 void checkpoint_close(struct checkpoint *checkpoint);
 /* Adds the records of the checkpoint at zxid, which must include its marker
@@ -132,77 +132,77 @@ int checkpoint_spill(struct checkpoint *checkpoint);
 /* Merges the incoming records and their spill files into a new run of the
  * current checkpoint. */
 int checkpoint_write_spilled(struct checkpoint *checkpoint);
-void checkpoint_incoming_drop(struct checkpoint *checkpoint);
+void checkpoint_discard_incoming(struct checkpoint *checkpoint);
 
 /* ---- checkpoint_part.c */
 
 /* Opens the runs in part->dir and reads their marker record. */
-int checkpoint_open_part(struct checkpoint_part *part, struct volume *volume);
-void checkpoint_close_part(struct checkpoint_part *part);
+int checkpoint_files_open(struct checkpoint_files *part, struct store_fs *fs);
+void checkpoint_files_close(struct checkpoint_files *part);
 /* Reads the newest marker record from the runs into part->marker. */
-int checkpoint_read_marker(struct checkpoint_part *part, struct volume *volume);
+int checkpoint_read_marker(struct checkpoint_files *part, struct store_fs *fs);
 /* Writes the changes to a new run and appends the run to `part`. If the last
  * run has the same number, the new run replaces it. Run number 1 is a base, and
  * all others are deltas. */
-int checkpoint_write_run(struct checkpoint_part *part, struct volume *volume,
+int checkpoint_write_run(struct checkpoint_files *part, struct store_fs *fs,
                          uint64_t number, struct changes *changes);
 /* Returns the zxid of the checkpoint that is on disk, or 0 if there is none. */
-zxid_t checkpoint_durable(const struct checkpoint *checkpoint);
+zxid_t checkpoint_durable_zxid(const struct checkpoint *checkpoint);
 /* Replaces the first `count` runs with the run into which they were merged, and
  * deletes their files. Takes ownership of `run`. */
-int checkpoint_replace(struct checkpoint_part *part, struct volume *volume,
+int checkpoint_replace_runs(struct checkpoint_files *part, struct store_fs *fs,
                        size_t count, struct run *run);
 /* Verifies the checksums of all runs in dir. Sets *exists to true if the
  * directory contains any runs. */
-int checkpoint_verify(struct volume *volume, const char *dir, bool *exists);
+int checkpoint_verify(struct store_fs *fs, const char *dir, bool *exists);
 /* Reads the ensemble's membership record from the checkpoint. Sets
  * members->payload to NULL if there is none. The caller must release the
  * payload. */
-int checkpoint_members(const struct checkpoint_part *part,
-                       struct volume *volume, struct store_members *members);
+int checkpoint_read_members(const struct checkpoint_files *part,
+                       struct store_fs *fs, struct store_members *members);
 /* Deletes all files in part->dir except the current runs. */
-int checkpoint_sweep(const struct checkpoint_part *part, struct volume *volume);
+int checkpoint_remove_stray_files(const struct checkpoint_files *part, struct store_fs *fs);
 /* Durably deletes all runs in dir, and leaves other files in place. */
-int checkpoint_remove_runs(struct volume *volume, const char *dir);
+int checkpoint_remove_runs(struct store_fs *fs, const char *dir);
 
 /* ---- checkpoint_merge.c */
 /* Returns true if most records in the current runs are obsolete and there is
  * enough disk space to merge the remaining records. */
-bool checkpoint_is_sparse(const struct checkpoint *checkpoint);
+bool checkpoint_is_mostly_obsolete(const struct checkpoint *checkpoint);
 /* Starts a merge of the current runs if one is due, and advances the running
  * merge by about `bytes` bytes. If disk space is low, merges only runs that are
  * mostly obsolete, and finishes the merge in one call. */
 int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes);
 /* Aborts the running merge, if any, and deletes its output. */
-void checkpoint_merge_drop(struct checkpoint *checkpoint);
+void checkpoint_merge_abort(struct checkpoint *checkpoint);
 
 /* ---- checkpoint_stage.c: receives a snapshot from another server. */
 /* Starts receiving a snapshot into the directory of a new generation. Discards
  * any previously staged snapshot. */
 int checkpoint_stage_begin(struct checkpoint *checkpoint);
 /* Starts receiving a snapshot into the given directory, which must exist. */
-int checkpoint_stage_into(struct checkpoint *checkpoint, const char *dir,
+int checkpoint_stage_begin_in_dir(struct checkpoint *checkpoint, const char *dir,
                           uint32_t generation);
 /* Adds a chunk of records to the staged snapshot. Returns ERR_CORRUPT if a
  * record fails its checksum, or ERR_NOT_FOUND if no snapshot is being
  * staged. */
-int checkpoint_stage(struct checkpoint *checkpoint, struct slice records);
+int checkpoint_stage_records(struct checkpoint *checkpoint, struct slice records);
 /* Makes the staged snapshot durable. Returns ERR_CORRUPT if the zxid in the
  * snapshot's marker record differs from zxid. */
 int checkpoint_stage_end(struct checkpoint *checkpoint, zxid_t zxid);
-void checkpoint_stage_drop(struct checkpoint *checkpoint);
+void checkpoint_stage_abort(struct checkpoint *checkpoint);
 /* Makes the staged snapshot the current checkpoint. The state files must
  * already name the new generation. Unfinished reads of the old checkpoint fail
  * with ERR_NOT_FOUND. */
-void checkpoint_go_live(struct checkpoint *checkpoint);
+void checkpoint_install_snapshot(struct checkpoint *checkpoint);
 /* Deletes a few checkpoint files of obsolete generations, if any remain. */
-int checkpoint_collect(struct checkpoint *checkpoint);
+int checkpoint_collect_garbage(struct checkpoint *checkpoint);
 /* Writes the path of a generation's checkpoint directory to dir. The directory
  * need not exist. */
-void checkpoint_find(const struct volume *volume, uint32_t generation,
+void checkpoint_dir_path(const struct store_fs *fs, uint32_t generation,
                      char *dir);
 /* Returns true if name is the name of a checkpoint directory. */
-bool checkpoint_is_name(const char *name);
+bool checkpoint_is_dir_name(const char *name);
 
 /* ---- checkpoint_read.c */
 /* Appends the next records to list: about op->size_max bytes, and at least one
@@ -215,6 +215,6 @@ void checkpoint_read_close(struct checkpoint *checkpoint,
                            enum store_owner owner, uint64_t id);
 /* Invalidates all unfinished reads, because a snapshot is replacing the
  * checkpoint. */
-void checkpoint_read_lose_all(struct checkpoint *checkpoint);
+void checkpoint_invalidate_readers(struct checkpoint *checkpoint);
 
 #endif

@@ -10,15 +10,15 @@
 #define SPARSE_SHARE 2
 #define SPARSE_BYTES_MIN ((uint64_t)1 << 20)
 
-bool checkpoint_is_sparse(const struct checkpoint *checkpoint)
+bool checkpoint_is_mostly_obsolete(const struct checkpoint *checkpoint)
 {
-    const struct checkpoint_part *live = &checkpoint->live;
+    const struct checkpoint_files *live = &checkpoint->live;
     uint64_t need = checkpoint->tree_bytes;
     uint64_t have = 0;
 
     if (need == 0 || checkpoint->merge.count > 0 ||
-        (need > checkpoint->merge_room &&
-         need > checkpoint->merge_room_briefly) ||
+        (need > checkpoint->merge_space &&
+         need > checkpoint->merge_space_transient) ||
         (checkpoint->merge_failed > 0 &&
          need > checkpoint->merge_failed / 8 * 7)) {
         return false;
@@ -31,7 +31,7 @@ bool checkpoint_is_sparse(const struct checkpoint *checkpoint)
 
 /* Returns true if the deltas are large enough to be merged, and the result is
  * certain to fit into the available disk space. */
-static bool is_due(const struct checkpoint_part *live, uint64_t room)
+static bool merge_is_due(const struct checkpoint_files *live, uint64_t free_space)
 {
     uint64_t deltas = 0;
 
@@ -39,13 +39,13 @@ static bool is_due(const struct checkpoint_part *live, uint64_t room)
         deltas += live->runs[i]->size;
     }
     return deltas > 0 && deltas >= live->runs[0]->size / MERGE_SHARE &&
-           live->runs[0]->size + deltas <= room;
+           live->runs[0]->size + deltas <= free_space;
 }
 
-static int begin(struct checkpoint *checkpoint, bool sparse)
+static int begin_merge(struct checkpoint *checkpoint, bool sparse)
 {
     struct checkpoint_merge *merge = &checkpoint->merge;
-    const struct checkpoint_part *live = &checkpoint->live;
+    const struct checkpoint_files *live = &checkpoint->live;
     uint64_t size = sparse ? checkpoint->tree_bytes : 0;
     int err;
 
@@ -54,28 +54,28 @@ static int begin(struct checkpoint *checkpoint, bool sparse)
     }
     merge->count = live->count;
     merge->estimate = checkpoint->tree_bytes;
-    merge->at_once = size > checkpoint->merge_room;
-    merge->size_max = merge->at_once ? checkpoint->merge_room_briefly
-                                     : checkpoint->merge_room;
-    err = run_write_begin(&merge->to, checkpoint->volume, live->dir, RUN_BASE,
+    merge->at_once = size > checkpoint->merge_space;
+    merge->size_max = merge->at_once ? checkpoint->merge_space_transient
+                                     : checkpoint->merge_space;
+    err = run_write_begin(&merge->to, checkpoint->fs, live->dir, RUN_BASE,
                           live->runs[live->count - 1]->number, size);
     return err != 0 ? err
-                    : run_merge_open(&merge->from, checkpoint->volume,
+                    : run_merge_open(&merge->from, checkpoint->fs,
                                      live->runs, live->count);
 }
 
-void checkpoint_merge_drop(struct checkpoint *checkpoint)
+void checkpoint_merge_abort(struct checkpoint *checkpoint)
 {
     struct checkpoint_merge *merge = &checkpoint->merge;
 
     run_merge_close(&merge->from);
     if (merge->count > 0) {
-        run_write_drop(&merge->to);
+        run_write_discard(&merge->to);
     }
     merge->count = 0;
 }
 
-static int end(struct checkpoint *checkpoint)
+static int finish_merge(struct checkpoint *checkpoint)
 {
     struct checkpoint_merge *merge = &checkpoint->merge;
     size_t count = merge->count;
@@ -88,8 +88,8 @@ static int end(struct checkpoint *checkpoint)
     }
     run->estimate = estimate > 0 ? estimate : run->size;
     checkpoint->merge_failed = 0;
-    checkpoint_merge_drop(checkpoint);
-    return checkpoint_replace(&checkpoint->live, checkpoint->volume, count,
+    checkpoint_merge_abort(checkpoint);
+    return checkpoint_replace_runs(&checkpoint->live, checkpoint->fs, count,
                               run);
 }
 
@@ -103,27 +103,27 @@ int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes)
         /* Require at least one delta, because merging only a base would produce
          * a file with the same name as its input. */
         bool sparse =
-            checkpoint->live.count > 1 && checkpoint_is_sparse(checkpoint);
+            checkpoint->live.count > 1 && checkpoint_is_mostly_obsolete(checkpoint);
 
-        if (!sparse && !is_due(&checkpoint->live, checkpoint->merge_room)) {
+        if (!sparse && !merge_is_due(&checkpoint->live, checkpoint->merge_space)) {
             return 0;
         }
-        err = begin(checkpoint, sparse);
+        err = begin_merge(checkpoint, sparse);
     }
     while (err == 0 && (bytes > 0 || merge->at_once) &&
            (entry = run_merge_entry(&merge->from)) != NULL) {
         bytes -= entry->raw.len < bytes ? entry->raw.len : bytes;
-        err = run_write(&merge->to, entry->raw);
+        err = run_write_entry(&merge->to, entry->raw);
         err = err != 0 ? err : run_merge_next(&merge->from);
         if (err == 0 && merge->to.at > merge->size_max) {
             err = ERR_BUSY; /* The size estimate was too low. */
         }
     }
     if (err == 0 && run_merge_entry(&merge->from) == NULL) {
-        err = end(checkpoint);
+        err = finish_merge(checkpoint);
     }
     if (err != 0) {
-        checkpoint_merge_drop(checkpoint);
+        checkpoint_merge_abort(checkpoint);
     }
     if (err == ERR_BUSY) {
         checkpoint->merge_failed = checkpoint->tree_bytes;

@@ -12,8 +12,8 @@
 #include "base/mem.h"
 #include "store/checkpoint.h"
 
-struct names {
-    struct name {
+struct run_names {
+    struct run_name {
         enum run_kind kind;
         uint64_t number;
     } * items;
@@ -23,15 +23,15 @@ struct names {
 /* Appends to raw the newest entry whose key is the single byte `first`.
  * One-byte keys sort before all others, so only the start of each run is
  * read. */
-static int read_special(const struct checkpoint_part *part,
-                        struct volume *volume, uint8_t first, struct buf *raw)
+static int read_metadata_entry(const struct checkpoint_files *part,
+                        struct store_fs *fs, uint8_t first, struct buf *raw)
 {
     int err = 0;
 
     for (size_t i = part->count; i-- > 0 && err == 0 && raw->len == 0;) {
         struct run_cursor cursor;
 
-        err = run_cursor_open(&cursor, volume, part->runs[i]);
+        err = run_cursor_open(&cursor, fs, part->runs[i]);
         while (err == 0 && cursor.entry.key.len == 1 && raw->len == 0) {
             if (cursor.entry.key.ptr[0] == first) {
                 buf_append(raw, cursor.entry.raw);
@@ -43,27 +43,27 @@ static int read_special(const struct checkpoint_part *part,
     return err;
 }
 
-int checkpoint_read_marker(struct checkpoint_part *part, struct volume *volume)
+int checkpoint_read_marker(struct checkpoint_files *part, struct store_fs *fs)
 {
     struct record_entry entry;
     struct buf raw = {0};
-    int err = read_special(part, volume, 'm', &raw);
+    int err = read_metadata_entry(part, fs, 'm', &raw);
     struct slice list = buf_bytes(&raw);
 
     if (err == 0 && list.len > 0 &&
         (record_next(&list, &entry) != 0 ||
          record_get_marker(&entry, &part->marker) != 0)) {
-        err = volume_damage(volume, part->dir, 0,
+        err = store_fs_report_corruption(fs, part->dir, 0,
                             "the checkpoint's marker does not parse");
     }
     buf_finish(&raw);
     return err;
 }
 
-static int compare(const void *a, const void *b)
+static int compare_run_names(const void *a, const void *b)
 {
-    const struct name *left = a;
-    const struct name *right = b;
+    const struct run_name *left = a;
+    const struct run_name *right = b;
 
     if (left->number != right->number) {
         return left->number < right->number ? -1 : 1;
@@ -76,61 +76,61 @@ static int compare(const void *a, const void *b)
 /* Lists the newest base in dir and the deltas that follow it. Ignores older
  * runs, which a merge may have left behind. Returns ERR_CORRUPT if a run is
  * missing. */
-static int list_runs(struct volume *volume, const char *dir,
-                     struct names *names)
+static int list_runs(struct store_fs *fs, const char *dir,
+                     struct run_names *names)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     const char *name;
     size_t base = 0;
     DIR *listing = opendir(dir);
 
     if (listing == NULL) {
-        return errno == ENOENT ? 0 : volume_fail(volume, "open", dir);
+        return errno == ENOENT ? 0 : store_fs_report_errno(fs, "open", dir);
     }
-    while ((name = file_next(&listing)) != NULL) {
-        struct name found;
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        struct run_name found;
 
         if (run_parse_name(name, &found.kind, &found.number)) {
             names->items = mem_grow(names->items, &names->capacity,
-                                    names->count + 1, sizeof(struct name));
+                                    names->count + 1, sizeof(struct run_name));
             names->items[names->count++] = found;
         }
     }
     if (names->count == 0) {
         return 0;
     }
-    qsort(names->items, names->count, sizeof(struct name), compare);
+    qsort(names->items, names->count, sizeof(struct run_name), compare_run_names);
     for (size_t i = 0; i < names->count; i++) {
         base = names->items[i].kind == RUN_BASE ? i : base;
     }
     names->count -= base;
     memmove(names->items, names->items + base,
-            names->count * sizeof(struct name));
+            names->count * sizeof(struct run_name));
     if (names->items[0].kind != RUN_BASE) {
-        volume_path(path, dir, "base.*");
-        return volume_damage(volume, path, 0,
+        store_fs_join_path(path, dir, "base.*");
+        return store_fs_report_corruption(fs, path, 0,
                              "the checkpoint's base is missing");
     }
     for (size_t i = 1; i < names->count; i++) {
         if (names->items[i].number != names->items[i - 1].number + 1) {
             run_path(dir, RUN_DELTA, names->items[i - 1].number + 1, path);
-            return volume_damage(volume, path, 0,
+            return store_fs_report_corruption(fs, path, 0,
                                  "a file of the checkpoint is missing");
         }
     }
     return 0;
 }
 
-int checkpoint_open_part(struct checkpoint_part *part, struct volume *volume)
+int checkpoint_files_open(struct checkpoint_files *part, struct store_fs *fs)
 {
-    struct names names = {0};
-    int err = list_runs(volume, part->dir, &names);
+    struct run_names names = {0};
+    int err = list_runs(fs, part->dir, &names);
 
     part->open = true;
     for (size_t i = 0; err == 0 && i < names.count; i++) {
         struct run *run;
 
-        err = run_open(volume, part->dir, names.items[i].kind,
+        err = run_open(fs, part->dir, names.items[i].kind,
                        names.items[i].number, &run);
         if (err == 0) {
             part->runs = mem_grow(part->runs, &part->capacity, part->count + 1,
@@ -139,33 +139,33 @@ int checkpoint_open_part(struct checkpoint_part *part, struct volume *volume)
         }
     }
     mem_free(names.items);
-    return err != 0 ? err : checkpoint_read_marker(part, volume);
+    return err != 0 ? err : checkpoint_read_marker(part, fs);
 }
 
-void checkpoint_close_part(struct checkpoint_part *part)
+void checkpoint_files_close(struct checkpoint_files *part)
 {
     for (size_t i = 0; i < part->count; i++) {
         run_unref(part->runs[i]);
     }
     mem_free(part->runs);
-    *part = (struct checkpoint_part){0};
+    *part = (struct checkpoint_files){0};
 }
 
-int checkpoint_verify(struct volume *volume, const char *dir, bool *exists)
+int checkpoint_verify(struct store_fs *fs, const char *dir, bool *exists)
 {
-    struct names names = {0};
-    int first_err = list_runs(volume, dir, &names);
+    struct run_names names = {0};
+    int first_err = list_runs(fs, dir, &names);
 
     *exists = names.count > 0;
     for (size_t i = 0; i < names.count && first_err != ERR_IO &&
-                       (first_err == 0 || volume->found != NULL);
+                       (first_err == 0 || fs->found != NULL);
          i++) {
         struct run *run;
-        int err = run_open(volume, dir, names.items[i].kind,
+        int err = run_open(fs, dir, names.items[i].kind,
                            names.items[i].number, &run);
 
         if (err == 0) {
-            err = run_verify(volume, run);
+            err = run_verify(fs, run);
         }
         run_unref(run);
         first_err = first_err == 0 ? err : first_err;
@@ -174,22 +174,22 @@ int checkpoint_verify(struct volume *volume, const char *dir, bool *exists)
     return first_err;
 }
 
-int checkpoint_members(const struct checkpoint_part *part,
-                       struct volume *volume, struct store_members *members)
+int checkpoint_read_members(const struct checkpoint_files *part,
+                       struct store_fs *fs, struct store_members *members)
 {
     struct arena *arena = arena_create(1024);
     struct kept_members kept;
     struct record_entry entry;
     struct buf raw = {0};
     struct slice list;
-    int err = read_special(part, volume, 'c', &raw);
+    int err = read_metadata_entry(part, fs, 'c', &raw);
 
     *members = (struct store_members){0};
     list = buf_bytes(&raw);
     if (err == 0 && list.len > 0) {
         if (record_next(&list, &entry) != 0 ||
             record_get_members(&entry, arena, &kept) != 0) {
-            err = volume_damage(volume, part->dir, 0,
+            err = store_fs_report_corruption(fs, part->dir, 0,
                                 "the checkpoint's record of members does not "
                                 "parse");
         } else {
@@ -202,26 +202,26 @@ int checkpoint_members(const struct checkpoint_part *part,
     return err;
 }
 
-int checkpoint_write_run(struct checkpoint_part *part, struct volume *volume,
+int checkpoint_write_run(struct checkpoint_files *part, struct store_fs *fs,
                          uint64_t number, struct changes *changes)
 {
     bool first = number == 1;
     struct run_writer writer;
     struct run *run = NULL;
-    int err = run_write_begin(&writer, volume, part->dir,
+    int err = run_write_begin(&writer, fs, part->dir,
                               first ? RUN_BASE : RUN_DELTA, number,
                               changes->list.len);
 
     changes_sort(changes);
     for (size_t i = 0; i < changes->count && err == 0; i++) {
         if (!first || !changes->entries[i].deleted) {
-            err = run_write(&writer, changes->entries[i].raw);
+            err = run_write_entry(&writer, changes->entries[i].raw);
         }
     }
     if (err == 0) {
         err = run_write_end(&writer, &run);
     }
-    run_write_drop(&writer);
+    run_write_discard(&writer);
     if (err != 0) {
         return err;
     }
@@ -235,18 +235,18 @@ int checkpoint_write_run(struct checkpoint_part *part, struct volume *volume,
     return 0;
 }
 
-zxid_t checkpoint_durable(const struct checkpoint *checkpoint)
+zxid_t checkpoint_durable_zxid(const struct checkpoint *checkpoint)
 {
     return checkpoint->live.marker.zxid;
 }
 
-int checkpoint_replace(struct checkpoint_part *part, struct volume *volume,
+int checkpoint_replace_runs(struct checkpoint_files *part, struct store_fs *fs,
                        size_t count, struct run *run)
 {
     int err = 0;
 
     for (size_t i = 0; i < count; i++) {
-        err = err == 0 ? file_unlink(volume, part->runs[i]->path) : err;
+        err = err == 0 ? file_unlink(fs, part->runs[i]->path) : err;
         /* A reader may still hold a reference to the run. */
         run_unref(part->runs[i]);
     }
@@ -257,7 +257,7 @@ int checkpoint_replace(struct checkpoint_part *part, struct volume *volume,
     return err;
 }
 
-static bool is_live(const struct checkpoint_part *part, const char *name)
+static bool is_current_run(const struct checkpoint_files *part, const char *name)
 {
     for (size_t i = 0; i < part->count; i++) {
         if (strcmp(strrchr(part->runs[i]->path, '/') + 1, name) == 0) {
@@ -267,44 +267,44 @@ static bool is_live(const struct checkpoint_part *part, const char *name)
     return false;
 }
 
-int checkpoint_sweep(const struct checkpoint_part *part, struct volume *volume)
+int checkpoint_remove_stray_files(const struct checkpoint_files *part, struct store_fs *fs)
 {
     DIR *listing = opendir(part->dir);
     const char *name;
     int err = 0;
 
     if (listing == NULL) {
-        return volume_fail(volume, "open", part->dir);
+        return store_fs_report_errno(fs, "open", part->dir);
     }
-    while ((name = file_next(&listing)) != NULL) {
-        char path[VOLUME_PATH_SIZE];
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        char path[STORE_PATH_SIZE];
 
-        if (err == 0 && name[0] != '.' && !is_live(part, name)) {
-            volume_path(path, part->dir, name);
-            err = file_unlink(volume, path);
+        if (err == 0 && name[0] != '.' && !is_current_run(part, name)) {
+            store_fs_join_path(path, part->dir, name);
+            err = file_unlink(fs, path);
         }
     }
     return err;
 }
 
-int checkpoint_remove_runs(struct volume *volume, const char *dir)
+int checkpoint_remove_runs(struct store_fs *fs, const char *dir)
 {
     DIR *listing = opendir(dir);
     const char *name;
     int err = 0;
 
     if (listing == NULL) {
-        return volume_fail(volume, "open", dir);
+        return store_fs_report_errno(fs, "open", dir);
     }
-    while ((name = file_next(&listing)) != NULL) {
-        char path[VOLUME_PATH_SIZE];
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        char path[STORE_PATH_SIZE];
         enum run_kind kind;
         uint64_t number;
 
         if (err == 0 && run_parse_name(name, &kind, &number)) {
-            volume_path(path, dir, name);
-            err = file_unlink(volume, path);
+            store_fs_join_path(path, dir, name);
+            err = file_unlink(fs, path);
         }
     }
-    return err != 0 ? err : file_sync_dir(volume, dir);
+    return err != 0 ? err : file_sync_dir(fs, dir);
 }

@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "store/checkpoint.h"
 
-static struct checkpoint_reader *find(struct checkpoint *checkpoint,
+static struct checkpoint_reader *find_reader(struct checkpoint *checkpoint,
                                       enum store_owner owner, uint64_t id)
 {
     for (size_t i = 0; i < checkpoint->readers_count; i++) {
@@ -30,10 +30,10 @@ static int skip_marker(struct checkpoint_reader *reader)
 
 /* Creates a reader and appends the marker record to list. The marker is sent
  * first because it contains the number of records that follow. */
-static int begin(struct checkpoint *checkpoint, const struct store_op *op,
+static int open_reader(struct checkpoint *checkpoint, const struct store_op *op,
                  struct buf *list, struct checkpoint_reader **reader)
 {
-    const struct checkpoint_part *live = &checkpoint->live;
+    const struct checkpoint_files *live = &checkpoint->live;
     struct checkpoint_reader *made;
     int err;
 
@@ -45,12 +45,12 @@ static int begin(struct checkpoint *checkpoint, const struct store_op *op,
         .owner = op->owner, .id = op->reader_id, .marker = live->marker};
     *reader = made;
     record_put_marker(list, &live->marker);
-    err = run_merge_open(&made->merge, checkpoint->volume, live->runs,
+    err = run_merge_open(&made->merge, checkpoint->fs, live->runs,
                          live->count);
     return err != 0 ? err : skip_marker(made);
 }
 
-static void end(struct checkpoint *checkpoint, struct checkpoint_reader *reader)
+static void close_reader(struct checkpoint *checkpoint, struct checkpoint_reader *reader)
 {
     run_merge_close(&reader->merge);
     checkpoint->readers_count--;
@@ -61,7 +61,7 @@ int checkpoint_read(struct checkpoint *checkpoint, const struct store_op *op,
                     struct buf *list, zxid_t *zxid, bool *last)
 {
     struct checkpoint_reader *reader =
-        find(checkpoint, op->owner, op->reader_id);
+        find_reader(checkpoint, op->owner, op->reader_id);
     const struct run_entry *entry = NULL;
     int err = 0;
 
@@ -72,7 +72,7 @@ int checkpoint_read(struct checkpoint *checkpoint, const struct store_op *op,
         if (err != 0) {
             return err;
         }
-        err = begin(checkpoint, op, list, &reader);
+        err = open_reader(checkpoint, op, list, &reader);
     }
     if (err == 0 && reader->lost) {
         err = ERR_NOT_FOUND;
@@ -86,7 +86,7 @@ int checkpoint_read(struct checkpoint *checkpoint, const struct store_op *op,
     }
     *last = err != 0 || entry == NULL;
     if (*last) {
-        end(checkpoint, reader);
+        close_reader(checkpoint, reader);
     }
     return err;
 }
@@ -94,14 +94,14 @@ int checkpoint_read(struct checkpoint *checkpoint, const struct store_op *op,
 void checkpoint_read_close(struct checkpoint *checkpoint,
                            enum store_owner owner, uint64_t id)
 {
-    struct checkpoint_reader *reader = find(checkpoint, owner, id);
+    struct checkpoint_reader *reader = find_reader(checkpoint, owner, id);
 
     if (reader != NULL) {
-        end(checkpoint, reader);
+        close_reader(checkpoint, reader);
     }
 }
 
-void checkpoint_read_lose_all(struct checkpoint *checkpoint)
+void checkpoint_invalidate_readers(struct checkpoint *checkpoint)
 {
     for (size_t i = 0; i < checkpoint->readers_count; i++) {
         run_merge_close(&checkpoint->readers[i].merge);

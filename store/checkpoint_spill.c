@@ -15,18 +15,18 @@
 /* The run number of spill files. No permanent run has this number. */
 #define SPILL_NUMBER 0
 
-static void drop_spills(struct checkpoint_incoming *incoming)
+static void release_spill_files(struct checkpoint_incoming *incoming)
 {
     while (incoming->spills_count > 0) {
         run_unref(incoming->spills[--incoming->spills_count]);
     }
 }
 
-void checkpoint_incoming_drop(struct checkpoint *checkpoint)
+void checkpoint_discard_incoming(struct checkpoint *checkpoint)
 {
     struct checkpoint_incoming *incoming = &checkpoint->incoming;
 
-    drop_spills(incoming);
+    release_spill_files(incoming);
     mem_free(incoming->spills);
     changes_clear(&incoming->changes);
     *incoming = (struct checkpoint_incoming){0};
@@ -40,16 +40,16 @@ static int merge_spills(struct checkpoint *checkpoint, uint64_t number,
     enum run_kind kind = number == 1 ? RUN_BASE : RUN_DELTA;
     struct run_merge merge = {0};
     const struct run_entry *entry;
-    int err = run_write_begin(writer, checkpoint->volume, checkpoint->live.dir,
+    int err = run_write_begin(writer, checkpoint->fs, checkpoint->live.dir,
                               kind, number, 0);
 
     if (err == 0) {
-        err = run_merge_open(&merge, checkpoint->volume, incoming->spills,
+        err = run_merge_open(&merge, checkpoint->fs, incoming->spills,
                              incoming->spills_count);
     }
     while (err == 0 && (entry = run_merge_entry(&merge)) != NULL) {
         if (kind == RUN_DELTA || !entry->deleted) {
-            err = run_write(writer, entry->raw);
+            err = run_write_entry(writer, entry->raw);
         }
         err = err != 0 ? err : run_merge_next(&merge);
     }
@@ -68,9 +68,9 @@ static int combine_spills(struct checkpoint *checkpoint)
     if (err == 0) {
         err = run_write_end_temporary(&writer, &run);
     }
-    run_write_drop(&writer);
+    run_write_discard(&writer);
     if (err == 0) {
-        drop_spills(incoming);
+        release_spill_files(incoming);
         incoming->spills[incoming->spills_count++] = run;
     }
     return err;
@@ -82,17 +82,17 @@ int checkpoint_spill(struct checkpoint *checkpoint)
     struct changes *changes = &incoming->changes;
     struct run_writer writer;
     struct run *run;
-    int err = run_write_begin(&writer, checkpoint->volume, checkpoint->live.dir,
+    int err = run_write_begin(&writer, checkpoint->fs, checkpoint->live.dir,
                               RUN_DELTA, SPILL_NUMBER, 0);
 
     changes_sort(changes);
     for (size_t i = 0; i < changes->count && err == 0; i++) {
-        err = run_write(&writer, changes->entries[i].raw);
+        err = run_write_entry(&writer, changes->entries[i].raw);
     }
     if (err == 0) {
         err = run_write_end_temporary(&writer, &run);
     }
-    run_write_drop(&writer);
+    run_write_discard(&writer);
     if (err != 0) {
         return err;
     }
@@ -106,7 +106,7 @@ int checkpoint_spill(struct checkpoint *checkpoint)
 
 int checkpoint_write_spilled(struct checkpoint *checkpoint)
 {
-    struct checkpoint_part *live = &checkpoint->live;
+    struct checkpoint_files *live = &checkpoint->live;
     uint64_t last = live->count == 0 ? 0 : live->runs[live->count - 1]->number;
     struct run_writer writer = {0};
     struct run *run;
@@ -120,13 +120,13 @@ int checkpoint_write_spilled(struct checkpoint *checkpoint)
     if (err == 0) {
         err = run_write_end(&writer, &run);
     }
-    run_write_drop(&writer);
+    run_write_discard(&writer);
     if (err != 0) {
         return err;
     }
     live->runs = mem_grow(live->runs, &live->capacity, live->count + 1,
                           sizeof(struct run *));
     live->runs[live->count++] = run;
-    checkpoint_incoming_drop(checkpoint);
+    checkpoint_discard_incoming(checkpoint);
     return 0;
 }

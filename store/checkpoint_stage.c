@@ -14,80 +14,80 @@
 #include "base/mem.h"
 #include "store/checkpoint.h"
 
-#define FIRST "checkpoint"
+#define DIR_PREFIX "checkpoint"
 enum { NAME_SIZE = 32, COLLECT_FILES = 8 };
 /* Out-of-order records are written to a delta when they reach this size. */
 #define CHANGES_MAX ((size_t)32 << 20)
 
 /* Returns the generation in a name of the form "checkpoint.GENERATION", or 0 if
  * the name has another form. */
-static uint32_t name_generation(const char *name)
+static uint32_t parse_generation(const char *name)
 {
     char again[NAME_SIZE];
     unsigned long number;
 
-    if (strncmp(name, FIRST ".", sizeof(FIRST)) != 0) {
+    if (strncmp(name, DIR_PREFIX ".", sizeof(DIR_PREFIX)) != 0) {
         return 0;
     }
-    number = strtoul(name + sizeof(FIRST), NULL, 10);
+    number = strtoul(name + sizeof(DIR_PREFIX), NULL, 10);
     if (number == 0 || number > UINT32_MAX) {
         return 0;
     }
-    (void)snprintf(again, sizeof(again), FIRST ".%lu", number);
+    (void)snprintf(again, sizeof(again), DIR_PREFIX ".%lu", number);
     return strcmp(again, name) == 0 ? (uint32_t)number : 0;
 }
 
-bool checkpoint_is_name(const char *name)
+bool checkpoint_is_dir_name(const char *name)
 {
-    return strcmp(name, FIRST) == 0 || name_generation(name) != 0;
+    return strcmp(name, DIR_PREFIX) == 0 || parse_generation(name) != 0;
 }
 
-static void part_path(const struct volume *volume, uint32_t generation,
+static void generation_dir_path(const struct store_fs *fs, uint32_t generation,
                       char *dir)
 {
     char name[NAME_SIZE];
 
-    (void)snprintf(name, sizeof(name), FIRST ".%" PRIu32, generation);
-    volume_path(dir, volume->data_dir, name);
+    (void)snprintf(name, sizeof(name), DIR_PREFIX ".%" PRIu32, generation);
+    store_fs_join_path(dir, fs->data_dir, name);
 }
 
 /* Falls back to the directory without a number, which holds a server's first
  * generation. */
-void checkpoint_find(const struct volume *volume, uint32_t generation,
+void checkpoint_dir_path(const struct store_fs *fs, uint32_t generation,
                      char *dir)
 {
-    part_path(volume, generation, dir);
+    generation_dir_path(fs, generation, dir);
     if (access(dir, F_OK) != 0) {
-        volume_path(dir, volume->data_dir, FIRST);
+        store_fs_join_path(dir, fs->data_dir, DIR_PREFIX);
     }
 }
 
-int checkpoint_stage_into(struct checkpoint *checkpoint, const char *dir,
+int checkpoint_stage_begin_in_dir(struct checkpoint *checkpoint, const char *dir,
                           uint32_t generation)
 {
-    struct checkpoint_part *next = &checkpoint->next;
+    struct checkpoint_files *next = &checkpoint->next;
     struct checkpoint_stage *stage = &checkpoint->stage;
 
-    *next = (struct checkpoint_part){.open = true, .generation = generation};
+    *next = (struct checkpoint_files){.open = true, .generation = generation};
     memcpy(next->dir, dir, strlen(dir) + 1);
     stage->number = 1;
-    return run_write_begin(&stage->base, checkpoint->volume, dir, RUN_BASE, 1,
+    return run_write_begin(&stage->base, checkpoint->fs, dir, RUN_BASE, 1,
                            0);
 }
 
 /* Finds the highest generation that is in use or has a directory. */
-static int highest(const struct checkpoint *checkpoint, uint32_t *generation)
+static int find_highest_generation(const struct checkpoint *checkpoint, uint32_t *generation)
 {
-    const char *dir = checkpoint->volume->data_dir;
+    const char *dir = checkpoint->fs->data_dir;
     DIR *listing = opendir(dir);
     const char *name;
 
     if (listing == NULL) {
-        return volume_fail(checkpoint->volume, "open", dir);
+        return store_fs_report_errno(checkpoint->fs, "open", dir);
     }
     *generation = checkpoint->live.generation;
-    while ((name = file_next(&listing)) != NULL) {
-        uint32_t found = name_generation(name);
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        uint32_t found = parse_generation(name);
 
         *generation = found > *generation ? found : *generation;
     }
@@ -95,40 +95,40 @@ static int highest(const struct checkpoint *checkpoint, uint32_t *generation)
     return 0;
 }
 
-void checkpoint_stage_drop(struct checkpoint *checkpoint)
+void checkpoint_stage_abort(struct checkpoint *checkpoint)
 {
     struct checkpoint_stage *stage = &checkpoint->stage;
 
-    run_write_drop(&stage->base);
+    run_write_discard(&stage->base);
     buf_finish(&stage->last);
     changes_clear(&stage->changes);
     *stage = (struct checkpoint_stage){0};
-    checkpoint_close_part(&checkpoint->next);
+    checkpoint_files_close(&checkpoint->next);
 }
 
 int checkpoint_stage_begin(struct checkpoint *checkpoint)
 {
-    char dir[VOLUME_PATH_SIZE];
+    char dir[STORE_PATH_SIZE];
     uint32_t generation = 0;
     int err;
 
-    checkpoint_stage_drop(checkpoint);
+    checkpoint_stage_abort(checkpoint);
     /* The files of an abandoned snapshot are deleted later. */
     checkpoint->garbage = true;
-    err = highest(checkpoint, &generation);
+    err = find_highest_generation(checkpoint, &generation);
     if (err != 0) {
         return err;
     }
-    part_path(checkpoint->volume, generation + 1, dir);
-    err = file_make_dir(checkpoint->volume, dir);
+    generation_dir_path(checkpoint->fs, generation + 1, dir);
+    err = file_make_dir(checkpoint->fs, dir);
     return err != 0 ? err
-                    : checkpoint_stage_into(checkpoint, dir, generation + 1);
+                    : checkpoint_stage_begin_in_dir(checkpoint, dir, generation + 1);
 }
 
 /* Writes an entry to the base if its key is in order, and otherwise buffers it
  * for a delta. Deltas override the base, so after one key has arrived out of
  * order, all later entries must be buffered as well. */
-static int put(struct checkpoint *checkpoint, const struct record_entry *entry,
+static int stage_entry(struct checkpoint *checkpoint, const struct record_entry *entry,
                struct slice raw)
 {
     struct checkpoint_stage *stage = &checkpoint->stage;
@@ -144,13 +144,13 @@ static int put(struct checkpoint *checkpoint, const struct record_entry *entry,
     }
     buf_clear(&stage->last);
     buf_append(&stage->last, entry->key);
-    return run_write(&stage->base, raw);
+    return run_write_entry(&stage->base, raw);
 }
 
-static int flush(struct checkpoint *checkpoint)
+static int write_staged_delta(struct checkpoint *checkpoint)
 {
     struct checkpoint_stage *stage = &checkpoint->stage;
-    int err = checkpoint_write_run(&checkpoint->next, checkpoint->volume,
+    int err = checkpoint_write_run(&checkpoint->next, checkpoint->fs,
                                    ++stage->number, &stage->changes);
 
     changes_clear(&stage->changes);
@@ -159,7 +159,7 @@ static int flush(struct checkpoint *checkpoint)
 
 /* Writes most records directly to the base, because other servers send all but
  * the first few records in key order. */
-int checkpoint_stage(struct checkpoint *checkpoint, struct slice records)
+int checkpoint_stage_records(struct checkpoint *checkpoint, struct slice records)
 {
     struct checkpoint_stage *stage = &checkpoint->stage;
     struct record_entry entry;
@@ -174,22 +174,22 @@ int checkpoint_stage(struct checkpoint *checkpoint, struct slice records)
         struct slice value;
 
         if (!slice_is_absent(entry.value) &&
-            record_open(entry.key, sealed, &value) != 0) {
+            record_verify_value(entry.key, sealed, &value) != 0) {
             return ERR_CORRUPT;
         }
-        err = put(checkpoint, &entry,
+        err = stage_entry(checkpoint, &entry,
                   slice_make(begin, (size_t)(records.ptr - begin)));
         begin = records.ptr;
     }
     if (err == ERR_NOT_FOUND && stage->changes.list.len >= CHANGES_MAX) {
-        return flush(checkpoint);
+        return write_staged_delta(checkpoint);
     }
     return err == ERR_NOT_FOUND ? 0 : err;
 }
 
 int checkpoint_stage_end(struct checkpoint *checkpoint, zxid_t zxid)
 {
-    struct checkpoint_part *next = &checkpoint->next;
+    struct checkpoint_files *next = &checkpoint->next;
     struct run *base = NULL;
     int err;
 
@@ -206,10 +206,10 @@ int checkpoint_stage_end(struct checkpoint *checkpoint, zxid_t zxid)
     next->runs[0] = base;
     next->count++;
     if (checkpoint->stage.changes.list.len > 0) {
-        err = flush(checkpoint);
+        err = write_staged_delta(checkpoint);
     }
     if (err == 0) {
-        err = checkpoint_read_marker(next, checkpoint->volume);
+        err = checkpoint_read_marker(next, checkpoint->fs);
     }
     if (err == 0 && next->marker.zxid != zxid) {
         err = ERR_CORRUPT;
@@ -217,24 +217,24 @@ int checkpoint_stage_end(struct checkpoint *checkpoint, zxid_t zxid)
     return err;
 }
 
-void checkpoint_go_live(struct checkpoint *checkpoint)
+void checkpoint_install_snapshot(struct checkpoint *checkpoint)
 {
     CHECK(checkpoint->next.count > 0);
-    checkpoint_read_lose_all(checkpoint);
-    checkpoint_merge_drop(checkpoint);
+    checkpoint_invalidate_readers(checkpoint);
+    checkpoint_merge_abort(checkpoint);
     changes_clear(&checkpoint->changes);
-    checkpoint_incoming_drop(checkpoint);
-    checkpoint_close_part(&checkpoint->live);
+    checkpoint_discard_incoming(checkpoint);
+    checkpoint_files_close(&checkpoint->live);
     checkpoint->live = checkpoint->next;
-    checkpoint->next = (struct checkpoint_part){0};
-    checkpoint_stage_drop(checkpoint);
+    checkpoint->next = (struct checkpoint_files){0};
+    checkpoint_stage_abort(checkpoint);
     checkpoint->marker = checkpoint->live.marker;
     checkpoint->garbage = true;
 }
 
 /* Deletes up to COLLECT_FILES files in dir, and then dir itself if it is
  * empty. */
-static int remove_some(struct volume *volume, const char *dir)
+static int remove_some_files(struct store_fs *fs, const char *dir)
 {
     DIR *listing = opendir(dir);
     const char *name;
@@ -242,27 +242,27 @@ static int remove_some(struct volume *volume, const char *dir)
     int err = 0;
 
     if (listing == NULL) {
-        return volume_fail(volume, "open", dir);
+        return store_fs_report_errno(fs, "open", dir);
     }
-    while ((name = file_next(&listing)) != NULL) {
-        char path[VOLUME_PATH_SIZE];
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        char path[STORE_PATH_SIZE];
 
         if (err == 0 && count < COLLECT_FILES && strcmp(name, ".") != 0 &&
             strcmp(name, "..") != 0) {
-            volume_path(path, dir, name);
-            err = file_unlink(volume, path);
+            store_fs_join_path(path, dir, name);
+            err = file_unlink(fs, path);
             count++;
         }
     }
     if (err == 0 && count < COLLECT_FILES && rmdir(dir) != 0) {
-        err = volume_fail(volume, "rmdir", dir);
+        err = store_fs_report_errno(fs, "rmdir", dir);
     }
     return err;
 }
 
-int checkpoint_collect(struct checkpoint *checkpoint)
+int checkpoint_collect_garbage(struct checkpoint *checkpoint)
 {
-    struct volume *volume = checkpoint->volume;
+    struct store_fs *fs = checkpoint->fs;
     DIR *listing;
     const char *name;
     int err = 0;
@@ -270,20 +270,20 @@ int checkpoint_collect(struct checkpoint *checkpoint)
     if (!checkpoint->garbage) {
         return 0;
     }
-    listing = opendir(volume->data_dir);
+    listing = opendir(fs->data_dir);
     if (listing == NULL) {
-        return volume_fail(volume, "open", volume->data_dir);
+        return store_fs_report_errno(fs, "open", fs->data_dir);
     }
     checkpoint->garbage = false;
-    while ((name = file_next(&listing)) != NULL) {
-        char dir[VOLUME_PATH_SIZE];
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        char dir[STORE_PATH_SIZE];
 
-        volume_path(dir, volume->data_dir, name);
-        if (checkpoint_is_name(name) &&
+        store_fs_join_path(dir, fs->data_dir, name);
+        if (checkpoint_is_dir_name(name) &&
             strcmp(dir, checkpoint->live.dir) != 0 &&
             (!checkpoint->next.open ||
              strcmp(dir, checkpoint->next.dir) != 0)) {
-            err = remove_some(volume, dir);
+            err = remove_some_files(fs, dir);
             /* More files may remain, so check again in the next call. */
             checkpoint->garbage = true;
             (void)closedir(listing);

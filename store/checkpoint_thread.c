@@ -61,7 +61,7 @@ void store_run_checkpoint(struct store *store, const struct store_op *op,
                                        blob_bytes(op->payload));
             break;
         case STORE_SNAP_CHUNK:
-            result->err = checkpoint_stage(checkpoint, blob_bytes(op->payload));
+            result->err = checkpoint_stage_records(checkpoint, blob_bytes(op->payload));
             break;
         case STORE_READ_SNAP:
             result->err = read_snapshot(store, op, result);
@@ -80,21 +80,21 @@ void store_run_checkpoint(struct store *store, const struct store_op *op,
     }
 }
 
-int store_room_to_stage(struct store *store, int err)
+int store_check_snapshot_space(struct store *store, int err)
 {
-    return err == ERR_BUSY ? store_no_space(store, "write a snapshot in",
-                                            store->volume.data_dir)
+    return err == ERR_BUSY ? store_report_disk_full(store, "write a snapshot in",
+                                            store->fs.data_dir)
                            : err;
 }
 
 /* Handles an operation that failed because the disk was full. Releases the
  * reserved space and retries the operation, except that a snapshot chunk fails
  * immediately. */
-static void again(struct store *store, const struct store_op *op,
+static void retry_after_disk_full(struct store *store, const struct store_op *op,
                   struct store_result *result)
 {
     if (op->type == STORE_SNAP_CHUNK) {
-        result->err = store_room_to_stage(store, ERR_BUSY);
+        result->err = store_check_snapshot_space(store, ERR_BUSY);
         return;
     }
     (void)store_release_reserves(store);
@@ -104,40 +104,40 @@ static void again(struct store *store, const struct store_op *op,
         store_run_checkpoint(store, op, result);
     }
     if (result->err == ERR_BUSY) {
-        result->err = store_no_space(store, "write the checkpoint in",
+        result->err = store_report_disk_full(store, "write the checkpoint in",
                                      store->checkpoint_dir);
     }
 }
 
 /* Records the corruption on disk, so that the next start does not load the same
  * data again. */
-int store_own_damage(struct store *store, int err)
+int store_handle_corruption(struct store *store, int err)
 {
     if (err != ERR_CORRUPT) {
         return err;
     }
     /* Ignore errors, because the process is about to exit anyway. */
-    (void)store_mark_damaged(store);
+    (void)store_mark_corrupt(store);
     return ERR_IO;
 }
 
-void store_find_merge_room(struct store *store, uint64_t free_bytes)
+void store_update_merge_space(struct store *store, uint64_t free_bytes)
 {
     const struct reserve *reserve = &store->reserves[0];
 
-    store->checkpoint.merge_room = reserve_spare(reserve, free_bytes);
-    store->checkpoint.merge_room_briefly = reserve_briefly(reserve, free_bytes);
+    store->checkpoint.merge_space = reserve_spare_bytes(reserve, free_bytes);
+    store->checkpoint.merge_space_transient = reserve_transient_bytes(reserve, free_bytes);
 }
 
 /* Begins no chapter while the server is recovering, because its empty tree was
  * never a state of the ensemble. */
-void store_serve_history(struct store *store)
+void store_begin_chapter_if_due(struct store *store)
 {
-    chapters_update(&store->chapters, &store->checkpoint);
+    chapters_update_sizes(&store->chapters, &store->checkpoint);
     if ((store->state.flags & STATE_RECOVERING) == 0 &&
-        chapters_want(&store->chapters,
-                      checkpoint_durable(&store->checkpoint))) {
-        chapters_begin(&store->chapters, &store->state, &store->checkpoint.live,
+        chapters_want_new_chapter(&store->chapters,
+                      checkpoint_durable_zxid(&store->checkpoint))) {
+        chapters_begin_new(&store->chapters, &store->state, &store->checkpoint.live,
                        false);
     }
 }
@@ -148,18 +148,18 @@ void store_finish_checkpoint(struct store *store, const struct store_op *op,
     struct checkpoint *checkpoint = &store->checkpoint;
 
     if (result->err == ERR_BUSY) {
-        again(store, op, result);
+        retry_after_disk_full(store, op, result);
     }
     if (op->type == STORE_READ_SNAP || op->type == STORE_CHECKPOINT) {
-        result->err = store_own_damage(store, result->err);
+        result->err = store_handle_corruption(store, result->err);
     }
     if (op->type == STORE_CHECKPOINT) {
-        store_find_merge_room(store, reserve_free(&store->reserves[0]));
+        store_update_merge_space(store, reserve_disk_free_bytes(&store->reserves[0]));
     }
-    store->log.checkpoint = checkpoint_durable(checkpoint);
-    store_serve_history(store);
-    checkpoint->file_wanted =
-        log_segments_after(&store->log, store->log.checkpoint) > SEGMENTS_MAX ||
-        chapters_want(&store->chapters, checkpoint->marker.zxid);
+    store->log.checkpoint = checkpoint_durable_zxid(checkpoint);
+    store_begin_chapter_if_due(store);
+    checkpoint->flush_requested =
+        log_count_segments_after(&store->log, store->log.checkpoint) > SEGMENTS_MAX ||
+        chapters_want_new_chapter(&store->chapters, checkpoint->marker.zxid);
     store->failed = store->failed || result->err == ERR_IO;
 }

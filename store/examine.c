@@ -16,17 +16,17 @@
 /* Verifies the checkpoint files. An interrupted format conversion can leave
  * both runs and LevelDB files in the directory. In that case, the format number
  * in the state files decides which files are valid. */
-static int examine_checkpoint(struct store *store)
+static int verify_checkpoint(struct store *store)
 {
     bool exists = false;
     int err =
         store->state.format < STATE_FORMAT
             ? 0
-            : checkpoint_verify(&store->volume, store->checkpoint_dir, &exists);
+            : checkpoint_verify(&store->fs, store->checkpoint_dir, &exists);
 
     return err != 0 || exists
                ? err
-               : leveldb_scan(&store->volume, store->checkpoint_dir,
+               : leveldb_scan(&store->fs, store->checkpoint_dir,
                               &store->leveldb);
 }
 
@@ -37,7 +37,7 @@ static int check_log_end(struct store *store)
 {
     const struct log *log = &store->log;
     const struct segment *last = NULL;
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     char what[128];
 
     if (log->number >= store->state.batch) {
@@ -48,24 +48,24 @@ static int check_log_end(struct store *store)
                    " was durable",
                    log->number, store->state.batch);
     if (log->count == 0) {
-        volume_path(path, store->volume.log_dir, "log.*");
-        return volume_damage(&store->volume, path, 0, what);
+        store_fs_join_path(path, store->fs.log_dir, "log.*");
+        return store_fs_report_corruption(&store->fs, path, 0, what);
     }
     last = &log->segments[log->count - 1];
-    log_path(log, last, path);
-    return volume_damage(&store->volume, path, last->end, what);
+    log_segment_path(log, last, path);
+    return store_fs_report_corruption(&store->fs, path, last->end, what);
 }
 
 /* Returns the more serious of two error codes. An I/O error in b takes
  * precedence over corruption in a. */
-static int worse(int a, int b)
+static int more_serious_error(int a, int b)
 {
     return a == 0 || b == ERR_IO ? b : a;
 }
 
 /* Returns true if the server has never accepted an epoch, written to its log,
  * received a snapshot or lost data. */
-static bool is_unused(const struct state *state)
+static bool state_is_unused(const struct state *state)
 {
     return state->epoch_accepted == 0 && state->epoch_current == 0 &&
            state->base == 0 && state->checkpoint == 0 && state->batch == 0 &&
@@ -76,52 +76,52 @@ static bool is_unused(const struct state *state)
  * server's epoch promises, so using it under another ID would break the
  * promises of two servers. The server adopts data that has no ID yet, and data
  * left by a start that failed before making any promise. */
-static int check_server(struct store *store)
+static int check_server_id(struct store *store)
 {
     uint64_t id = store->options.server_id;
     uint64_t found = store->state.server_id;
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     char text[200];
 
     if (id == 0 || id == found) {
         return 0;
     }
-    if (found == 0 || is_unused(&store->state)) {
+    if (found == 0 || state_is_unused(&store->state)) {
         /* Data without a server ID comes from a standalone server, but only in
          * the current format. Older releases did not record the ID even in an
          * ensemble. */
-        if (store->state.format == STATE_FORMAT && !is_unused(&store->state)) {
-            store->state.flags |= STATE_ALONE;
+        if (store->state.format == STATE_FORMAT && !state_is_unused(&store->state)) {
+            store->state.flags |= STATE_STANDALONE;
         }
         store->state.server_id = id;
         store->repair_state = true;
         return 0;
     }
-    volume_path(path, store->volume.data_dir, "state.0");
+    store_fs_join_path(path, store->fs.data_dir, "state.0");
     (void)snprintf(text, sizeof(text),
                    "these are the data of server %" PRIu64
                    ", and myid says %" PRIu64
                    ": its promises to the other servers would be broken; "
                    "correct myid, or begin with an empty directory",
                    server_number(found), server_number(id));
-    (void)volume_fail_text(&store->volume, path, text);
-    store->volume.err = ERR_INVALID;
+    (void)store_fs_report_error(&store->fs, path, text);
+    store->fs.err = ERR_INVALID;
     return ERR_INVALID;
 }
 
 /* Reports each corrupt state file. A normal start instead repairs one corrupt
  * file from the other copy. */
-static int bad_slots(struct store *store, const struct state_found *found)
+static int report_corrupt_state_files(struct store *store, const struct state_found *found)
 {
     int err = 0;
 
     for (int i = 0; i < STATE_SLOTS; i++) {
-        char path[VOLUME_PATH_SIZE];
+        char path[STORE_PATH_SIZE];
 
         if (found->slots[i] == STATE_BAD) {
-            volume_path(path, store->volume.data_dir,
+            store_fs_join_path(path, store->fs.data_dir,
                         i == 0 ? "state.0" : "state.1");
-            err = volume_damage(&store->volume, path, 0,
+            err = store_fs_report_corruption(&store->fs, path, 0,
                                 "state file fails its checksum");
         }
     }
@@ -130,26 +130,26 @@ static int bad_slots(struct store *store, const struct state_found *found)
 
 /* Reports an unfinished quarantine as corruption. The remaining files cannot be
  * trusted, because some files may already have been moved. */
-static int set_aside_begun(struct store *store)
+static int report_pending_quarantine(struct store *store)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
 
-    volume_path(path, store->volume.data_dir, "state.0");
-    return volume_damage(&store->volume, path, 0,
+    store_fs_join_path(path, store->fs.data_dir, "state.0");
+    return store_fs_report_corruption(&store->fs, path, 0,
                          "damage was found beside it, and is being set aside");
 }
 
-static bool has_data(const struct store *store)
+static bool has_data_files(const struct store *store)
 {
-    const char *const dirs[] = {store->volume.data_dir, store->volume.log_dir};
+    const char *const dirs[] = {store->fs.data_dir, store->fs.log_dir};
     bool found = false;
 
     for (size_t i = 0; i < 2; i++) {
         DIR *dir = opendir(dirs[i]);
         const char *name;
 
-        while ((name = file_next(&dir)) != NULL) {
-            found = found || checkpoint_is_name(name) ||
+        while ((name = file_next_dir_entry(&dir)) != NULL) {
+            found = found || checkpoint_is_dir_name(name) ||
                     (strncmp(name, "log.", 4) == 0 &&
                      strcmp(name, "log.next") != 0);
         }
@@ -159,42 +159,42 @@ static bool has_data(const struct store *store)
 
 /* Handles missing state files. Initializes a new store if the directories
  * contain no data, and otherwise reports corruption. */
-static int without_state(struct store *store)
+static int handle_missing_state(struct store *store)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     int err;
 
-    if (has_data(store)) {
-        volume_path(path, store->volume.data_dir, "state.0");
-        return volume_damage(&store->volume, path, 0,
+    if (has_data_files(store)) {
+        store_fs_join_path(path, store->fs.data_dir, "state.0");
+        return store_fs_report_corruption(&store->fs, path, 0,
                              "state files are missing or empty beside data");
     }
     store->fresh = true;
-    err = state_new(&store->volume, &store->state);
+    err = state_init_new(&store->fs, &store->state);
     store->state.server_id = store->options.server_id;
     return err;
 }
 
-static int examine_state(struct store *store)
+static int verify_state_files(struct store *store)
 {
     struct state_found found;
-    int err = state_load(&store->volume, &store->state, &found);
+    int err = state_load(&store->fs, &store->state, &found);
 
     if (err == ERR_NOT_FOUND) {
-        return without_state(store);
+        return handle_missing_state(store);
     }
     store->repair_state = found.repair;
     if (err == 0) {
-        err = check_server(store);
+        err = check_server_id(store);
     }
     if (err == ERR_IO || err == ERR_INVALID) {
         return err;
     }
-    if (err == ERR_CORRUPT || store->volume.found != NULL) {
-        return bad_slots(store, &found);
+    if (err == ERR_CORRUPT || store->fs.found != NULL) {
+        return report_corrupt_state_files(store, &found);
     }
-    if ((store->state.flags & STATE_SETTING_ASIDE) != 0) {
-        return set_aside_begun(store);
+    if ((store->state.flags & STATE_QUARANTINING) != 0) {
+        return report_pending_quarantine(store);
     }
     for (int i = 0; i < STATE_SLOTS; i++) {
         if (found.slots[i] == STATE_BAD) {
@@ -206,9 +206,9 @@ static int examine_state(struct store *store)
     return 0;
 }
 
-int store_examine(struct store *store)
+int store_verify_files(struct store *store)
 {
-    int err = examine_state(store);
+    int err = verify_state_files(store);
     int next;
 
     if (err == ERR_INVALID || (err != 0 && store->state.generation == 0)) {
@@ -216,16 +216,16 @@ int store_examine(struct store *store)
          * without a valid state file. */
         return err;
     }
-    checkpoint_find(&store->volume, store->state.generation,
+    checkpoint_dir_path(&store->fs, store->state.generation,
                     store->checkpoint_dir);
-    next = log_scan(&store->log, &store->volume, &store->state);
-    err = worse(err, next);
+    next = log_scan(&store->log, &store->fs, &store->state);
+    err = more_serious_error(err, next);
     if (err == 0) {
         err = check_log_end(store);
     }
-    if (!store->fresh && (err == 0 || store->volume.found != NULL)) {
-        next = examine_checkpoint(store);
-        err = worse(err, next);
+    if (!store->fresh && (err == 0 || store->fs.found != NULL)) {
+        next = verify_checkpoint(store);
+        err = more_serious_error(err, next);
     }
     return err;
 }
@@ -235,20 +235,20 @@ int store_open_checkpoint(struct store *store)
     const char *dir = store->checkpoint_dir;
     int err = 0;
 
-    if (!store->volume.read_only) {
+    if (!store->fs.read_only) {
         /* Delete any copy left by an interrupted start. */
         file_remove_dir(store->copy_dir);
     }
     if (store->leveldb.exists) {
         dir = store->copy_dir;
-        err = old_checkpoint_convert(&store->volume, store->checkpoint_dir, dir,
+        err = old_checkpoint_convert(&store->fs, store->checkpoint_dir, dir,
                                      store->state.generation);
         if (err == ERR_BUSY) {
-            err = store_no_space(store, "write the checkpoint anew in", dir);
+            err = store_report_disk_full(store, "write the checkpoint anew in", dir);
         }
     }
     return err != 0 ? err
-                    : checkpoint_open(&store->checkpoint, &store->volume, dir,
+                    : checkpoint_open(&store->checkpoint, &store->fs, dir,
                                       store->state.generation);
 }
 
@@ -256,7 +256,7 @@ int store_open_checkpoint(struct store *store)
  * that the log or the state files record as durable. If a LevelDB file of an
  * older release has a torn tail, the report names that file, because the tail
  * must have been durable. */
-static int behind(struct store *store, zxid_t known)
+static int report_stale_checkpoint(struct store *store, zxid_t known)
 {
     const struct leveldb_scan *scan = &store->leveldb;
     char what[128];
@@ -265,59 +265,59 @@ static int behind(struct store *store, zxid_t known)
                    "checkpoint is at 0x%" PRIx64 ", 0x%" PRIx64 " was durable",
                    store->checkpoint.marker.zxid, known);
     if (scan->log.torn) {
-        return volume_damage(&store->volume, scan->log.path, scan->log.offset,
+        return store_fs_report_corruption(&store->fs, scan->log.path, scan->log.offset,
                              what);
     }
     if (scan->manifest.torn) {
-        return volume_damage(&store->volume, scan->manifest.path,
+        return store_fs_report_corruption(&store->fs, scan->manifest.path,
                              scan->manifest.offset, what);
     }
-    return volume_damage(&store->volume, store->checkpoint_dir, 0, what);
+    return store_fs_report_corruption(&store->fs, store->checkpoint_dir, 0, what);
 }
 
-int store_compare(struct store *store)
+int store_check_consistency(struct store *store)
 {
     const struct log *log = &store->log;
     zxid_t marker = store->checkpoint.marker.zxid;
     zxid_t known = store->state.checkpoint > log->checkpoint
                        ? store->state.checkpoint
                        : log->checkpoint;
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     char what[128];
     uint64_t offset = 0;
 
     known = known > store->state.base ? known : store->state.base;
     if (marker < known) {
-        return behind(store, known);
+        return report_stale_checkpoint(store, known);
     }
     if (log->count == 0 || (log->count == 1 && log->drop_last)) {
         if (marker == store->state.base) {
             return 0;
         }
-        volume_path(path, store->volume.log_dir, "log.*");
+        store_fs_join_path(path, store->fs.log_dir, "log.*");
         (void)snprintf(what, sizeof(what),
                        "no log, and the checkpoint is at 0x%" PRIx64, marker);
-        return volume_damage(&store->volume, path, 0, what);
+        return store_fs_report_corruption(&store->fs, path, 0, what);
     }
     if (log->floor > marker) {
-        log_path(log, &log->segments[0], path);
+        log_segment_path(log, &log->segments[0], path);
         (void)snprintf(what, sizeof(what),
                        "log begins behind 0x%" PRIx64
                        ", the checkpoint is at 0x%" PRIx64,
                        log->floor, marker);
-        return volume_damage(&store->volume, path, 0, what);
+        return store_fs_report_corruption(&store->fs, path, 0, what);
     }
     if (log->last < marker) {
         const struct segment *last =
             &log->segments[log->count - (log->drop_last ? 2 : 1)];
 
-        log_path(log, last, path);
+        log_segment_path(log, last, path);
         offset = last->end;
         (void)snprintf(what, sizeof(what),
                        "log ends at 0x%" PRIx64
                        ", the checkpoint is at 0x%" PRIx64,
                        log->last, marker);
-        return volume_damage(&store->volume, path, offset, what);
+        return store_fs_report_corruption(&store->fs, path, offset, what);
     }
     return 0;
 }

@@ -11,24 +11,24 @@
 
 /* The maximum time to wait for a killed process to finish its pending I/O and
  * exit. */
-#define ENDING_MS_MAX 10000
-#define AGAIN_MS 20
+#define EXIT_WAIT_MS 10000
+#define RETRY_MS 20
 #define PF_EXITING 0x4 /* A bit in the Linux kernel's task flags. */
 #define SIGKILL_BIT 0x100
 
-static long read_pid(struct volume *volume, int fd, const char *path)
+static long read_pid(struct store_fs *fs, int fd, const char *path)
 {
     char pid[24] = {0};
     size_t len;
 
-    return file_read(volume, fd, path, pid, sizeof(pid) - 1, 0, &len) == 0
+    return file_read(fs, fd, path, pid, sizeof(pid) - 1, 0, &len) == 0
                ? strtol(pid, NULL, 10)
                : 0;
 }
 
 /* Returns true if the process has been killed but may not have finished
  * exiting. See /proc/pid/stat in proc(5). */
-static bool is_ending(long pid)
+static bool process_is_exiting(long pid)
 {
     char path[32];
     char text[512] = {0};
@@ -56,46 +56,46 @@ static bool is_ending(long pid)
             (pending & SIGKILL_BIT) != 0);
 }
 
-static int held_by_another(struct volume *volume, long pid, const char *path)
+static int report_lock_conflict(struct store_fs *fs, long pid, const char *path)
 {
     char text[96];
 
     (void)snprintf(text, sizeof(text), "in use by another server, pid %ld",
                    pid);
-    (void)volume_fail_text(volume, path, text);
-    volume->err = ERR_BUSY;
+    (void)store_fs_report_error(fs, path, text);
+    fs->err = ERR_BUSY;
     return ERR_BUSY;
 }
 
 /* Acquires the lock, waiting if its owner is exiting. The wait is needed
  * because a server is often restarted immediately after kill -9. */
-static int lock_file(struct volume *volume, int fd, const char *path,
-                     struct flock *whole)
+static int lock_file(struct store_fs *fs, int fd, const char *path,
+                     struct flock *range)
 {
-    for (int ms = 0; fcntl(fd, F_OFD_SETLK, whole) != 0; ms += AGAIN_MS) {
+    for (int ms = 0; fcntl(fd, F_OFD_SETLK, range) != 0; ms += RETRY_MS) {
         long pid;
 
         if (errno != EAGAIN && errno != EACCES) {
-            return volume_fail(volume, "lock", path);
+            return store_fs_report_errno(fs, "lock", path);
         }
-        pid = read_pid(volume, fd, path);
-        if (ms >= ENDING_MS_MAX || !is_ending(pid)) {
-            return held_by_another(volume, pid, path);
+        pid = read_pid(fs, fd, path);
+        if (ms >= EXIT_WAIT_MS || !process_is_exiting(pid)) {
+            return report_lock_conflict(fs, pid, path);
         }
-        (void)usleep(AGAIN_MS * 1000);
+        (void)usleep(RETRY_MS * 1000);
     }
     return 0;
 }
 
 /* Writes this process's ID to the lock file. No sync is needed, because the
  * lock does not survive a reboot. */
-static int write_pid(struct volume *volume, int fd, const char *path)
+static int write_pid(struct store_fs *fs, int fd, const char *path)
 {
     char pid[24];
     int len = snprintf(pid, sizeof(pid), "%ld\n", (long)getpid());
 
     if (ftruncate(fd, 0) != 0) {
-        return volume_fail(volume, "truncate", path);
+        return store_fs_report_errno(fs, "truncate", path);
     }
     /* Ignore errors. The process ID is needed only for messages, and a full
      * disk has no space for it until the reserve has been released. */
@@ -103,16 +103,16 @@ static int write_pid(struct volume *volume, int fd, const char *path)
     return 0;
 }
 
-int lock_take(struct lock *lock, struct volume *volume, const char *dir)
+int lock_acquire(struct lock *lock, struct store_fs *fs, const char *dir)
 {
-    struct flock whole = {.l_whence = SEEK_SET};
-    char path[VOLUME_PATH_SIZE];
+    struct flock range = {.l_whence = SEEK_SET};
+    char path[STORE_PATH_SIZE];
     int err;
 
     lock->fd = -1;
-    volume_path(path, dir, "lock");
-    whole.l_type = volume->read_only ? F_RDLCK : F_WRLCK;
-    if (volume->read_only) {
+    store_fs_join_path(path, dir, "lock");
+    range.l_type = fs->read_only ? F_RDLCK : F_WRLCK;
+    if (fs->read_only) {
         lock->fd = open(path, O_RDONLY | O_CLOEXEC);
         if (lock->fd < 0) {
             /* No server has used the directory, or the lock file is not
@@ -120,16 +120,16 @@ int lock_take(struct lock *lock, struct volume *volume, const char *dir)
             return 0;
         }
     } else {
-        err = file_open(volume, path, O_RDWR | O_CREAT, &lock->fd);
+        err = file_open(fs, path, O_RDWR | O_CREAT, &lock->fd);
         if (err != 0) {
             return err;
         }
     }
     /* Use an open file description lock, because a traditional POSIX lock is
      * lost when the process closes any descriptor of the file. */
-    err = lock_file(volume, lock->fd, path, &whole);
-    if (err == 0 && !volume->read_only) {
-        err = write_pid(volume, lock->fd, path);
+    err = lock_file(fs, lock->fd, path, &range);
+    if (err == 0 && !fs->read_only) {
+        err = write_pid(fs, lock->fd, path);
     }
     if (err != 0) {
         (void)close(lock->fd); /* An error has already been recorded. */

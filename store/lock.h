@@ -14,7 +14,7 @@ struct lock {
 /* Locks dir. In read-only mode, takes a shared lock and does not create the
  * file. Returns ERR_BUSY if another process holds the lock, and the error
  * message then contains that process's ID. */
-int lock_take(struct lock *lock, struct volume *volume, const char *dir);
+int lock_acquire(struct lock *lock, struct store_fs *fs, const char *dir);
 void lock_release(struct lock *lock);
 
 #endif

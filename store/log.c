@@ -16,7 +16,7 @@
 #include "store/chapters.h"
 
 enum {
-    MARK_EVERY = 256 * 1024,
+    INDEX_INTERVAL = 256 * 1024,
     STAGING_MAX = 16 << 20, /* The maximum size of a batch. */
     /* The largest buffer that is kept for reuse between batches. */
     STAGING_KEPT = 1 << 20,
@@ -24,7 +24,7 @@ enum {
     PAGE = 4096,
     PAGES_AHEAD = 64,
     /* The space kept free at the end of a segment for empty batches. */
-    SETTLE_ROOM = 4 * LOG_HEADER_SIZE,
+    EMPTY_BATCH_SPACE = 4 * LOG_HEADER_SIZE,
 };
 
 static struct segment *last_segment(const struct log *log)
@@ -32,7 +32,7 @@ static struct segment *last_segment(const struct log *log)
     return log->count == 0 ? NULL : &log->segments[log->count - 1];
 }
 
-static void close_last(struct log *log)
+static void close_last_segment(struct log *log)
 {
     if (log->fd >= 0) {
         (void)close(log->fd); /* The file is synced or has already failed. */
@@ -42,7 +42,7 @@ static void close_last(struct log *log)
 
 void log_close(struct log *log)
 {
-    close_last(log);
+    close_last_segment(log);
     if (log->next_fd >= 0) {
         (void)close(log->next_fd); /* The file is empty, so ignore errors. */
         log->next_fd = -1;
@@ -65,7 +65,7 @@ void log_close(struct log *log)
 /* Returns true if archiving is enabled and the last segment is at least ms
  * milliseconds old. Old segments are finished before they are full, so that
  * they can be archived. */
-static bool is_old(const struct log *log, int64_t ms)
+static bool segment_is_older_than(const struct log *log, int64_t ms)
 {
     return log->archive_ms > 0 && clock_monotonic_ms() - log->began_ms >= ms;
 }
@@ -78,7 +78,7 @@ static bool is_old(const struct log *log, int64_t ms)
  * The zeros are written one page at a time, because Linux caches a larger write
  * as a single folio and accounts for the whole folio as written again for each
  * batch in it. */
-static int zero_ahead(struct log *log, struct segment *last)
+static int prewrite_zeros(struct log *log, struct segment *last)
 {
     static const uint8_t zeros[PAGE];
     uint64_t end = last->end + log->staging.len;
@@ -93,7 +93,7 @@ static int zero_ahead(struct log *log, struct segment *last)
     for (int i = 0; i < PAGES_AHEAD && at < last->size && err == 0; i++) {
         uint64_t left = last->size - at;
 
-        err = file_write(log->volume, log->fd, log->path,
+        err = file_write(log->fs, log->fd, log->path,
                          slice_make(zeros, left < PAGE ? (size_t)left : PAGE),
                          at);
         at += PAGE;
@@ -102,17 +102,17 @@ static int zero_ahead(struct log *log, struct segment *last)
     return err;
 }
 
-void log_mark(struct segment *segment, zxid_t before, uint64_t offset)
+void log_add_index_entry(struct segment *segment, zxid_t before, uint64_t offset)
 {
-    size_t count = segment->marks_count;
+    size_t count = segment->index_count;
 
-    if (count > 0 && offset - segment->marks[count - 1].offset < MARK_EVERY) {
+    if (count > 0 && offset - segment->index[count - 1].offset < INDEX_INTERVAL) {
         return;
     }
-    segment->marks = mem_grow(segment->marks, &segment->marks_capacity,
-                              count + 1, sizeof(*segment->marks));
-    segment->marks[count] = (struct log_mark){before, offset};
-    segment->marks_count++;
+    segment->index = mem_grow(segment->index, &segment->index_capacity,
+                              count + 1, sizeof(*segment->index));
+    segment->index[count] = (struct log_index_entry){before, offset};
+    segment->index_count++;
 }
 
 int log_commit(struct log *log)
@@ -123,18 +123,18 @@ int log_commit(struct log *log)
     if (log->staging.len == 0) {
         return 0;
     }
-    err = zero_ahead(log, last);
+    err = prewrite_zeros(log, last);
     if (err == 0) {
-        err = file_write(log->volume, log->fd, log->path,
+        err = file_write(log->fs, log->fd, log->path,
                          buf_bytes(&log->staging), last->end);
     }
     if (err == 0) {
-        err = file_sync(log->volume, log->fd, log->path);
+        err = file_sync(log->fs, log->fd, log->path);
     }
     if (err != 0) {
         return err;
     }
-    log_mark(last, log->last, last->end);
+    log_add_index_entry(last, log->last, last->end);
     last->end += log->staging.len;
     log->last = log->staged;
     if (log->staging.capacity > STAGING_KEPT) {
@@ -144,36 +144,36 @@ int log_commit(struct log *log)
     return 0;
 }
 
-static void next_path(const struct log *log, char *path)
+static void next_segment_path(const struct log *log, char *path)
 {
-    volume_path(path, log->volume->log_dir, "log.next");
+    store_fs_join_path(path, log->fs->log_dir, "log.next");
 }
 
 /* Creates and preallocates log.next, the file for the next segment. Returns
  * ERR_BUSY, and leaves no file behind, if the disk is full. */
-static int prepare(struct log *log, uint64_t size)
+static int preallocate_segment(struct log *log, uint64_t size)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     int err;
 
-    next_path(log, path);
+    next_segment_path(log, path);
     if (log->next_fd >= 0) {
         /* Discard the existing file, which is empty but too small. */
         (void)close(log->next_fd);
         log->next_fd = -1;
     }
-    err = file_unlink(log->volume, path);
+    err = file_unlink(log->fs, path);
     if (err == 0) {
-        err = file_create(log->volume, path, O_RDWR, &log->next_fd);
+        err = file_create(log->fs, path, O_RDWR, &log->next_fd);
     }
     if (err != 0) {
-        log->no_room = log->no_room || err == ERR_BUSY;
+        log->disk_full = log->disk_full || err == ERR_BUSY;
         return err;
     }
-    err = file_allocate(log->volume, log->next_fd, path, size);
-    log->no_room = err == ERR_BUSY;
+    err = file_allocate(log->fs, log->next_fd, path, size);
+    log->disk_full = err == ERR_BUSY;
     if (err == 0) {
-        err = file_sync_all(log->volume, log->next_fd, path);
+        err = file_sync_all(log->fs, log->next_fd, path);
     }
     if (err == 0) {
         log->next_size = size;
@@ -182,7 +182,7 @@ static int prepare(struct log *log, uint64_t size)
     (void)close(log->next_fd); /* The file is empty, so ignore errors. */
     log->next_fd = -1;
     /* The file contains no records, so ignore errors. */
-    (void)file_unlink(log->volume, path);
+    (void)file_unlink(log->fs, path);
     return err;
 }
 
@@ -191,15 +191,15 @@ static int prepare(struct log *log, uint64_t size)
  * correspondingly larger segment. */
 static int switch_segment(struct log *log, zxid_t first, uint64_t size)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     struct segment *segment;
     int err;
 
     if (log->next_fd < 0 || log->next_size < size) {
-        err = prepare(log, size > log->segment_size ? size : log->segment_size);
+        err = preallocate_segment(log, size > log->segment_size ? size : log->segment_size);
         if (err == ERR_BUSY) {
-            err = prepare(log, size > SEGMENT_SMALL ? size : SEGMENT_SMALL);
-            log->no_room = true;
+            err = preallocate_segment(log, size > SEGMENT_SMALL ? size : SEGMENT_SMALL);
+            log->disk_full = true;
         }
         if (err != 0) {
             return err;
@@ -208,24 +208,24 @@ static int switch_segment(struct log *log, zxid_t first, uint64_t size)
     segment = log_push_segment(log, first);
     segment->before = log->last;
     segment->size = log->next_size;
-    next_path(log, path);
-    log_path(log, segment, log->path);
+    next_segment_path(log, path);
+    log_segment_path(log, segment, log->path);
     if (rename(path, log->path) != 0) {
-        return volume_fail(log->volume, "rename", path);
+        return store_fs_report_errno(log->fs, "rename", path);
     }
-    close_last(log);
+    close_last_segment(log);
     log->began_ms = clock_monotonic_ms();
     log->fd = log->next_fd;
     log->next_fd = -1;
-    return file_sync_dir(log->volume, log->volume->log_dir);
+    return file_sync_dir(log->fs, log->fs->log_dir);
 }
 
 /* Ensures that a record of `size` bytes fits into the current batch and
  * segment. Writes the pending batch and starts a new segment if necessary. */
-static int make_room(struct log *log, zxid_t zxid, size_t size)
+static int ensure_record_fits(struct log *log, zxid_t zxid, size_t size)
 {
     const struct segment *last = last_segment(log);
-    uint64_t need = LOG_HEADER_SIZE + size + SETTLE_ROOM;
+    uint64_t need = LOG_HEADER_SIZE + size + EMPTY_BATCH_SPACE;
     int err;
 
     if (log->staging.len > 0 && log->staging.len + size > STAGING_MAX) {
@@ -234,7 +234,7 @@ static int make_room(struct log *log, zxid_t zxid, size_t size)
             return err;
         }
     }
-    if (last != NULL && log->fd >= 0 && !is_old(log, log->archive_ms) &&
+    if (last != NULL && log->fd >= 0 && !segment_is_older_than(log, log->archive_ms) &&
         last->end + log->staging.len + need <= last->size) {
         return 0;
     }
@@ -242,7 +242,7 @@ static int make_room(struct log *log, zxid_t zxid, size_t size)
     return err != 0 ? err : switch_segment(log, zxid, need);
 }
 
-static void stage_header(struct log *log)
+static void begin_batch(struct log *log)
 {
     struct log_header header = {
         .number = log->number + 1,
@@ -271,12 +271,12 @@ int log_append(struct log *log, zxid_t zxid, struct slice payload)
 
     CHECK(zxid > log->staged);
     CHECK(payload.len <= LOG_PAYLOAD_MAX);
-    err = make_room(log, zxid, size);
+    err = ensure_record_fits(log, zxid, size);
     if (err != 0) {
         return err;
     }
     if (log->staging.len == 0) {
-        stage_header(log);
+        begin_batch(log);
     }
     to = buf_extend(&log->staging, size);
     bytes_store32(to + 4, (uint32_t)payload.len);
@@ -293,7 +293,7 @@ int log_append(struct log *log, zxid_t zxid, struct slice payload)
     return 0;
 }
 
-int log_settle(struct log *log)
+int log_append_empty_batch(struct log *log)
 {
     const struct segment *last = last_segment(log);
 
@@ -303,45 +303,45 @@ int log_settle(struct log *log)
         last->end + LOG_HEADER_SIZE > last->size) {
         return 0;
     }
-    stage_header(log);
+    begin_batch(log);
     return log_commit(log);
 }
 
-int log_prepare(struct log *log)
+int log_preallocate_segment(struct log *log)
 {
     const struct segment *last = last_segment(log);
     int err;
 
     if (log->next_fd >= 0 ||
-        (last != NULL && last->end < last->size / 2 && !log->no_room &&
-         !is_old(log, log->archive_ms / 2))) {
+        (last != NULL && last->end < last->size / 2 && !log->disk_full &&
+         !segment_is_older_than(log, log->archive_ms / 2))) {
         return 0;
     }
-    err = prepare(log, log->segment_size);
+    err = preallocate_segment(log, log->segment_size);
     return err == ERR_BUSY ? 0 : err;
 }
 
 /* Truncates the segment after the last record whose zxid is at most zxid. The
  * tail of the file is deallocated and allocated again, so that no valid record
  * remains after the new end. */
-static int cut_into(struct log *log, struct segment *segment, zxid_t zxid)
+static int truncate_segment(struct log *log, struct segment *segment, zxid_t zxid)
 {
     struct log_walk walk;
     enum log_item item = LOG_BATCH;
     int err;
 
-    log_path(log, segment, log->path);
-    while (segment->marks_count > 1 &&
-           segment->marks[segment->marks_count - 1].before >= zxid) {
-        segment->marks_count--;
+    log_segment_path(log, segment, log->path);
+    while (segment->index_count > 1 &&
+           segment->index[segment->index_count - 1].before >= zxid) {
+        segment->index_count--;
     }
-    err = log_walk_open(&walk, log->volume, log->path, segment->end);
+    err = log_walk_open(&walk, log->fs, log->path, segment->end);
     if (err != 0) {
         return err;
     }
     walk.salt = log->salt;
     walk.generation = log->generation;
-    walk.offset = segment->marks[segment->marks_count - 1].offset;
+    walk.offset = segment->index[segment->index_count - 1].offset;
     do {
         log->number = walk.number;
         log->chain = walk.chain;
@@ -352,7 +352,7 @@ static int cut_into(struct log *log, struct segment *segment, zxid_t zxid)
     if (item == LOG_FAILED) {
         err = ERR_IO;
     } else if (item == LOG_BAD) {
-        err = volume_damage(log->volume, log->path, walk.item, walk.reason);
+        err = store_fs_report_corruption(log->fs, log->path, walk.item, walk.reason);
     }
     log_walk_close(&walk);
     if (err != 0) {
@@ -366,8 +366,8 @@ static int cut_into(struct log *log, struct segment *segment, zxid_t zxid)
 void log_restart(struct log *log, uint32_t generation, zxid_t base)
 {
     CHECK(log->staging.len == 0);
-    log_forget_cursors(log);
-    close_last(log);
+    log_reset_cursors(log);
+    close_last_segment(log);
     while (log->count > 0) {
         log_pop_segment(log);
     }
@@ -392,21 +392,21 @@ int log_truncate(struct log *log, zxid_t zxid)
     if (zxid < log->floor) {
         return ERR_NOT_FOUND;
     }
-    log_forget_cursors(log);
+    log_reset_cursors(log);
     /* Lower `last` first, so that nothing relies on the records that are about
      * to be removed. */
     log->last = zxid;
     log->staged = zxid;
-    close_last(log);
+    close_last_segment(log);
     /* Delete the segments from newest to oldest and sync after each one, so
      * that a power failure cannot leave a gap in the log. */
     while (log->count > 0 && last_segment(log)->before >= zxid) {
         int err;
 
-        log_path(log, last_segment(log), log->path);
-        err = file_unlink(log->volume, log->path);
+        log_segment_path(log, last_segment(log), log->path);
+        err = file_unlink(log->fs, log->path);
         if (err == 0) {
-            err = file_sync_dir(log->volume, log->volume->log_dir);
+            err = file_sync_dir(log->fs, log->fs->log_dir);
         }
         if (err != 0) {
             return err;
@@ -417,10 +417,10 @@ int log_truncate(struct log *log, zxid_t zxid)
         log_restart(log, log->generation, zxid);
         return 0;
     }
-    return cut_into(log, last_segment(log), zxid);
+    return truncate_segment(log, last_segment(log), zxid);
 }
 
-size_t log_segments_after(const struct log *log, zxid_t zxid)
+size_t log_count_segments_after(const struct log *log, zxid_t zxid)
 {
     size_t first = 0;
 
@@ -430,12 +430,12 @@ size_t log_segments_after(const struct log *log, zxid_t zxid)
     return log->count - first;
 }
 
-static void keep_for_history(struct log *log, const struct segment *segment)
+static void retain_for_history(struct log *log, const struct segment *segment)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
 
-    log_path(log, segment, path);
-    chapters_keep_segment(log->chapters, path, segment->before,
+    log_segment_path(log, segment, path);
+    chapters_retain_segment(log->chapters, path, segment->before,
                           segment == last_segment(log) ? log->last
                                                        : segment[1].before);
 }
@@ -443,35 +443,35 @@ static void keep_for_history(struct log *log, const struct segment *segment)
 /* Removes a segment from the log after linking it into the history. If
  * archiving is enabled, renames the file for the archive thread instead of
  * deleting it. */
-static int retire(struct log *log, const struct segment *segment)
+static int retire_segment(struct log *log, const struct segment *segment)
 {
-    char path[VOLUME_PATH_SIZE], kept[VOLUME_PATH_SIZE], name[64];
+    char path[STORE_PATH_SIZE], kept[STORE_PATH_SIZE], name[64];
     int err = 0;
 
-    keep_for_history(log, segment);
-    log_path(log, segment, path);
+    retain_for_history(log, segment);
+    log_segment_path(log, segment, path);
     if (log->archive_ms == 0) {
-        err = file_unlink(log->volume, path);
+        err = file_unlink(log->fs, path);
     } else {
         (void)snprintf(name, sizeof(name), "kept.%" PRIu32 ".%" PRIx64,
                        log->generation, segment->first);
-        volume_path(kept, log->volume->log_dir, name);
+        store_fs_join_path(kept, log->fs->log_dir, name);
         if (rename(path, kept) != 0) {
-            err = volume_fail(log->volume, "rename", path);
+            err = store_fs_report_errno(log->fs, "rename", path);
         }
     }
-    return err != 0 ? err : file_sync_dir(log->volume, log->volume->log_dir);
+    return err != 0 ? err : file_sync_dir(log->fs, log->fs->log_dir);
 }
 
 int log_purge(struct log *log, zxid_t zxid)
 {
     while (log->count > 1 && log->segments[1].before <= zxid) {
-        int err = retire(log, &log->segments[0]);
+        int err = retire_segment(log, &log->segments[0]);
 
         if (err != 0) {
             return err;
         }
-        mem_free(log->segments[0].marks);
+        mem_free(log->segments[0].index);
         log->count--;
         memmove(log->segments, log->segments + 1,
                 log->count * sizeof(*log->segments));
@@ -485,15 +485,15 @@ int log_retire_all(struct log *log)
     int err = 0;
 
     for (size_t i = 0; i < log->count && err == 0; i++) {
-        err = retire(log, &log->segments[i]);
+        err = retire_segment(log, &log->segments[i]);
     }
     return err;
 }
 
-void log_keep_all(struct log *log)
+void log_retain_all_for_history(struct log *log)
 {
     for (size_t i = 0; i < log->count; i++) {
-        keep_for_history(log, &log->segments[i]);
+        retain_for_history(log, &log->segments[i]);
     }
 }
 

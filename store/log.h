@@ -19,7 +19,7 @@ struct state;
 
 /* An entry in a segment's sparse index: the offset of a batch header at which a
  * read can start, and the zxid of the last record before that batch. */
-struct log_mark {
+struct log_index_entry {
     zxid_t before;
     uint64_t offset;
 };
@@ -45,12 +45,12 @@ struct segment {
     uint64_t end;    /* The offset after the last record or batch header. */
     uint64_t zeroed; /* The offset up to which zeros have been prewritten. */
     /* A sparse index with about one entry per 256 kB. */
-    struct log_mark *marks;
-    size_t marks_count, marks_capacity;
+    struct log_index_entry *index;
+    size_t index_count, index_capacity;
 };
 
 struct log {
-    struct volume *volume;
+    struct store_fs *fs;
     /* The history, which retains segments before the log deletes them. */
     struct chapters *chapters;
     uint64_t salt, segment_size;
@@ -86,7 +86,7 @@ struct log {
     /* True if the last batch contains records, so that an empty batch should
      * follow. */
     bool batch_open;
-    bool no_room; /* True if the last allocation failed on a full disk. */
+    bool disk_full; /* True if the last allocation failed on a full disk. */
     /* True if segments of old generations may still need to be deleted. */
     bool garbage;
     /* True if the last segment contains no complete record or batch header. */
@@ -94,7 +94,7 @@ struct log {
     int64_t archive_ms; /* A copy of store_options.archive_ms. */
     /* The monotonic time at which the last segment was started. */
     int64_t began_ms;
-    char path[VOLUME_PATH_SIZE]; /* The path of the last segment. */
+    char path[STORE_PATH_SIZE]; /* The path of the last segment. */
     struct log_cursor cursors[LOG_CURSORS];
     /* The index of the oldest cursor, which is replaced next. */
     size_t next_cursor;
@@ -107,25 +107,25 @@ bool log_parse_name(const char *name, uint32_t *generation, zxid_t *first);
 
 /* ---- log_scan.c */
 /* Verifies all segments of the current generation without modifying them.
- * Returns ERR_CORRUPT after reporting corruption with volume_damage(), or
+ * Returns ERR_CORRUPT after reporting corruption with store_fs_report_corruption(), or
  * ERR_IO. */
-int log_scan(struct log *log, struct volume *volume, const struct state *state);
+int log_scan(struct log *log, struct store_fs *fs, const struct state *state);
 /* Opens the last segment for appending, after a successful log_scan(). Also
  * truncates a torn tail, deletes leftover files, and syncs the existing
  * data. */
 int log_open(struct log *log, uint64_t segment_size);
 /* Deletes one segment of an obsolete generation, if any remain. */
-int log_collect(struct log *log);
+int log_collect_garbage(struct log *log);
 /* Adds a batch header to the segment's sparse index, unless the previous index
  * entry is nearby. */
-void log_mark(struct segment *segment, zxid_t before, uint64_t offset);
+void log_add_index_entry(struct segment *segment, zxid_t before, uint64_t offset);
 /* Writes the path of a segment in dir to path, which must have space for
- * VOLUME_PATH_SIZE bytes. */
-void log_path_in(const char *dir, uint32_t generation, zxid_t first,
+ * STORE_PATH_SIZE bytes. */
+void log_segment_path_in_dir(const char *dir, uint32_t generation, zxid_t first,
                  char *path);
-/* Writes the segment's path to path, which must have space for VOLUME_PATH_SIZE
+/* Writes the segment's path to path, which must have space for STORE_PATH_SIZE
  * bytes. */
-void log_path(const struct log *log, const struct segment *segment, char *path);
+void log_segment_path(const struct log *log, const struct segment *segment, char *path);
 struct segment *log_push_segment(struct log *log, zxid_t first);
 void log_pop_segment(struct log *log);
 
@@ -142,10 +142,10 @@ int log_commit(struct log *log);
 /* Appends an empty batch if the last batch contains records or the checkpoint
  * zxid has changed. The empty batch proves to a later scan that the preceding
  * records were durable. */
-int log_settle(struct log *log);
+int log_append_empty_batch(struct log *log);
 /* Preallocates the next segment if it will be needed soon. Returns 0 or ERR_IO.
- * A full disk is not an error, but sets log->no_room. */
-int log_prepare(struct log *log);
+ * A full disk is not an error, but sets log->disk_full. */
+int log_preallocate_segment(struct log *log);
 /* Removes the records after zxid. Returns ERR_NOT_FOUND if zxid is less than
  * log->floor. If zxid equals log->floor, the caller must first have stored it
  * as the base in the state files. */
@@ -158,7 +158,7 @@ int log_purge(struct log *log, zxid_t zxid);
 int log_retire_all(struct log *log);
 /* Links all segments into the history. Called before a snapshot replaces the
  * log. */
-void log_keep_all(struct log *log);
+void log_retain_all_for_history(struct log *log);
 /* Starts an empty log that continues after the zxid `base`. The old segments
  * are deleted later. */
 void log_restart(struct log *log, uint32_t generation, zxid_t base);
@@ -166,7 +166,7 @@ void log_restart(struct log *log, uint32_t generation, zxid_t base);
  * one. */
 uint64_t log_bytes(const struct log *log);
 /* Returns the number of segments that may contain records after zxid. */
-size_t log_segments_after(const struct log *log, zxid_t zxid);
+size_t log_count_segments_after(const struct log *log, zxid_t zxid);
 
 /* ---- log_read.c */
 /* Appends the records after zxid to list, encoded by record_put_log(). Reads up
@@ -176,6 +176,6 @@ int log_read(struct log *log, zxid_t zxid, size_t size_max, struct buf *list,
              zxid_t *last_read, bool *at_end);
 /* Discards the saved read positions. Must be called before the log is
  * truncated. */
-void log_forget_cursors(struct log *log);
+void log_reset_cursors(struct log *log);
 
 #endif

@@ -28,22 +28,22 @@ static void resume_at_cursor(const struct log *log,
 }
 
 /* Returns the last index entry that precedes all records after zxid. */
-static const struct log_mark *mark_below(const struct segment *segment,
+static const struct log_index_entry *find_index_entry(const struct segment *segment,
                                          zxid_t zxid)
 {
     size_t low = 0;
-    size_t high = segment->marks_count;
+    size_t high = segment->index_count;
 
     while (high - low > 1) {
         size_t middle = low + (high - low) / 2;
 
-        if (segment->marks[middle].before <= zxid) {
+        if (segment->index[middle].before <= zxid) {
             low = middle;
         } else {
             high = middle;
         }
     }
-    return &segment->marks[low];
+    return &segment->index[low];
 }
 
 /* Appends the segment's records after *zxid to list, and advances *zxid.
@@ -51,23 +51,23 @@ static const struct log_mark *mark_below(const struct segment *segment,
 static int read_segment(struct log *log, const struct segment *segment,
                         zxid_t *zxid, size_t size_max, struct buf *list)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     struct log_walk walk;
     struct log_cursor at = {0};
     enum log_item item;
     int err;
 
-    if (segment->end == 0 || segment->marks_count == 0) {
+    if (segment->end == 0 || segment->index_count == 0) {
         return 0;
     }
-    log_path(log, segment, path);
-    err = log_walk_open(&walk, log->volume, path, segment->end);
+    log_segment_path(log, segment, path);
+    err = log_walk_open(&walk, log->fs, path, segment->end);
     if (err != 0) {
         return err;
     }
     walk.salt = log->salt;
     walk.generation = log->generation;
-    walk.offset = mark_below(segment, *zxid)->offset;
+    walk.offset = find_index_entry(segment, *zxid)->offset;
     resume_at_cursor(log, segment, *zxid, &walk);
     while (err == 0) {
         at = (struct log_cursor){.segment = segment->first,
@@ -86,7 +86,7 @@ static int read_segment(struct log *log, const struct segment *segment,
         } else if (item == LOG_END) {
             break;
         } else if (item == LOG_BAD) {
-            err = volume_damage(log->volume, path, walk.item, walk.reason);
+            err = store_fs_report_corruption(log->fs, path, walk.item, walk.reason);
         } else if (item == LOG_FAILED) {
             err = ERR_IO;
         }
@@ -119,7 +119,7 @@ int log_read(struct log *log, zxid_t zxid, size_t size_max, struct buf *list,
     return err == ERR_TOO_BIG ? 0 : err;
 }
 
-void log_forget_cursors(struct log *log)
+void log_reset_cursors(struct log *log)
 {
     memset(log->cursors, 0, sizeof(log->cursors));
 }

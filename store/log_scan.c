@@ -36,13 +36,13 @@ struct segment *log_push_segment(struct log *log, zxid_t first)
 
 static int list_segments(struct log *log)
 {
-    DIR *dir = opendir(log->volume->log_dir);
+    DIR *dir = opendir(log->fs->log_dir);
     const char *file;
 
     if (dir == NULL) {
-        return volume_fail(log->volume, "open", log->volume->log_dir);
+        return store_fs_report_errno(log->fs, "open", log->fs->log_dir);
     }
-    while ((file = file_next(&dir)) != NULL) {
+    while ((file = file_next_dir_entry(&dir)) != NULL) {
         uint32_t generation;
         zxid_t first;
 
@@ -62,16 +62,16 @@ static int list_segments(struct log *log)
     return 0;
 }
 
-static void take_batch(struct log *log, struct segment *segment,
+static void handle_batch_header(struct log *log, struct segment *segment,
                        const struct log_walk *walk)
 {
     const struct log_header *header = &walk->header;
 
-    if (segment->marks_count == 0) {
+    if (segment->index_count == 0) {
         segment->before = header->before;
         log->last = header->before;
     }
-    log_mark(segment, header->before, walk->item);
+    log_add_index_entry(segment, header->before, walk->item);
     log->batch_open = false;
     log->checkpoint_written = header->checkpoint;
     if (header->committed > log->committed) {
@@ -82,11 +82,11 @@ static void take_batch(struct log *log, struct segment *segment,
     }
 }
 
-static void take_record(struct log *log, zxid_t zxid, struct slice payload)
+static void handle_record(struct log *log, zxid_t zxid, struct slice payload)
 {
     size_t count = log->epoch_ends_count;
 
-    if (members_in(payload)) {
+    if (members_payload_has_record(payload)) {
         log->members = mem_grow(log->members, &log->members_capacity,
                                 log->members_count + 1, sizeof(*log->members));
         log->members[log->members_count++] =
@@ -112,7 +112,7 @@ static void take_record(struct log *log, zxid_t zxid, struct slice payload)
  * here. After corruption, returns ERR_CORRUPT, unless all corruption is to be
  * reported (volume->found is set). In that mode, a result of 0 means that the
  * walk has moved to the next valid batch. */
-static int scan_end(struct log *log, size_t index, struct log_walk *walk,
+static int classify_segment_end(struct log *log, size_t index, struct log_walk *walk,
                     enum log_item item, uint64_t end)
 {
     bool is_last = index + 1 == log->count;
@@ -120,7 +120,7 @@ static int scan_end(struct log *log, size_t index, struct log_walk *walk,
     const char *reason =
         item == LOG_BAD ? walk->reason : "batches missing before the next one";
     bool dirty;
-    int err = log_walk_resume(walk, &dirty);
+    int err = log_walk_skip_to_next_batch(walk, &dirty);
 
     if (err != 0 && err != ERR_NOT_FOUND) {
         return err;
@@ -130,22 +130,22 @@ static int scan_end(struct log *log, size_t index, struct log_walk *walk,
         /* This is corruption and not a torn write, because the item is complete
          * or is followed by data that was written after the item had been
          * synced. */
-        (void)volume_damage(log->volume, walk->path, at,
+        (void)store_fs_report_corruption(log->fs, walk->path, at,
                             end == 0 && item == LOG_END ? "empty, but not last"
                                                         : reason);
         walk->linked = false;
-        if (log->volume->found == NULL) {
+        if (log->fs->found == NULL) {
             return ERR_CORRUPT;
         }
         return err;
     }
     if (is_last && end == 0) {
         log->drop_last = true;
-        volume_note(log->volume, walk->path, at,
+        store_fs_report_note(log->fs, walk->path, at,
                     "segment without a whole record");
     } else if (is_last && dirty) {
         log->cut_at = end;
-        volume_note(log->volume, walk->path, at, "torn tail of the last batch");
+        store_fs_report_note(log->fs, walk->path, at, "torn tail of the last batch");
     }
     return ERR_NOT_FOUND;
 }
@@ -161,22 +161,22 @@ static int scan_items(struct log *log, size_t index, struct log_walk *walk)
 
         switch (item) {
             case LOG_BATCH:
-                take_batch(log, segment, walk);
+                handle_batch_header(log, segment, walk);
                 end = walk->offset;
                 break;
             case LOG_RECORD:
                 if (segment->end == LOG_HEADER_SIZE &&
                     walk->zxid < segment->first) {
-                    return volume_damage(log->volume, walk->path, walk->item,
+                    return store_fs_report_corruption(log->fs, walk->path, walk->item,
                                          "below the zxid in the file's name");
                 }
-                take_record(log, walk->zxid, walk->payload);
+                handle_record(log, walk->zxid, walk->payload);
                 end = walk->offset;
                 break;
             case LOG_END:
             case LOG_BAD:
                 segment->end = end;
-                err = scan_end(log, index, walk, item, end);
+                err = classify_segment_end(log, index, walk, item, end);
                 if (err == ERR_NOT_FOUND) {
                     return 0;
                 }
@@ -189,18 +189,18 @@ static int scan_items(struct log *log, size_t index, struct log_walk *walk)
     return err;
 }
 
-void log_path_in(const char *dir, uint32_t generation, zxid_t first, char *path)
+void log_segment_path_in_dir(const char *dir, uint32_t generation, zxid_t first, char *path)
 {
     char name[64];
 
     (void)snprintf(name, sizeof(name), "log.%" PRIu32 ".%" PRIx64, generation,
                    first);
-    volume_path(path, dir, name);
+    store_fs_join_path(path, dir, name);
 }
 
-void log_path(const struct log *log, const struct segment *segment, char *path)
+void log_segment_path(const struct log *log, const struct segment *segment, char *path)
 {
-    log_path_in(log->volume->log_dir, log->generation, segment->first, path);
+    log_segment_path_in_dir(log->fs->log_dir, log->generation, segment->first, path);
 }
 
 /* Verifies one segment. The walk's state is carried over from the previous
@@ -209,12 +209,12 @@ void log_path(const struct log *log, const struct segment *segment, char *path)
 static int scan_segment(struct log *log, size_t index, struct log_walk *walk)
 {
     struct segment *segment = &log->segments[index];
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     struct log_walk before = *walk;
     int err;
 
-    log_path(log, segment, path);
-    err = log_walk_open(walk, log->volume, path, 0);
+    log_segment_path(log, segment, path);
+    err = log_walk_open(walk, log->fs, path, 0);
     if (err != 0) {
         walk->window = before.window;
         return err;
@@ -234,13 +234,13 @@ static int scan_segment(struct log *log, size_t index, struct log_walk *walk)
     return err;
 }
 
-int log_scan(struct log *log, struct volume *volume, const struct state *state)
+int log_scan(struct log *log, struct store_fs *fs, const struct state *state)
 {
     struct log_walk walk = {.fd = -1};
     int err;
 
     *log = (struct log){
-        .volume = volume,
+        .fs = fs,
         .salt = state->salt,
         .generation = state->generation,
         .fd = -1,
@@ -253,7 +253,7 @@ int log_scan(struct log *log, struct volume *volume, const struct state *state)
         err = scan_segment(log, i, &walk);
     }
     buf_finish(&walk.window);
-    if (err == 0 && volume->err == ERR_CORRUPT) {
+    if (err == 0 && fs->err == ERR_CORRUPT) {
         err = ERR_CORRUPT;
     }
     if (log->count > 0 && !(log->count == 1 && log->drop_last)) {
@@ -268,15 +268,15 @@ int log_scan(struct log *log, struct volume *volume, const struct state *state)
     return err;
 }
 
-static int cut_tail(struct log *log, struct segment *last)
+static int truncate_torn_tail(struct log *log, struct segment *last)
 {
     int err;
 
     CHECK(log->cut_at <= last->size);
     if (ftruncate(log->fd, (off_t)log->cut_at) != 0) {
-        return volume_fail(log->volume, "truncate", log->path);
+        return store_fs_report_errno(log->fs, "truncate", log->path);
     }
-    err = file_allocate(log->volume, log->fd, log->path, last->size);
+    err = file_allocate(log->fs, log->fd, log->path, last->size);
     if (err == ERR_BUSY) {
         /* The disk is full, so leave this segment short and continue in a new
          * one. */
@@ -292,19 +292,19 @@ void log_pop_segment(struct log *log)
 {
     CHECK(log->count > 0);
     log->count--;
-    mem_free(log->segments[log->count].marks);
+    mem_free(log->segments[log->count].index);
 }
 
 int log_open(struct log *log, uint64_t segment_size)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     struct segment *last;
     int err;
 
     log->segment_size = segment_size;
     if (log->drop_last) {
-        log_path(log, &log->segments[log->count - 1], path);
-        err = file_unlink(log->volume, path);
+        log_segment_path(log, &log->segments[log->count - 1], path);
+        err = file_unlink(log->fs, path);
         if (err != 0) {
             return err;
         }
@@ -312,37 +312,37 @@ int log_open(struct log *log, uint64_t segment_size)
         log->drop_last = false;
     }
     if (log->next_fd < 0) {
-        volume_path(path, log->volume->log_dir, "log.next");
-        err = file_unlink(log->volume, path);
+        store_fs_join_path(path, log->fs->log_dir, "log.next");
+        err = file_unlink(log->fs, path);
         if (err != 0) {
             return err;
         }
     }
     if (log->count > 0) {
         last = &log->segments[log->count - 1];
-        log_path(log, last, log->path);
-        err = file_open(log->volume, log->path, O_RDWR, &log->fd);
+        log_segment_path(log, last, log->path);
+        err = file_open(log->fs, log->path, O_RDWR, &log->fd);
         if (err == 0 && log->cut_at != 0) {
-            err = cut_tail(log, last);
+            err = truncate_torn_tail(log, last);
         }
         /* Sync the segment, because a killed process may have written records
          * without syncing them. */
         if (err == 0) {
-            err = file_sync_all(log->volume, log->fd, log->path);
+            err = file_sync_all(log->fs, log->fd, log->path);
         }
         if (err != 0) {
             return err;
         }
         /* Evict the file from the page cache, where the scan left it in large
-         * folios. See zero_ahead() in log.c for why they are harmful. */
+         * folios. See prewrite_zeros() in log.c for why they are harmful. */
         (void)posix_fadvise(log->fd, 0, 0, POSIX_FADV_DONTNEED);
     }
-    return file_sync_dir(log->volume, log->volume->log_dir);
+    return file_sync_dir(log->fs, log->fs->log_dir);
 }
 
-int log_collect(struct log *log)
+int log_collect_garbage(struct log *log)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     const char *file;
     DIR *dir;
     int err = 0;
@@ -350,20 +350,20 @@ int log_collect(struct log *log)
     if (!log->garbage) {
         return 0;
     }
-    dir = opendir(log->volume->log_dir);
+    dir = opendir(log->fs->log_dir);
     if (dir == NULL) {
-        return volume_fail(log->volume, "open", log->volume->log_dir);
+        return store_fs_report_errno(log->fs, "open", log->fs->log_dir);
     }
     log->garbage = false;
-    while ((file = file_next(&dir)) != NULL) {
+    while ((file = file_next_dir_entry(&dir)) != NULL) {
         uint32_t generation;
         zxid_t first;
 
         if (log_parse_name(file, &generation, &first) &&
             generation != log->generation) {
-            volume_path(path, log->volume->log_dir, file);
-            chapters_keep_segment(log->chapters, path, 0, 0);
-            err = file_unlink(log->volume, path);
+            store_fs_join_path(path, log->fs->log_dir, file);
+            chapters_retain_segment(log->chapters, path, 0, 0);
+            err = file_unlink(log->fs, path);
             /* More files may remain, so check again in the next call. */
             log->garbage = true;
             (void)closedir(dir);

@@ -13,16 +13,16 @@
 
 enum { WINDOW = 256 * 1024 };
 
-int log_walk_open(struct log_walk *walk, struct volume *volume,
+int log_walk_open(struct log_walk *walk, struct store_fs *fs,
                   const char *path, uint64_t end)
 {
     uint64_t size;
     int err;
 
-    *walk = (struct log_walk){.volume = volume, .path = path};
-    err = file_open(volume, path, O_RDONLY, &walk->fd);
+    *walk = (struct log_walk){.fs = fs, .path = path};
+    err = file_open(fs, path, O_RDONLY, &walk->fd);
     if (err == 0) {
-        err = file_size(volume, walk->fd, path, &size);
+        err = file_size(fs, walk->fd, path, &size);
         if (err != 0) {
             (void)close(walk->fd); /* Nothing was written, so ignore errors. */
             walk->fd = -1;
@@ -41,7 +41,7 @@ void log_walk_close(struct log_walk *walk)
     buf_finish(&walk->window);
 }
 
-static enum log_item bad(struct log_walk *walk, const char *reason)
+static enum log_item reject_item(struct log_walk *walk, const char *reason)
 {
     walk->reason = reason;
     return LOG_BAD;
@@ -61,12 +61,12 @@ static int load_window(struct log_walk *walk, uint64_t at, size_t len,
             want = (size_t)(walk->end - at);
         }
         buf_clear(&walk->window);
-        err = file_read(walk->volume, walk->fd, walk->path,
+        err = file_read(walk->fs, walk->fd, walk->path,
                         buf_extend(&walk->window, want), want, at,
                         &walk->window_len);
         if (err == 0 && walk->window_len < len) {
             errno = EIO; /* The file has shrunk since it was opened. */
-            err = volume_fail(walk->volume, "read", walk->path);
+            err = store_fs_report_errno(walk->fs, "read", walk->path);
         }
         walk->window_at = at;
         if (err != 0) {
@@ -101,27 +101,27 @@ static bool header_decode(const uint8_t *from, uint64_t salt,
     return header_crc(from, salt) == bytes_load32(from);
 }
 
-static enum log_item take_header(struct log_walk *walk)
+static enum log_item parse_batch_header(struct log_walk *walk)
 {
     const uint8_t *bytes;
 
     if (walk->end - walk->offset < LOG_HEADER_SIZE) {
-        return bad(walk, "batch header cut short");
+        return reject_item(walk, "batch header cut short");
     }
     if (load_window(walk, walk->offset, LOG_HEADER_SIZE, &bytes) != 0) {
         return LOG_FAILED;
     }
     if (!header_decode(bytes, walk->salt, &walk->header)) {
-        return bad(walk, "batch header fails its checksum");
+        return reject_item(walk, "batch header fails its checksum");
     }
     walk->misplaced = true;
     if (walk->header.generation != walk->generation) {
-        return bad(walk, "batch of another generation");
+        return reject_item(walk, "batch of another generation");
     }
     if (walk->linked && (walk->header.number != walk->number + 1 ||
                          walk->header.chain != walk->chain ||
                          walk->header.before != walk->last)) {
-        return bad(walk, "batch does not follow the one before");
+        return reject_item(walk, "batch does not follow the one before");
     }
     walk->misplaced = false;
     walk->linked = true;
@@ -138,7 +138,7 @@ uint32_t log_record_crc(uint32_t chain, const uint8_t *record, size_t len)
                   slice_make(record + 4, LOG_RECORD_HEADER_SIZE - 4 + len));
 }
 
-static enum log_item take_record(struct log_walk *walk, uint32_t len)
+static enum log_item parse_record(struct log_walk *walk, uint32_t len)
 {
     size_t size = log_record_size(len);
     const uint8_t *bytes;
@@ -150,16 +150,16 @@ static enum log_item take_record(struct log_walk *walk, uint32_t len)
     crc = log_record_crc(walk->chain, bytes, len);
     walk->zxid = bytes_load64(bytes + 8);
     if (!walk->linked) {
-        return bad(walk, "record before the first batch header");
+        return reject_item(walk, "record before the first batch header");
     }
     if (crc != bytes_load32(bytes) ||
         !slice_is_zero(slice_make(bytes + LOG_RECORD_HEADER_SIZE + len,
                                   size - LOG_RECORD_HEADER_SIZE - len))) {
-        return bad(walk, "record fails its checksum");
+        return reject_item(walk, "record fails its checksum");
     }
     if (walk->zxid <= walk->last) {
         walk->misplaced = true;
-        return bad(walk, "zxid does not rise");
+        return reject_item(walk, "zxid does not rise");
     }
     walk->payload = slice_make(bytes + LOG_RECORD_HEADER_SIZE, len);
     walk->chain = crc;
@@ -183,22 +183,22 @@ enum log_item log_walk_next(struct log_walk *walk)
     }
     len = bytes_load32(bytes + 4);
     if (len == LOG_MAGIC) {
-        return take_header(walk);
+        return parse_batch_header(walk);
     }
     if (slice_is_zero(slice_make(bytes, LOG_RECORD_HEADER_SIZE))) {
         return LOG_END;
     }
     if (len > LOG_PAYLOAD_MAX ||
         log_record_size(len) > walk->end - walk->offset) {
-        return bad(walk, "invalid record length");
+        return reject_item(walk, "invalid record length");
     }
-    return take_record(walk, len);
+    return parse_record(walk, len);
 }
 
 /* Searches at multiples of 8, where batch headers are aligned. A client cannot
  * forge a header in a znode's data, because the header's CRC is seeded with the
  * log's secret salt. */
-int log_walk_resume(struct log_walk *walk, bool *dirty)
+int log_walk_skip_to_next_batch(struct log_walk *walk, bool *dirty)
 {
     uint64_t at = walk->item;
     /* Skip the current item, which has already been checked. */

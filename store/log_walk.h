@@ -30,7 +30,7 @@ struct log_header {
 enum log_item { LOG_BATCH, LOG_RECORD, LOG_END, LOG_BAD, LOG_FAILED };
 
 struct log_walk {
-    struct volume *volume;
+    struct store_fs *fs;
     const char *path;
     int fd;
     uint64_t end;    /* The file offset at which the walk stops. */
@@ -60,7 +60,7 @@ struct log_walk {
 
 /* Opens a segment for reading up to the offset `end`, or to the end of the file
  * if `end` is 0. Returns 0 or ERR_IO. */
-int log_walk_open(struct log_walk *walk, struct volume *volume,
+int log_walk_open(struct log_walk *walk, struct store_fs *fs,
                   const char *path, uint64_t end);
 void log_walk_close(struct log_walk *walk);
 /* Reads and verifies the next item. Returns LOG_END at the end of the data,
@@ -70,7 +70,7 @@ enum log_item log_walk_next(struct log_walk *walk);
  * or LOG_END, ignoring the CRC chain. Returns 0 if the walk can continue at
  * such a header, ERR_NOT_FOUND if there is none, or ERR_IO. Sets *dirty to true
  * if any skipped byte is nonzero. */
-int log_walk_resume(struct log_walk *walk, bool *dirty);
+int log_walk_skip_to_next_batch(struct log_walk *walk, bool *dirty);
 
 void log_header_encode(const struct log_header *header, uint64_t salt,
                        uint8_t *to);

@@ -11,43 +11,43 @@
 /* Returns the first N for which left.N exists in neither directory, and writes
  * the two paths to data and log. Intact data is not moved to damaged.N, because
  * operators treat that name as a sign of corruption. */
-static uint64_t next_left(const struct volume *volume, char *data, char *log)
+static uint64_t choose_target_dirs(const struct store_fs *fs, char *data, char *log)
 {
     uint64_t number = 0;
     char name[32];
 
     do {
         (void)snprintf(name, sizeof(name), "left.%" PRIu64, ++number);
-        volume_path(data, volume->data_dir, name);
-        volume_path(log, volume->log_dir, name);
+        store_fs_join_path(data, fs->data_dir, name);
+        store_fs_join_path(log, fs->log_dir, name);
     } while (access(data, F_OK) == 0 || access(log, F_OK) == 0);
     return number;
 }
 
-static int move_state(struct volume *volume, const char *kept)
+static int move_state_files(struct store_fs *fs, const char *kept)
 {
     static const char *const names[STATE_SLOTS] = {"state.0", "state.1"};
 
     for (int i = 0; i < STATE_SLOTS; i++) {
-        char from[VOLUME_PATH_SIZE];
-        char to[VOLUME_PATH_SIZE];
+        char from[STORE_PATH_SIZE];
+        char to[STORE_PATH_SIZE];
 
-        volume_path(from, volume->data_dir, names[i]);
-        volume_path(to, kept, names[i]);
+        store_fs_join_path(from, fs->data_dir, names[i]);
+        store_fs_join_path(to, kept, names[i]);
         if (rename(from, to) != 0 && errno != ENOENT) {
-            return volume_fail(volume, "rename", from);
+            return store_fs_report_errno(fs, "rename", from);
         }
     }
-    return file_sync_dir(volume, volume->data_dir);
+    return file_sync_dir(fs, fs->data_dir);
 }
 
-int store_move_away(const struct store_options *options, uint64_t *number,
+int store_move_data_aside(const struct store_options *options, uint64_t *number,
                     char *error, size_t error_size)
 {
     struct store *store = store_create(options);
-    char data[VOLUME_PATH_SIZE];
-    char log[VOLUME_PATH_SIZE];
-    struct volume *volume;
+    char data[STORE_PATH_SIZE];
+    char log[STORE_PATH_SIZE];
+    struct store_fs *fs;
     uint64_t next;
     int err;
 
@@ -55,29 +55,29 @@ int store_move_away(const struct store_options *options, uint64_t *number,
         (void)snprintf(error, error_size, "a directory's name is too long");
         return ERR_INVALID;
     }
-    volume = &store->volume;
-    err = store_enter(store);
-    next = next_left(volume, data, log);
+    fs = &store->fs;
+    err = store_lock_dirs(store);
+    next = choose_target_dirs(fs, data, log);
     if (err == 0) {
-        err = store_move_files(store, volume->data_dir, data);
+        err = store_move_files(store, fs->data_dir, data);
     }
     if (err == 0 && store->dirs_count == 2) {
-        err = store_move_files(store, volume->log_dir, log);
+        err = store_move_files(store, fs->log_dir, log);
     }
     /* Move the state files last. If the process crashes before this point, the
      * next start finds state files without data, and quarantines them as
      * corrupt. */
-    err = err != 0 ? err : move_state(volume, data);
+    err = err != 0 ? err : move_state_files(fs, data);
     if (err != 0) {
-        return store_refuse(store, err, error, error_size);
+        return store_abort_open(store, err, error, error_size);
     }
     if (number != NULL) {
         *number = next;
     } else {
         /* Delete the data. Errors are ignored, because they only waste disk
          * space. */
-        store_remove_kept(data);
-        store_remove_kept(log);
+        store_remove_moved_files(data);
+        store_remove_moved_files(log);
     }
     store_destroy(store);
     return 0;

@@ -26,32 +26,32 @@ bool log_parse_name(const char *name, uint32_t *generation, zxid_t *first)
     return strcmp(again, name) == 0;
 }
 
-static bool begins(const char *name, const char *prefix)
+static bool starts_with(const char *name, const char *prefix)
 {
     return strncmp(name, prefix, strlen(prefix)) == 0;
 }
 
 /* Returns true if name has the form log.GENERATION.ZXID. The names of
  * ZooKeeper's log files do not match, because they contain no generation. */
-static bool is_segment(const char *name)
+static bool is_segment_name(const char *name)
 {
-    const char *zxid = begins(name, "log.") ? strchr(name + 4, '.') : NULL;
+    const char *zxid = starts_with(name, "log.") ? strchr(name + 4, '.') : NULL;
     size_t digits =
         zxid != NULL ? strspn(zxid + 1, "0123456789abcdefABCDEF") : 0;
 
     return digits > 0 && zxid[1 + digits] == '\0';
 }
 
-bool store_is_in(const char *dir)
+bool store_exists_in_dir(const char *dir)
 {
     DIR *listing = opendir(dir);
     const char *name;
     bool found = false;
 
-    while ((name = file_next(&listing)) != NULL) {
-        found = found || begins(name, "state.") || begins(name, "checkpoint") ||
-                begins(name, "damaged.") || strcmp(name, "log.next") == 0 ||
-                is_segment(name);
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        found = found || starts_with(name, "state.") || starts_with(name, "checkpoint") ||
+                starts_with(name, "damaged.") || strcmp(name, "log.next") == 0 ||
+                is_segment_name(name);
     }
     return found;
 }
@@ -64,7 +64,7 @@ static bool is_lock_file(const char *path, const struct stat *status)
     bool valid = S_ISREG(status->st_mode) && status->st_size <= PID_SIZE_MAX;
 
     /* If the file is unreadable, taking the lock reports the error. */
-    if (valid && text_file_bytes(path, PID_SIZE_MAX, &bytes) == 0) {
+    if (valid && text_file_read_raw(path, PID_SIZE_MAX, &bytes) == 0) {
         for (size_t i = 0; i < bytes.len; i++) {
             valid &= strchr("0123456789\n", bytes.data[i]) != NULL;
         }
@@ -73,20 +73,20 @@ static bool is_lock_file(const char *path, const struct stat *status)
     return valid;
 }
 
-static bool is_state(const char *name)
+static bool is_state_file_name(const char *name)
 {
     return strcmp(name, "state.0") == 0 || strcmp(name, "state.1") == 0;
 }
 
 /* Returns true if a store may overwrite or remove a file with this name. */
-static bool is_reserved(const char *name)
+static bool is_reserved_name(const char *name)
 {
     return strcmp(name, "lock") == 0 || strcmp(name, "reserve") == 0 ||
            strcmp(name, "log.next") == 0 ||
-           strcmp(name, "checkpoint.copy") == 0 || checkpoint_is_name(name);
+           strcmp(name, "checkpoint.copy") == 0 || checkpoint_is_dir_name(name);
 }
 
-bool store_find_foreign(const char *dir, char *path, size_t size)
+bool store_find_foreign_file(const char *dir, char *path, size_t size)
 {
     struct stat status;
     bool found = false, used = false;
@@ -99,9 +99,9 @@ bool store_find_foreign(const char *dir, char *path, size_t size)
         return false;
     }
     listing = opendir(dir);
-    while ((name = file_next(&listing)) != NULL) {
-        used |= is_state(name) || is_segment(name);
-        if (is_reserved(name)) {
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        used |= is_state_file_name(name) || is_segment_name(name);
+        if (is_reserved_name(name)) {
             (void)snprintf(path, size, "%s/%s", dir, name);
             found = true;
         }
@@ -113,12 +113,12 @@ bool store_owns_directory(const char *dir)
 {
     DIR *listing = opendir(dir);
     bool owned = listing != NULL;
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     const char *name;
 
-    while ((name = file_next(&listing)) != NULL) {
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
         owned &= strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
-                 is_reserved(name) || is_state(name) || is_segment(name);
+                 is_reserved_name(name) || is_state_file_name(name) || is_segment_name(name);
     }
-    return owned && !store_find_foreign(dir, path, sizeof(path));
+    return owned && !store_find_foreign_file(dir, path, sizeof(path));
 }

@@ -21,7 +21,7 @@ void store_destroy(struct store *store)
 {
     log_close(&store->log);
     checkpoint_close(&store->checkpoint);
-    if (store->volume.read_only && store->dirs_count > 0) {
+    if (store->fs.read_only && store->dirs_count > 0) {
         file_remove_dir(store->copy_dir);
     }
     lock_release(&store->locks[1]);
@@ -29,10 +29,10 @@ void store_destroy(struct store *store)
     mem_free(store);
 }
 
-int store_refuse(struct store *store, int err, char *error, size_t error_size)
+int store_abort_open(struct store *store, int err, char *error, size_t error_size)
 {
     (void)snprintf(error, error_size, "%s",
-                   store->volume.failure[0] != '\0' ? store->volume.failure
+                   store->fs.failure[0] != '\0' ? store->fs.failure
                                                     : err_text(err));
     store_destroy(store);
     return err;
@@ -42,38 +42,38 @@ struct store *store_create(const struct store_options *options)
 {
     /* The space needed to append the store's file names to a directory's
      * path. */
-    enum { NAME_ROOM = 96 };
+    enum { FILE_NAME_SPACE = 96 };
     struct store *store;
     const char *tmp = getenv("TMPDIR"); // NOLINT(concurrency-mt-unsafe)
 
-    if (strlen(options->data_dir) >= VOLUME_PATH_SIZE - NAME_ROOM ||
-        strlen(options->log_dir) >= VOLUME_PATH_SIZE - NAME_ROOM) {
+    if (strlen(options->data_dir) >= STORE_PATH_SIZE - FILE_NAME_SPACE ||
+        strlen(options->log_dir) >= STORE_PATH_SIZE - FILE_NAME_SPACE) {
         return NULL;
     }
     store = MEM_NEW(struct store);
     store->options = *options;
-    store->volume.sync = options->sync && !options->read_only;
-    store->volume.read_only = options->read_only;
-    (void)snprintf(store->volume.data_dir, VOLUME_PATH_SIZE, "%s",
+    store->fs.sync = options->sync && !options->read_only;
+    store->fs.read_only = options->read_only;
+    (void)snprintf(store->fs.data_dir, STORE_PATH_SIZE, "%s",
                    options->data_dir);
-    (void)snprintf(store->volume.log_dir, VOLUME_PATH_SIZE, "%s",
+    (void)snprintf(store->fs.log_dir, STORE_PATH_SIZE, "%s",
                    options->log_dir);
-    checkpoint_find(&store->volume, 1, store->checkpoint_dir);
+    checkpoint_dir_path(&store->fs, 1, store->checkpoint_dir);
     if (!options->read_only) {
-        volume_path(store->copy_dir, options->data_dir, "checkpoint.copy");
+        store_fs_join_path(store->copy_dir, options->data_dir, "checkpoint.copy");
     } else {
-        tmp = tmp == NULL || tmp[0] == '\0' || strlen(tmp) > VOLUME_TEXT_SIZE
+        tmp = tmp == NULL || tmp[0] == '\0' || strlen(tmp) > STORE_ERROR_SIZE
                   ? "/tmp"
                   : tmp;
-        volume_path(store->copy_dir, tmp,
+        store_fs_join_path(store->copy_dir, tmp,
                     "corral-copy.XX"
                     "XX"
                     "XX");
     }
     chapters_init(&store->chapters, options->data_dir, options->log_dir);
     if (options->history && !options->read_only) {
-        store->volume.make_room = chapters_make_room;
-        store->volume.make_room_arg = &store->chapters;
+        store->fs.reclaim_space = chapters_reclaim_space;
+        store->fs.reclaim_space_arg = &store->chapters;
     }
     store->locks[0].fd = store->locks[1].fd = -1;
     store->log.fd = store->log.next_fd = -1;
@@ -82,13 +82,13 @@ struct store *store_create(const struct store_options *options)
 
 /* Builds log->members from the checkpoint's membership record and the
  * membership records in the log that are newer than the checkpoint. */
-static int find_members(struct store *store)
+static int collect_membership_records(struct store *store)
 {
     struct log *log = &store->log;
     struct store_members kept = {0};
     size_t count = 0;
     int err =
-        checkpoint_members(&store->checkpoint.live, &store->volume, &kept);
+        checkpoint_read_members(&store->checkpoint.live, &store->fs, &kept);
 
     log->members = mem_grow(log->members, &log->members_capacity,
                             log->members_count + 1, sizeof(*log->members));
@@ -111,76 +111,76 @@ static int find_members(struct store *store)
 /* Moves the base run that was converted from an older release's LevelDB
  * checkpoint into the checkpoint directory, and reopens the checkpoint
  * there. */
-static int take_over(struct store *store)
+static int install_converted_checkpoint(struct store *store)
 {
     struct checkpoint *checkpoint = &store->checkpoint;
-    char to[VOLUME_PATH_SIZE];
+    char to[STORE_PATH_SIZE];
     int err = 0;
 
     run_path(store->checkpoint_dir, RUN_BASE, 1, to);
     if (checkpoint->live.count > 0 &&
         rename(checkpoint->live.runs[0]->path, to) != 0) {
-        err = volume_fail(&store->volume, "rename", to);
+        err = store_fs_report_errno(&store->fs, "rename", to);
     }
     if (err == 0) {
-        err = file_sync_dir(&store->volume, store->checkpoint_dir);
+        err = file_sync_dir(&store->fs, store->checkpoint_dir);
     }
     checkpoint_close(checkpoint);
     file_remove_dir(store->copy_dir);
     return err != 0 ? err
-                    : checkpoint_open(checkpoint, &store->volume,
+                    : checkpoint_open(checkpoint, &store->fs,
                                       store->checkpoint_dir,
                                       store->state.generation);
 }
 
 /* Prepares a verified store for writing: opens the reserve files, updates the
  * state files, completes a format conversion, and opens the log. */
-static int begin_writing(struct store *store)
+static int prepare_for_writing(struct store *store)
 {
-    struct volume *volume = &store->volume;
+    struct store_fs *fs = &store->fs;
     uint64_t reserve_size = store->options.reserve_size;
-    int err = reserve_open(&store->reserves[0], volume, volume->data_dir,
+    int err = reserve_open(&store->reserves[0], fs, fs->data_dir,
                            reserve_size);
 
     if (err == 0 && store->dirs_count == 2) {
-        err = reserve_open(&store->reserves[1], volume, volume->log_dir,
+        err = reserve_open(&store->reserves[1], fs, fs->log_dir,
                            reserve_size);
     }
     /* Delete any runs that an interrupted downgrade left behind, because they
      * would become valid again once the format is upgraded. */
     if (err == 0 && store->leveldb.exists) {
-        err = checkpoint_remove_runs(volume, store->checkpoint_dir);
+        err = checkpoint_remove_runs(fs, store->checkpoint_dir);
     }
     /* Write the state files first, because data without state files is treated
      * as corrupt. */
     if (err == 0 && (store->fresh || store->repair_state ||
                      store->state.format < STATE_FORMAT)) {
         store->state.format = STATE_FORMAT;
-        err = state_write(volume, &store->state);
+        err = state_write(fs, &store->state);
         if (err == 0) {
-            err = file_sync_dir(volume, volume->data_dir);
+            err = file_sync_dir(fs, fs->data_dir);
         }
     }
     if (err == 0) {
-        err = file_make_dir(volume, store->checkpoint_dir);
+        err = file_make_dir(fs, store->checkpoint_dir);
     }
     if (err == 0 && store->leveldb.exists) {
-        err = take_over(store);
+        err = install_converted_checkpoint(store);
     }
     /* Sync the directories, because a killed process may have created files
      * without syncing their directory entries. */
     if (err == 0) {
-        err = file_sync_dir(volume, volume->data_dir);
+        err = file_sync_dir(fs, fs->data_dir);
     }
     if (err == 0) {
-        err = file_sync_dir(volume, store->checkpoint_dir);
+        err = file_sync_dir(fs, store->checkpoint_dir);
     }
     if (err == 0) {
-        err = checkpoint_sweep(&store->checkpoint.live, volume);
+        err = checkpoint_remove_stray_files(&store->checkpoint.live, fs);
     }
     if (err == 0) {
         store->log.archive_ms = store->options.archive_ms;
-        err = log_open(&store->log, reserve_share(volume->log_dir,
+        err = log_open(&store->log, reserve_limit_to_disk_share(fs->log_dir,
                                                   store->options.segment_size,
                                                   SEGMENT_SHARE));
     }
@@ -192,21 +192,21 @@ static int begin_writing(struct store *store)
 
 static int open_data(struct store *store)
 {
-    int err = store_examine(store);
+    int err = store_verify_files(store);
 
     if (err == 0) {
         err = store_open_checkpoint(store);
     }
     if (err == 0) {
-        err = store_compare(store);
+        err = store_check_consistency(store);
     }
-    if (err == 0 && !store->volume.read_only) {
-        err = begin_writing(store);
+    if (err == 0 && !store->fs.read_only) {
+        err = prepare_for_writing(store);
     }
-    if (err == 0 && !store->volume.read_only) {
-        err = state_name_data(&store->volume, &store->state);
+    if (err == 0 && !store->fs.read_only) {
+        err = state_ensure_data_id(&store->fs, &store->state);
     }
-    return err != 0 ? err : find_members(store);
+    return err != 0 ? err : collect_membership_records(store);
 }
 
 static bool same_dir(const char *a, const char *b)
@@ -219,46 +219,46 @@ static bool same_dir(const char *a, const char *b)
 }
 
 /* Refuses to start a new store in a directory where it would destroy files. */
-static int check_foreign(struct volume *volume)
+static int check_for_foreign_files(struct store_fs *fs)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
 
-    if (store_find_foreign(volume->data_dir, path, sizeof(path)) ||
-        (!store_is_in(volume->data_dir) &&
-         store_find_foreign(volume->log_dir, path, sizeof(path)))) {
-        return volume_fail_text(volume, path, STORE_FOREIGN_TEXT);
+    if (store_find_foreign_file(fs->data_dir, path, sizeof(path)) ||
+        (!store_exists_in_dir(fs->data_dir) &&
+         store_find_foreign_file(fs->log_dir, path, sizeof(path)))) {
+        return store_fs_report_error(fs, path, STORE_FOREIGN_TEXT);
     }
     return 0;
 }
 
-int store_enter(struct store *store)
+int store_lock_dirs(struct store *store)
 {
-    struct volume *volume = &store->volume;
+    struct store_fs *fs = &store->fs;
     int err;
 
-    if (volume->read_only) {
-        if (access(volume->data_dir, R_OK | X_OK) != 0) {
-            return volume_fail(volume, "open", volume->data_dir);
+    if (fs->read_only) {
+        if (access(fs->data_dir, R_OK | X_OK) != 0) {
+            return store_fs_report_errno(fs, "open", fs->data_dir);
         }
         if (mkdtemp(store->copy_dir) == NULL) {
-            return volume_fail(volume, "mkdir", store->copy_dir);
+            return store_fs_report_errno(fs, "mkdir", store->copy_dir);
         }
     } else {
-        err = file_make_dir(volume, volume->data_dir);
+        err = file_make_dir(fs, fs->data_dir);
         if (err == 0) {
-            err = file_make_dir(volume, volume->log_dir);
+            err = file_make_dir(fs, fs->log_dir);
         }
         if (err == 0) {
-            err = check_foreign(volume);
+            err = check_for_foreign_files(fs);
         }
         if (err != 0) {
             return err;
         }
     }
-    store->dirs_count = same_dir(volume->data_dir, volume->log_dir) ? 1 : 2;
-    err = lock_take(&store->locks[0], volume, volume->data_dir);
+    store->dirs_count = same_dir(fs->data_dir, fs->log_dir) ? 1 : 2;
+    err = lock_acquire(&store->locks[0], fs, fs->data_dir);
     if (err == 0 && store->dirs_count == 2) {
-        err = lock_take(&store->locks[1], volume, volume->log_dir);
+        err = lock_acquire(&store->locks[1], fs, fs->log_dir);
     }
     return err;
 }
@@ -278,23 +278,23 @@ static void close_data(struct store *store)
 
 /* Locks the directories and opens the data. If the data is corrupt and
  * quarantine is enabled, quarantines it and opens an empty store instead. */
-static int open_all(struct store *store)
+static int open_or_quarantine(struct store *store)
 {
-    int err = store_enter(store);
+    int err = store_lock_dirs(store);
 
     if (err == 0) {
         err = open_data(store);
     }
-    if (err == ERR_CORRUPT && store->options.set_aside &&
-        !store->volume.read_only) {
+    if (err == ERR_CORRUPT && store->options.quarantine &&
+        !store->fs.read_only) {
         close_data(store);
-        err = store_set_aside(store);
+        err = store_quarantine(store);
         err = err != 0 ? err : open_data(store);
     }
     return err;
 }
 
-static void fill_durable(struct store *store)
+static void fill_durable_state(struct store *store)
 {
     const struct log *log = &store->log;
     bool empty = log->last == log->floor;
@@ -311,7 +311,7 @@ static void fill_durable(struct store *store)
         .epoch_ends_count = log->epoch_ends_count,
         .recovering = (store->state.flags & STATE_RECOVERING) != 0,
         .alone =
-            (store->state.flags & STATE_ALONE) != 0 && log->members_count == 0,
+            (store->state.flags & STATE_STANDALONE) != 0 && log->members_count == 0,
         .data_id = store->state.data_id,
         .members = log->members,
         .members_count = log->members_count,
@@ -323,7 +323,7 @@ static void fill_durable(struct store *store)
            sizeof(store->durable.cluster_id));
 }
 
-void store_measure(struct store *store)
+void store_measure_disk_usage(struct store *store)
 {
     uint64_t data = file_dir_bytes(store->checkpoint_dir, NULL) +
                     (uint64_t)STATE_SLOTS * STATE_SIZE;
@@ -331,7 +331,7 @@ void store_measure(struct store *store)
     __atomic_store_n(&store->data_bytes, data, __ATOMIC_RELAXED);
     __atomic_store_n(&store->log_bytes, log_bytes(&store->log),
                      __ATOMIC_RELAXED);
-    __atomic_store_n(&store->damaged, store_kept_aside(store),
+    __atomic_store_n(&store->damaged, store_last_quarantine_number(store),
                      __ATOMIC_RELAXED);
 }
 
@@ -346,24 +346,24 @@ int store_open(const struct store_options *options, struct store **store,
         (void)snprintf(error, error_size, "a directory's name is too long");
         return ERR_INVALID;
     }
-    err = open_all(made);
+    err = open_or_quarantine(made);
     if (err != 0) {
-        return store_refuse(made, err, error, error_size);
+        return store_abort_open(made, err, error, error_size);
     }
     /* Give the checkpoint separate error state and counters, because it may be
      * used by another thread. */
-    made->checkpoint_volume = made->volume;
-    made->checkpoint_volume.counts = (struct volume_counts){0};
-    made->checkpoint.volume = &made->checkpoint_volume;
+    made->checkpoint_fs = made->fs;
+    made->checkpoint_fs.counts = (struct store_fs_counters){0};
+    made->checkpoint.fs = &made->checkpoint_fs;
     made->log.chapters = &made->chapters;
     if (options->history) {
         chapters_open(&made->chapters, &made->state, &made->log,
                       made->reserves[0].size,
                       made->reserves[made->dirs_count - 1].size);
-        store_serve_history(made);
+        store_begin_chapter_if_due(made);
     }
-    fill_durable(made);
-    store_measure(made);
+    fill_durable_state(made);
+    store_measure_disk_usage(made);
     *store = made;
     return 0;
 }

@@ -8,9 +8,9 @@
 
 #include "store/volume.h"
 
-void owner_inherit(const char *path)
+void owner_inherit_from_parent(const char *path)
 {
-    char dir[VOLUME_PATH_SIZE] = ".";
+    char dir[STORE_PATH_SIZE] = ".";
     const char *slash = strrchr(path, '/');
     size_t len = slash == NULL ? 0 : (size_t)(slash - path) + 1;
     struct stat status;

@@ -5,6 +5,6 @@
 
 /* Gives a newly created file or directory the owner and group of its parent
  * directory. Does nothing unless the process runs as root. */
-void owner_inherit(const char *path);
+void owner_inherit_from_parent(const char *path);
 
 #endif

@@ -20,45 +20,45 @@
 #include "store/store_internal.h"
 
 #define PREFIX "damaged."
-enum { KEPT_MAX = 3 };
+enum { QUARANTINE_DIRS_MAX = 3 };
 
 /* Returns true if name is a checkpoint directory or a log segment. Other files
  * in the directory, such as myid, must not be quarantined. */
-static bool belongs_aside(const char *name)
+static bool should_quarantine(const char *name)
 {
     uint32_t generation;
     zxid_t first;
 
-    return checkpoint_is_name(name) ||
+    return checkpoint_is_dir_name(name) ||
            log_parse_name(name, &generation, &first);
 }
 
-static void kept_path(const char *dir, uint64_t number, char *path)
+static void quarantine_dir_path(const char *dir, uint64_t number, char *path)
 {
     char name[32];
 
     (void)snprintf(name, sizeof(name), PREFIX "%" PRIu64, number);
-    volume_path(path, dir, name);
+    store_fs_join_path(path, dir, name);
 }
 
-static bool keeps_data(const char *dir, uint64_t number)
+static bool quarantine_dir_has_data(const char *dir, uint64_t number)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     const char *name;
     bool found = false;
     DIR *listing;
 
-    kept_path(dir, number, path);
+    quarantine_dir_path(dir, number, path);
     listing = opendir(path);
-    while ((name = file_next(&listing)) != NULL) {
-        found = found || belongs_aside(name);
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        found = found || should_quarantine(name);
     }
     return found;
 }
 
 /* Returns the N in a name of the form "damaged.N", or 0 if the name has another
  * form. */
-static uint64_t kept_number(const char *name)
+static uint64_t parse_quarantine_number(const char *name)
 {
     size_t len = strlen(PREFIX);
     char *end;
@@ -71,28 +71,28 @@ static uint64_t kept_number(const char *name)
     return *end == '\0' ? number : 0;
 }
 
-static uint64_t highest(const char *dir)
+static uint64_t highest_quarantine_number(const char *dir)
 {
     const char *name;
     uint64_t max = 0;
     DIR *listing = opendir(dir);
 
-    while ((name = file_next(&listing)) != NULL) {
-        uint64_t number = kept_number(name);
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        uint64_t number = parse_quarantine_number(name);
 
         max = number > max ? number : max;
     }
     return max;
 }
 
-uint64_t store_kept_aside(const struct store *store)
+uint64_t store_last_quarantine_number(const struct store *store)
 {
-    const struct volume *volume = &store->volume;
-    uint64_t data = highest(volume->data_dir), log = highest(volume->log_dir);
+    const struct store_fs *fs = &store->fs;
+    uint64_t data = highest_quarantine_number(fs->data_dir), log = highest_quarantine_number(fs->log_dir);
 
     data = data > log ? data : log;
-    return data != 0 && (keeps_data(volume->data_dir, data) ||
-                         keeps_data(volume->log_dir, data))
+    return data != 0 && (quarantine_dir_has_data(fs->data_dir, data) ||
+                         quarantine_dir_has_data(fs->log_dir, data))
                ? data
                : 0;
 }
@@ -100,15 +100,15 @@ uint64_t store_kept_aside(const struct store *store)
 /* Returns the N of the damaged.N directory to use next. Reuses the newest
  * directory if it contains no data, so that repeated failed starts do not cause
  * older quarantined data to be deleted. */
-static uint64_t next_number(const struct volume *volume)
+static uint64_t next_quarantine_number(const struct store_fs *fs)
 {
-    uint64_t number = highest(volume->data_dir);
+    uint64_t number = highest_quarantine_number(fs->data_dir);
 
-    if (highest(volume->log_dir) > number) {
-        number = highest(volume->log_dir);
+    if (highest_quarantine_number(fs->log_dir) > number) {
+        number = highest_quarantine_number(fs->log_dir);
     }
-    return number == 0 || keeps_data(volume->data_dir, number) ||
-                   keeps_data(volume->log_dir, number)
+    return number == 0 || quarantine_dir_has_data(fs->data_dir, number) ||
+                   quarantine_dir_has_data(fs->log_dir, number)
                ? number + 1
                : number;
 }
@@ -116,56 +116,56 @@ static uint64_t next_number(const struct volume *volume)
 /* Records in the state files that a quarantine is in progress. Preserves the
  * accepted epoch, which is a promise to other servers, and resets the current
  * epoch. */
-static int mark(struct store *store)
+static int set_quarantine_flag(struct store *store)
 {
-    struct volume *volume = &store->volume;
+    struct store_fs *fs = &store->fs;
     struct state *state = &store->state;
     int err = 0;
 
-    if ((state->flags & STATE_SETTING_ASIDE) != 0) {
+    if ((state->flags & STATE_QUARANTINING) != 0) {
         return 0; /* The flag was set before the last exit or crash. */
     }
     if (state->generation == 0) {
-        err = state_new(volume, state); /* Neither state file was readable. */
+        err = state_init_new(fs, state); /* Neither state file was readable. */
     }
     if (state->epoch_accepted < state->epoch_current) {
         state->epoch_accepted = state->epoch_current;
     }
     state->epoch_current = 0;
-    state->flags |= STATE_RECOVERING | STATE_SETTING_ASIDE;
+    state->flags |= STATE_RECOVERING | STATE_QUARANTINING;
     if (err == 0) {
-        err = state_write(volume, state);
+        err = state_write(fs, state);
     }
-    return err != 0 ? err : file_sync_dir(volume, volume->data_dir);
+    return err != 0 ? err : file_sync_dir(fs, fs->data_dir);
 }
 
 /* Copies the state files into the quarantine directory, for operators who
  * inspect or restore the data. Does not overwrite a copy that was made before
  * the quarantine flag was set, because that copy has the original contents. */
-static void copy_state(struct store *store, const char *to)
+static void copy_state_files(struct store *store, const char *to)
 {
     static const char *const names[STATE_SLOTS] = {"state.0", "state.1"};
     int how =
-        (store->state.flags & STATE_SETTING_ASIDE) != 0 ? O_EXCL : O_TRUNC;
+        (store->state.flags & STATE_QUARANTINING) != 0 ? O_EXCL : O_TRUNC;
 
     for (int i = 0; i < STATE_SLOTS; i++) {
-        char path[VOLUME_PATH_SIZE];
+        char path[STORE_PATH_SIZE];
         uint8_t bytes[STATE_SIZE];
         ssize_t len;
         int in;
         int out;
 
-        volume_path(path, store->volume.data_dir, names[i]);
+        store_fs_join_path(path, store->fs.data_dir, names[i]);
         in = open(path, O_RDONLY | O_CLOEXEC);
         if (in < 0) {
             continue;
         }
-        volume_path(path, to, names[i]);
+        store_fs_join_path(path, to, names[i]);
         len = read(in, bytes, sizeof(bytes));
         (void)close(in); /* Nothing was written, so ignore errors. */
         out = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | how, 0600);
         if (out >= 0) {
-            owner_inherit(path);
+            owner_inherit_from_parent(path);
             /* Ignore errors, because a full disk may have no space for the
              * copy. */
             (void)!write(out, bytes, len > 0 ? (size_t)len : 0);
@@ -176,9 +176,9 @@ static void copy_state(struct store *store, const char *to)
 
 int store_move_files(struct store *store, const char *dir, const char *kept)
 {
-    struct volume *volume = &store->volume;
+    struct store_fs *fs = &store->fs;
     const char *name;
-    int err = file_make_dir(volume, kept);
+    int err = file_make_dir(fs, kept);
     DIR *listing;
 
     if (err != 0) {
@@ -186,33 +186,33 @@ int store_move_files(struct store *store, const char *dir, const char *kept)
     }
     listing = opendir(dir);
     if (listing == NULL) {
-        return volume_fail(volume, "open", dir);
+        return store_fs_report_errno(fs, "open", dir);
     }
-    while ((name = file_next(&listing)) != NULL) {
-        char from[VOLUME_PATH_SIZE];
-        char to[VOLUME_PATH_SIZE];
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        char from[STORE_PATH_SIZE];
+        char to[STORE_PATH_SIZE];
 
-        if (err != 0 || !belongs_aside(name)) {
+        if (err != 0 || !should_quarantine(name)) {
             continue;
         }
-        volume_path(from, dir, name);
-        volume_path(to, kept, name);
+        store_fs_join_path(from, dir, name);
+        store_fs_join_path(to, kept, name);
         if (rename(from, to) != 0) {
-            err = volume_fail(volume, "rename", from);
+            err = store_fs_report_errno(fs, "rename", from);
         }
     }
-    err = err != 0 ? err : file_sync_dir(volume, kept);
-    return err != 0 ? err : file_sync_dir(volume, dir);
+    err = err != 0 ? err : file_sync_dir(fs, kept);
+    return err != 0 ? err : file_sync_dir(fs, dir);
 }
 
 /* Writes the state files of a new, empty generation that is waiting for a
  * snapshot. */
-static int begin_anew(struct store *store)
+static int begin_empty_generation(struct store *store)
 {
-    struct volume *volume = &store->volume;
+    struct store_fs *fs = &store->fs;
     struct state *state = &store->state;
     struct state next;
-    int err = state_new(volume, &next);
+    int err = state_init_new(fs, &next);
 
     if (err != 0) {
         return err;
@@ -227,21 +227,21 @@ static int begin_anew(struct store *store)
      * are ignored. */
     next.generation = state->generation + 1;
     next.flags = STATE_RECOVERING;
-    err = state_write(volume, &next);
+    err = state_write(fs, &next);
     *state = next;
-    return err != 0 ? err : file_sync_dir(volume, volume->data_dir);
+    return err != 0 ? err : file_sync_dir(fs, fs->data_dir);
 }
 
-void store_remove_kept(const char *path)
+void store_remove_moved_files(const char *path)
 {
     const char *name;
     DIR *listing = opendir(path);
 
-    while ((name = file_next(&listing)) != NULL) {
-        char below[VOLUME_PATH_SIZE];
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        char below[STORE_PATH_SIZE];
 
-        if (checkpoint_is_name(name)) {
-            volume_path(below, path, name);
+        if (checkpoint_is_dir_name(name)) {
+            store_fs_join_path(below, path, name);
             file_remove_dir(below);
         }
     }
@@ -249,75 +249,75 @@ void store_remove_kept(const char *path)
     file_remove_dir(path);
 }
 
-/* Deletes all but the newest KEPT_MAX quarantine directories. Errors are
+/* Deletes all but the newest QUARANTINE_DIRS_MAX quarantine directories. Errors are
  * ignored, because they only waste disk space. */
-static void remove_oldest(const char *dir, uint64_t newest)
+static void remove_old_quarantine_dirs(const char *dir, uint64_t newest)
 {
     const char *name;
     DIR *listing = opendir(dir);
 
-    while ((name = file_next(&listing)) != NULL) {
-        uint64_t number = kept_number(name);
-        char path[VOLUME_PATH_SIZE];
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
+        uint64_t number = parse_quarantine_number(name);
+        char path[STORE_PATH_SIZE];
 
-        if (number != 0 && number + KEPT_MAX <= newest) {
-            volume_path(path, dir, name);
-            store_remove_kept(path);
+        if (number != 0 && number + QUARANTINE_DIRS_MAX <= newest) {
+            store_fs_join_path(path, dir, name);
+            store_remove_moved_files(path);
         }
     }
 }
 
-int store_set_aside(struct store *store)
+int store_quarantine(struct store *store)
 {
-    struct volume *volume = &store->volume;
-    uint64_t number = next_number(volume);
-    char path[VOLUME_PATH_SIZE];
+    struct store_fs *fs = &store->fs;
+    uint64_t number = next_quarantine_number(fs);
+    char path[STORE_PATH_SIZE];
     struct log_line line;
     int err;
 
-    kept_path(volume->data_dir, number, path);
+    quarantine_dir_path(fs->data_dir, number, path);
     log_begin(&line, LOG_WARN, "damage_set_aside");
-    log_text(&line, "reason", volume->failure);
+    log_text(&line, "reason", fs->failure);
     log_text(&line, "kept", path);
     log_end(&line);
-    volume->err = 0;
-    volume->failure[0] = '\0';
+    fs->err = 0;
+    fs->failure[0] = '\0';
 
-    err = file_make_dir(volume, path);
+    err = file_make_dir(fs, path);
     if (err == 0) {
-        copy_state(store, path);
-        err = mark(store);
+        copy_state_files(store, path);
+        err = set_quarantine_flag(store);
     }
     for (size_t i = 0; i < store->dirs_count && err == 0; i++) {
-        const char *dir = i == 0 ? volume->data_dir : volume->log_dir;
+        const char *dir = i == 0 ? fs->data_dir : fs->log_dir;
 
-        kept_path(dir, number, path);
+        quarantine_dir_path(dir, number, path);
         err = store_move_files(store, dir, path);
     }
     if (err == 0) {
-        err = begin_anew(store);
+        err = begin_empty_generation(store);
     }
     for (size_t i = 0; i < store->dirs_count && err == 0; i++) {
-        remove_oldest(i == 0 ? volume->data_dir : volume->log_dir, number);
+        remove_old_quarantine_dirs(i == 0 ? fs->data_dir : fs->log_dir, number);
     }
     return err;
 }
 
 /* Saves a copy of the state files before setting the quarantine flag. The next
  * start moves the log and the checkpoint to the same directory. */
-int store_mark_damaged(struct store *store)
+int store_mark_corrupt(struct store *store)
 {
-    const struct volume *volume = &store->volume;
-    char path[VOLUME_PATH_SIZE];
+    const struct store_fs *fs = &store->fs;
+    char path[STORE_PATH_SIZE];
 
-    if (!store->options.set_aside) {
+    if (!store->options.quarantine) {
         return 0;
     }
-    kept_path(volume->data_dir, next_number(volume), path);
-    if ((store->state.flags & STATE_SETTING_ASIDE) == 0 &&
+    quarantine_dir_path(fs->data_dir, next_quarantine_number(fs), path);
+    if ((store->state.flags & STATE_QUARANTINING) == 0 &&
         (mkdir(path, 0700) == 0 || errno == EEXIST)) {
-        owner_inherit(path);
-        copy_state(store, path);
+        owner_inherit_from_parent(path);
+        copy_state_files(store, path);
     }
-    return mark(store);
+    return set_quarantine_flag(store);
 }

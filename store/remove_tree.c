@@ -4,12 +4,12 @@
 #include <ftw.h>
 #include <stdio.h>
 
-static int remove_one(const char *path, const struct stat *stat, int type,
-                      struct FTW *place)
+static int remove_entry(const char *path, const struct stat *stat, int type,
+                      struct FTW *position)
 {
     (void)stat;
     (void)type;
-    (void)place;
+    (void)position;
     (void)remove(path); /* Errors are ignored, as remove_tree.h explains. */
     return 0;
 }
@@ -19,5 +19,5 @@ void remove_tree(const char *path)
     enum { DESCRIPTORS = 8 };
 
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): see the header */
-    (void)nftw(path, remove_one, DESCRIPTORS, FTW_DEPTH | FTW_PHYS);
+    (void)nftw(path, remove_entry, DESCRIPTORS, FTW_DEPTH | FTW_PHYS);
 }

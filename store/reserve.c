@@ -16,19 +16,19 @@
 /* The free space needed for the log's next writes, with a margin. A server that
  * starts with less free space releases the reserve. After the disk has been
  * full, it is treated as low on space until this much more has become free. */
-#define ROOM (UINT64_C(16) << 20)
+#define HEADROOM (UINT64_C(16) << 20)
 #define SHARE 8 /* The reserve is at most 1/8 of the disk. */
 /* The bytes written per call, to avoid blocking the disk thread for long. */
 #define STEP (1 << 20)
 /* Sizes derived from the disk's capacity are multiples of this value. */
-#define LEAST (64u << 10)
+#define SIZE_GRANULARITY (64u << 10)
 
 static void reserve_path(const struct reserve *reserve, char *path)
 {
-    volume_path(path, reserve->dir, "reserve");
+    store_fs_join_path(path, reserve->dir, "reserve");
 }
 
-uint64_t reserve_share(const char *dir, uint64_t size, unsigned part)
+uint64_t reserve_limit_to_disk_share(const char *dir, uint64_t size, unsigned part)
 {
     struct statvfs st;
     uint64_t share;
@@ -37,7 +37,7 @@ uint64_t reserve_share(const char *dir, uint64_t size, unsigned part)
         return size; /* The size of the disk is unknown. */
     }
     share = (uint64_t)st.f_blocks * st.f_frsize / part;
-    share = share < LEAST ? LEAST : share - share % LEAST;
+    share = share < SIZE_GRANULARITY ? SIZE_GRANULARITY : share - share % SIZE_GRANULARITY;
     return size < share ? size : share;
 }
 
@@ -45,7 +45,7 @@ uint64_t reserve_share(const char *dir, uint64_t size, unsigned part)
  * the block count, because some file systems do not reserve blocks for a
  * preallocated file. Allows for slightly fewer blocks because of
  * compression. */
-static bool is_real(const struct stat *st, uint64_t size)
+static bool is_fully_allocated(const struct stat *st, uint64_t size)
 {
     return (uint64_t)st->st_size == size &&
            (uint64_t)st->st_blocks * 512 >= size / 4 * 3;
@@ -54,64 +54,64 @@ static bool is_real(const struct stat *st, uint64_t size)
 /* Returns the free space required to create the reserve file: twice its size,
  * plus an allowance for the log's preallocation. Creating the file must not
  * itself make the disk low on space. */
-static uint64_t enough(const struct reserve *reserve)
+static uint64_t space_needed_to_create(const struct reserve *reserve)
 {
     return 2 * reserve->size + reserve->size / 2;
 }
 
-uint64_t reserve_free(const struct reserve *reserve)
+uint64_t reserve_disk_free_bytes(const struct reserve *reserve)
 {
     return file_free_bytes(reserve->dir);
 }
 
 bool reserve_release(struct reserve *reserve)
 {
-    char path[VOLUME_PATH_SIZE];
-    bool gave = false;
+    char path[STORE_PATH_SIZE];
+    bool freed = false;
 
     if (reserve->held || reserve->filled > 0) {
         reserve_path(reserve, path);
-        gave = unlink(path) == 0;
+        freed = unlink(path) == 0;
         reserve->held = false;
         reserve->filled = 0;
     }
-    if (gave || !reserve->released) {
-        uint64_t now = reserve_free(reserve);
+    if (freed || !reserve->released) {
+        uint64_t free_bytes = reserve_disk_free_bytes(reserve);
 
         reserve->released = true;
         reserve->free_until =
-            now > UINT64_MAX - reserve->room ? now : now + reserve->room;
-        if (reserve->free_until < enough(reserve)) {
-            reserve->free_until = enough(reserve);
+            free_bytes > UINT64_MAX - reserve->headroom ? free_bytes : free_bytes + reserve->headroom;
+        if (reserve->free_until < space_needed_to_create(reserve)) {
+            reserve->free_until = space_needed_to_create(reserve);
         }
     }
-    return gave;
+    return freed;
 }
 
-int reserve_open(struct reserve *reserve, struct volume *volume,
+int reserve_open(struct reserve *reserve, struct store_fs *fs,
                  const char *dir, uint64_t size)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     struct stat st;
 
-    *reserve = (struct reserve){.volume = volume,
+    *reserve = (struct reserve){.fs = fs,
                                 .dir = dir,
-                                .size = reserve_share(dir, size, SHARE),
-                                .room = reserve_share(dir, ROOM, SHARE)};
+                                .size = reserve_limit_to_disk_share(dir, size, SHARE),
+                                .headroom = reserve_limit_to_disk_share(dir, HEADROOM, SHARE)};
     size = reserve->size;
     reserve_path(reserve, path);
     if (stat(path, &st) != 0) {
         return 0;
     }
-    if (size == 0 || !is_real(&st, size)) {
+    if (size == 0 || !is_fully_allocated(&st, size)) {
         /* The file is incomplete, or the configured size has changed. */
-        return file_unlink(volume, path);
+        return file_unlink(fs, path);
     }
     reserve->held = true;
-    size = size < reserve->room ? size : reserve->room;
-    while (reserve_free(reserve) < size && volume_make_room(volume)) {
+    size = size < reserve->headroom ? size : reserve->headroom;
+    while (reserve_disk_free_bytes(reserve) < size && store_fs_reclaim_space(fs)) {
     }
-    if (reserve_free(reserve) < size) {
+    if (reserve_disk_free_bytes(reserve) < size) {
         /* Mark the disk as low on space, even if releasing the reserve frees
          * nothing. */
         (void)reserve_release(reserve);
@@ -121,7 +121,7 @@ int reserve_open(struct reserve *reserve, struct volume *volume,
 
 /* Writes the next part of the reserve file. Uses random bytes, so that the file
  * system cannot compress them. */
-static int fill(struct reserve *reserve, int fd, const char *path)
+static int write_random_chunk(struct reserve *reserve, int fd, const char *path)
 {
     uint64_t bytes[4096 / sizeof(uint64_t)];
     uint64_t end = reserve->filled + STEP;
@@ -141,41 +141,41 @@ static int fill(struct reserve *reserve, int fd, const char *path)
             return ERR_BUSY;
         }
         if (n < 0 && errno != EINTR) {
-            return volume_fail(reserve->volume, "write", path);
+            return store_fs_report_errno(reserve->fs, "write", path);
         }
         reserve->filled += n > 0 ? (uint64_t)n : 0;
     }
-    return file_sync_all(reserve->volume, fd, path);
+    return file_sync_all(reserve->fs, fd, path);
 }
 
 /* Allocates the reserve file, or writes its next part if preallocation has no
  * effect. Returns ERR_BUSY if the disk is full. */
-static int make(struct reserve *reserve, int fd, const char *path)
+static int allocate_reserve_file(struct reserve *reserve, int fd, const char *path)
 {
     struct stat st;
     int err = 0;
 
     if (reserve->filled == 0) {
-        err = file_allocate(reserve->volume, fd, path, reserve->size);
-        if (err == 0 && fstat(fd, &st) == 0 && is_real(&st, reserve->size)) {
+        err = file_allocate(reserve->fs, fd, path, reserve->size);
+        if (err == 0 && fstat(fd, &st) == 0 && is_fully_allocated(&st, reserve->size)) {
             reserve->filled = reserve->size;
         }
     }
     if (err == 0 && reserve->filled < reserve->size) {
-        return fill(reserve, fd, path);
+        return write_random_chunk(reserve, fd, path);
     }
-    return err != 0 ? err : file_sync_all(reserve->volume, fd, path);
+    return err != 0 ? err : file_sync_all(reserve->fs, fd, path);
 }
 
-int reserve_keep(struct reserve *reserve)
+int reserve_replenish(struct reserve *reserve)
 {
-    char path[VOLUME_PATH_SIZE];
-    uint64_t wanted = reserve->released ? reserve->free_until : enough(reserve);
+    char path[STORE_PATH_SIZE];
+    uint64_t wanted = reserve->released ? reserve->free_until : space_needed_to_create(reserve);
     int fd;
     int err;
 
     if (reserve->held ||
-        (reserve->filled == 0 && reserve_free(reserve) < wanted)) {
+        (reserve->filled == 0 && reserve_disk_free_bytes(reserve) < wanted)) {
         return 0;
     }
     if (reserve->size == 0) {
@@ -183,11 +183,11 @@ int reserve_keep(struct reserve *reserve)
         return 0;
     }
     reserve_path(reserve, path);
-    err = file_create(reserve->volume, path, O_RDWR, &fd);
+    err = file_create(reserve->fs, path, O_RDWR, &fd);
     if (err != 0) {
         return err == ERR_BUSY ? 0 : err;
     }
-    err = make(reserve, fd, path);
+    err = allocate_reserve_file(reserve, fd, path);
     /* Ignore errors, because the file's contents are never read. */
     (void)close(fd);
     if (err == 0 && reserve->filled < reserve->size) {
@@ -197,30 +197,30 @@ int reserve_keep(struct reserve *reserve)
     if (err == 0) {
         reserve->held = true;
         reserve->released = false;
-        return file_sync_dir(reserve->volume, reserve->dir);
+        return file_sync_dir(reserve->fs, reserve->dir);
     }
     /* Ignore errors, because the file holds no data. */
-    (void)file_unlink(reserve->volume, path);
+    (void)file_unlink(reserve->fs, path);
     return err == ERR_BUSY ? 0 : err;
 }
 
-uint64_t reserve_spare(const struct reserve *reserve, uint64_t now)
+uint64_t reserve_spare_bytes(const struct reserve *reserve, uint64_t free_bytes)
 {
-    return reserve->released || now < enough(reserve) ? 0
-                                                      : now - enough(reserve);
+    return reserve->released || free_bytes < space_needed_to_create(reserve) ? 0
+                                                      : free_bytes - space_needed_to_create(reserve);
 }
 
-uint64_t reserve_briefly(const struct reserve *reserve, uint64_t now)
+uint64_t reserve_transient_bytes(const struct reserve *reserve, uint64_t free_bytes)
 {
-    uint64_t room = reserve->held ? now : now / 2;
-    bool low = reserve->released || now < reserve->size;
+    uint64_t usable = reserve->held ? free_bytes : free_bytes / 2;
+    bool low = reserve->released || free_bytes < reserve->size;
 
-    return low || room < now - reserve->size ? room : now - reserve->size;
+    return low || usable < free_bytes - reserve->size ? usable : free_bytes - reserve->size;
 }
 
 /* Treats a disk that has been full as low on space until the reserve file has
  * been recreated. */
-bool reserve_low(const struct reserve *reserve, uint64_t now)
+bool reserve_disk_is_low(const struct reserve *reserve, uint64_t free_bytes)
 {
-    return reserve->released || now < reserve->size;
+    return reserve->released || free_bytes < reserve->size;
 }

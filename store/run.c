@@ -23,7 +23,7 @@ void run_path(const char *dir, enum run_kind kind, uint64_t number, char *path)
     char name[64];
 
     (void)snprintf(name, sizeof(name), "%s.%" PRIu64, kinds[kind], number);
-    volume_path(path, dir, name);
+    store_fs_join_path(path, dir, name);
 }
 
 bool run_parse_name(const char *name, enum run_kind *kind, uint64_t *number)
@@ -43,16 +43,16 @@ bool run_parse_name(const char *name, enum run_kind *kind, uint64_t *number)
     return false;
 }
 
-static int read_end(struct volume *volume, struct run *run)
+static int read_footer(struct store_fs *fs, struct run *run)
 {
-    uint8_t end[RUN_END_SIZE];
+    uint8_t end[RUN_FOOTER_SIZE];
     uint64_t size;
     size_t len = 0;
-    int err = file_size(volume, run->fd, run->path, &size);
+    int err = file_size(fs, run->fd, run->path, &size);
 
-    run->size = size < RUN_END_SIZE ? 0 : size - RUN_END_SIZE;
+    run->size = size < RUN_FOOTER_SIZE ? 0 : size - RUN_FOOTER_SIZE;
     if (err == 0) {
-        err = file_read(volume, run->fd, run->path, end, sizeof(end), run->size,
+        err = file_read(fs, run->fd, run->path, end, sizeof(end), run->size,
                         &len);
     }
     if (err != 0) {
@@ -63,7 +63,7 @@ static int read_end(struct volume *volume, struct run *run)
         bytes_load64(end + 8) != run->number ||
         bytes_load32(end + 24) != (uint32_t)run->kind ||
         bytes_load32(end + 28) != crc32c(0, slice_make(end, 28))) {
-        return volume_damage(volume, run->path, run->size,
+        return store_fs_report_corruption(fs, run->path, run->size,
                              "a file of the checkpoint has no valid end");
     }
     run->records = bytes_load64(end + 16);
@@ -83,10 +83,10 @@ void run_unref(struct run *run)
     mem_free(run);
 }
 
-int run_open(struct volume *volume, const char *dir, enum run_kind kind,
+int run_open(struct store_fs *fs, const char *dir, enum run_kind kind,
              uint64_t number, struct run **run)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     struct run *made = MEM_NEW(struct run);
     int err;
 
@@ -96,9 +96,9 @@ int run_open(struct volume *volume, const char *dir, enum run_kind kind,
                          .kind = kind,
                          .number = number,
                          .path = mem_copy_text(path)};
-    err = file_open(volume, path, O_RDONLY, &made->fd);
+    err = file_open(fs, path, O_RDONLY, &made->fd);
     if (err == 0) {
-        err = read_end(volume, made);
+        err = read_footer(fs, made);
     }
     if (err != 0) {
         run_unref(made);
@@ -114,17 +114,17 @@ struct run *run_ref(struct run *run)
     return run;
 }
 
-static int damaged_block(struct volume *volume, const struct run *run,
+static int report_corrupt_block(struct store_fs *fs, const struct run *run,
                          uint64_t at)
 {
-    return volume_damage(volume, run->path, at,
+    return store_fs_report_corruption(fs, run->path, at,
                          "a block of the checkpoint fails its checksum");
 }
 
 /* Reads and verifies the block at offset *at, and advances *at to the next
  * block. On failure, sets *at to the end of the run, because the block's length
  * cannot be trusted. */
-static int read_block(struct volume *volume, const struct run *run,
+static int read_block(struct store_fs *fs, const struct run *run,
                       uint64_t *at, struct buf *block)
 {
     uint64_t begin = *at;
@@ -140,51 +140,51 @@ static int read_block(struct volume *volume, const struct run *run,
     want = want < left ? want : (size_t)left;
     buf_clear(block);
     *at = run->size;
-    err = file_read(volume, run->fd, run->path, buf_extend(block, want), want,
+    err = file_read(fs, run->fd, run->path, buf_extend(block, want), want,
                     begin, &have);
     if (err != 0) {
         return err;
     }
     if (have < want || want < RUN_BLOCK_HEADER) {
-        return damaged_block(volume, run, begin);
+        return report_corrupt_block(fs, run, begin);
     }
     len = bytes_load32(block->data + 4);
     if (len > left - RUN_BLOCK_HEADER) {
-        return damaged_block(volume, run, begin);
+        return report_corrupt_block(fs, run, begin);
     }
     len += RUN_BLOCK_HEADER;
     if (len > want) {
         err =
-            file_read(volume, run->fd, run->path, buf_extend(block, len - want),
+            file_read(fs, run->fd, run->path, buf_extend(block, len - want),
                       len - want, begin + want, &have);
         if (err != 0) {
             return err;
         }
         if (have < len - want) {
-            return damaged_block(volume, run, begin);
+            return report_corrupt_block(fs, run, begin);
         }
     }
     block->len = len;
     if (crc32c(0, slice_make(block->data + 4, len - 4)) !=
         bytes_load32(block->data)) {
-        return damaged_block(volume, run, begin);
+        return report_corrupt_block(fs, run, begin);
     }
     *at = begin + len;
     return 0;
 }
 
-int run_verify(struct volume *volume, const struct run *run)
+int run_verify(struct store_fs *fs, const struct run *run)
 {
     struct buf block = {0};
     uint64_t at = 0;
     int first_err = 0;
 
     while (at < run->size && first_err != ERR_IO) {
-        int err = read_block(volume, run, &at, &block);
+        int err = read_block(fs, run, &at, &block);
 
         if (err != 0) {
             first_err = first_err == 0 ? err : first_err;
-            if (volume->found == NULL) {
+            if (fs->found == NULL) {
                 break;
             }
         }
@@ -204,7 +204,7 @@ int run_cursor_next(struct run_cursor *cursor)
             cursor->entry = (struct run_entry){0};
             return 0;
         }
-        err = read_block(cursor->volume, cursor->run, &cursor->next,
+        err = read_block(cursor->fs, cursor->run, &cursor->next,
                          &cursor->block);
         if (err != 0) {
             return err;
@@ -213,7 +213,7 @@ int run_cursor_next(struct run_cursor *cursor)
     }
     begin = cursor->rest.ptr;
     if (record_next(&cursor->rest, &entry) != 0) {
-        return volume_damage(cursor->volume, cursor->run->path, cursor->next,
+        return store_fs_report_corruption(cursor->fs, cursor->run->path, cursor->next,
                              "a record of the checkpoint does not parse");
     }
     cursor->entry = (struct run_entry){
@@ -224,10 +224,10 @@ int run_cursor_next(struct run_cursor *cursor)
     return 0;
 }
 
-int run_cursor_open(struct run_cursor *cursor, struct volume *volume,
+int run_cursor_open(struct run_cursor *cursor, struct store_fs *fs,
                     struct run *run)
 {
-    *cursor = (struct run_cursor){.volume = volume, .run = run_ref(run)};
+    *cursor = (struct run_cursor){.fs = fs, .run = run_ref(run)};
     return run_cursor_next(cursor);
 }
 

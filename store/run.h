@@ -44,7 +44,7 @@ bool run_parse_name(const char *name, enum run_kind *kind, uint64_t *number);
 /* Opens a run and verifies its footer. The caller must release the run with
  * run_unref(). On failure, records an error message and returns ERR_CORRUPT or
  * ERR_IO. */
-int run_open(struct volume *volume, const char *dir, enum run_kind kind,
+int run_open(struct store_fs *fs, const char *dir, enum run_kind kind,
              uint64_t number, struct run **run);
 struct run *run_ref(struct run *run);
 /* Releases a reference, and closes the file if it was the last one. Accepts
@@ -52,11 +52,11 @@ struct run *run_ref(struct run *run);
 void run_unref(struct run *run);
 /* Verifies the checksum of every block. Stops at the first corruption unless
  * volume->found is set. */
-int run_verify(struct volume *volume, const struct run *run);
+int run_verify(struct store_fs *fs, const struct run *run);
 
 /* An iterator over the entries of a run. */
 struct run_cursor {
-    struct volume *volume;
+    struct store_fs *fs;
     struct run *run;
     uint64_t next; /* The file offset of the next block. */
     struct buf block;
@@ -66,7 +66,7 @@ struct run_cursor {
 };
 /* Opens a cursor and positions it at the first entry. run_cursor_next()
  * advances it to the next entry. */
-int run_cursor_open(struct run_cursor *cursor, struct volume *volume,
+int run_cursor_open(struct run_cursor *cursor, struct store_fs *fs,
                     struct run *run);
 int run_cursor_next(struct run_cursor *cursor);
 void run_cursor_close(struct run_cursor *cursor);
@@ -81,9 +81,9 @@ struct run_merge {
     /* The number of cursors in total, and the number still in the heap. */
     size_t count, left;
     /* True if the runs include a base, in which case deletions are skipped. */
-    bool whole;
+    bool includes_base;
 };
-int run_merge_open(struct run_merge *merge, struct volume *volume,
+int run_merge_open(struct run_merge *merge, struct store_fs *fs,
                    struct run *const *runs, size_t count);
 /* Returns the current entry, or NULL at the end. The entry is valid until the
  * next call to run_merge_next(). */
@@ -94,28 +94,28 @@ void run_merge_close(struct run_merge *merge);
 
 /* ---- run_write.c */
 struct run_writer {
-    struct volume *volume;
+    struct store_fs *fs;
     int fd;
     enum run_kind kind;
     uint64_t number, records;
     uint64_t at; /* The file offset of the next block. */
     /* The file offset up to which writeback has been started. */
-    uint64_t piece;
+    uint64_t writeback_end;
     struct buf block;
-    char dir[VOLUME_PATH_SIZE];
+    char dir[STORE_PATH_SIZE];
     /* The temporary path used while the run is being written. */
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
 };
 /* Starts writing a run. `size` is the approximate number of bytes to
  * preallocate, or 0.
  *
  * This function and the following ones return ERR_BUSY if the disk is full. The
- * caller may then only call run_write_drop(). */
-int run_write_begin(struct run_writer *writer, struct volume *volume,
+ * caller may then only call run_write_discard(). */
+int run_write_begin(struct run_writer *writer, struct store_fs *fs,
                     const char *dir, enum run_kind kind, uint64_t number,
                     uint64_t size);
 /* Appends an encoded entry. Entries must be appended in key order. */
-int run_write(struct run_writer *writer, struct slice raw);
+int run_write_entry(struct run_writer *writer, struct slice raw);
 /* Syncs the run, gives it its final name, and opens it for reading. The caller
  * must release *run with run_unref(). */
 int run_write_end(struct run_writer *writer, struct run **run);
@@ -125,6 +125,6 @@ int run_write_end(struct run_writer *writer, struct run **run);
 int run_write_end_temporary(struct run_writer *writer, struct run **run);
 /* Frees the writer and deletes the file if it is unfinished. Accepts a zeroed
  * struct. */
-void run_write_drop(struct run_writer *writer);
+void run_write_discard(struct run_writer *writer);
 
 #endif

@@ -10,7 +10,7 @@ enum {
     RUN_BLOCK_HEADER = 8,
     /* The footer contains the magic number, the run number, the record count,
      * the run's kind and a CRC. */
-    RUN_END_SIZE = 32,
+    RUN_FOOTER_SIZE = 32,
 };
 #define RUN_MAGIC SLICE_LITERAL("CORRALCP")
 /* The minimum size of the entries in a block. Only the last block may be

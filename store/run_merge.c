@@ -15,7 +15,7 @@ static bool comes_before(const struct run_merge *merge, size_t a, size_t b)
     return order < 0 || (order == 0 && left > right);
 }
 
-static void sink(struct run_merge *merge, size_t at)
+static void sift_down(struct run_merge *merge, size_t at)
 {
     for (;;) {
         size_t child = 2 * at + 1;
@@ -34,7 +34,7 @@ static void sink(struct run_merge *merge, size_t at)
 }
 
 /* Advances the cursor at heap position `at`, and restores the heap order. */
-static int advance(struct run_merge *merge, size_t at)
+static int advance_cursor(struct run_merge *merge, size_t at)
 {
     struct run_cursor *cursor = &merge->cursors[merge->heap[at]];
     int err = run_cursor_next(cursor);
@@ -48,7 +48,7 @@ static int advance(struct run_merge *merge, size_t at)
         merge->heap[at] = merge->heap[--merge->left];
     }
     if (at < merge->left) {
-        sink(merge, at);
+        sift_down(merge, at);
     }
     return 0;
 }
@@ -56,7 +56,7 @@ static int advance(struct run_merge *merge, size_t at)
 /* Advances past the current entry and all older entries with the same key.
  * Because that key is the smallest, any such entry appears as a child of the
  * heap's root. */
-static int take(struct run_merge *merge)
+static int skip_current_key(struct run_merge *merge)
 {
     struct slice key = merge->cursors[merge->heap[0]].entry.key;
 
@@ -69,9 +69,9 @@ static int take(struct run_merge *merge)
         }
         if (child >= merge->left ||
             !slice_equal(merge->cursors[merge->heap[child]].entry.key, key)) {
-            return advance(merge, 0);
+            return advance_cursor(merge, 0);
         }
-        err = advance(merge, child);
+        err = advance_cursor(merge, child);
         if (err != 0) {
             return err;
         }
@@ -82,24 +82,24 @@ static int skip_deleted(struct run_merge *merge)
 {
     int err = 0;
 
-    while (err == 0 && merge->whole && merge->left > 0 &&
+    while (err == 0 && merge->includes_base && merge->left > 0 &&
            merge->cursors[merge->heap[0]].entry.deleted) {
-        err = take(merge);
+        err = skip_current_key(merge);
     }
     return err;
 }
 
-int run_merge_open(struct run_merge *merge, struct volume *volume,
+int run_merge_open(struct run_merge *merge, struct store_fs *fs,
                    struct run *const *runs, size_t count)
 {
     *merge = (struct run_merge){
         .cursors = MEM_ARRAY(struct run_cursor, count),
         .heap = MEM_ARRAY(size_t, count),
-        .whole = count > 0 && runs[0]->kind == RUN_BASE,
+        .includes_base = count > 0 && runs[0]->kind == RUN_BASE,
     };
     for (size_t i = 0; i < count; i++) {
         struct run_cursor *cursor = &merge->cursors[merge->count++];
-        int err = run_cursor_open(cursor, volume, runs[i]);
+        int err = run_cursor_open(cursor, fs, runs[i]);
 
         if (err != 0) {
             return err;
@@ -109,7 +109,7 @@ int run_merge_open(struct run_merge *merge, struct volume *volume,
         }
     }
     for (size_t i = merge->left; i-- > 0;) {
-        sink(merge, i);
+        sift_down(merge, i);
     }
     return skip_deleted(merge);
 }
@@ -121,7 +121,7 @@ const struct run_entry *run_merge_entry(const struct run_merge *merge)
 
 int run_merge_next(struct run_merge *merge)
 {
-    int err = take(merge);
+    int err = skip_current_key(merge);
 
     return err != 0 ? err : skip_deleted(merge);
 }

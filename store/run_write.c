@@ -15,25 +15,25 @@
 /* Writeback is started after each chunk of this size, while the next chunk is
  * being filled. Otherwise the log's syncs would have to wait for a large amount
  * of dirty data. */
-#define PIECE_BYTES (UINT64_C(2) << 20)
+#define WRITEBACK_BYTES (UINT64_C(2) << 20)
 
-int run_write_begin(struct run_writer *writer, struct volume *volume,
+int run_write_begin(struct run_writer *writer, struct store_fs *fs,
                     const char *dir, enum run_kind kind, uint64_t number,
                     uint64_t size)
 {
-    char name[VOLUME_PATH_SIZE];
+    char name[STORE_PATH_SIZE];
     int err;
 
     *writer = (struct run_writer){
-        .volume = volume, .fd = -1, .kind = kind, .number = number};
+        .fs = fs, .fd = -1, .kind = kind, .number = number};
     memcpy(writer->dir, dir, strlen(dir) + 1);
     run_path(dir, kind, number, name);
     CHECK(strlen(name) + sizeof(RUN_UNFINISHED) <= sizeof(writer->path));
     (void)snprintf(writer->path, sizeof(writer->path), "%.4000s%s", name,
                    RUN_UNFINISHED);
-    err = file_create(volume, writer->path, O_WRONLY | O_TRUNC, &writer->fd);
+    err = file_create(fs, writer->path, O_WRONLY | O_TRUNC, &writer->fd);
     if (err == 0 && size > 0) {
-        err = file_allocate(volume, writer->fd, writer->path, size);
+        err = file_allocate(fs, writer->fd, writer->path, size);
     }
     return err;
 }
@@ -41,17 +41,17 @@ int run_write_begin(struct run_writer *writer, struct volume *volume,
 /* Appends bytes to the file. If the disk is full, returns ERR_BUSY without
  * recording a failure, because the data is still in the log or in an older
  * run. */
-static int put(struct run_writer *writer, struct slice bytes)
+static int append_bytes(struct run_writer *writer, struct slice bytes)
 {
-    struct volume *volume = writer->volume;
-    bool sound = volume->err == 0;
-    int err = file_write(volume, writer->fd, writer->path, bytes, writer->at);
+    struct store_fs *fs = writer->fs;
+    bool no_earlier_error = fs->err == 0;
+    int err = file_write(fs, writer->fd, writer->path, bytes, writer->at);
 
     writer->at += bytes.len;
     if (err != 0 && (errno == ENOSPC || errno == EDQUOT)) {
-        if (sound) {
-            volume->err = 0;
-            volume->failure[0] = '\0';
+        if (no_earlier_error) {
+            fs->err = 0;
+            fs->failure[0] = '\0';
         }
         err = ERR_BUSY;
     }
@@ -69,17 +69,17 @@ static int write_block(struct run_writer *writer)
     bytes_store32(block->data + 4, (uint32_t)(block->len - RUN_BLOCK_HEADER));
     bytes_store32(block->data,
                   crc32c(0, slice_make(block->data + 4, block->len - 4)));
-    err = put(writer, buf_bytes(block));
+    err = append_bytes(writer, buf_bytes(block));
     buf_clear(block);
-    if (err == 0 && writer->at - writer->piece >= PIECE_BYTES) {
-        err = file_write_out(writer->volume, writer->fd, writer->path,
-                             writer->piece, writer->at);
-        writer->piece = writer->at;
+    if (err == 0 && writer->at - writer->writeback_end >= WRITEBACK_BYTES) {
+        err = file_start_writeback(writer->fs, writer->fd, writer->path,
+                             writer->writeback_end, writer->at);
+        writer->writeback_end = writer->at;
     }
     return err;
 }
 
-int run_write(struct run_writer *writer, struct slice raw)
+int run_write_entry(struct run_writer *writer, struct slice raw)
 {
     if (writer->block.len == 0) {
         (void)buf_extend(&writer->block, RUN_BLOCK_HEADER);
@@ -93,9 +93,9 @@ int run_write(struct run_writer *writer, struct slice raw)
 
 int run_write_end(struct run_writer *writer, struct run **run)
 {
-    struct volume *volume = writer->volume;
-    uint8_t end[RUN_END_SIZE];
-    char name[VOLUME_PATH_SIZE];
+    struct store_fs *fs = writer->fs;
+    uint8_t end[RUN_FOOTER_SIZE];
+    char name[STORE_PATH_SIZE];
     int err = write_block(writer);
 
     *run = NULL;
@@ -105,22 +105,22 @@ int run_write_end(struct run_writer *writer, struct run **run)
     bytes_store32(end + 24, (uint32_t)writer->kind);
     bytes_store32(end + 28, crc32c(0, slice_make(end, 28)));
     if (err == 0) {
-        err = put(writer, slice_make(end, sizeof(end)));
+        err = append_bytes(writer, slice_make(end, sizeof(end)));
     }
     /* Truncate the file, because more space may have been preallocated than was
      * used. */
     if (err == 0 && ftruncate(writer->fd, (off_t)writer->at) != 0) {
-        err = volume_fail(volume, "truncate", writer->path);
+        err = store_fs_report_errno(fs, "truncate", writer->path);
     }
     if (err == 0) {
-        err = file_sync_all(volume, writer->fd, writer->path);
+        err = file_sync_all(fs, writer->fd, writer->path);
     }
     run_path(writer->dir, writer->kind, writer->number, name);
     if (err == 0 && rename(writer->path, name) != 0) {
-        err = volume_fail(volume, "rename", writer->path);
+        err = store_fs_report_errno(fs, "rename", writer->path);
     }
     if (err == 0) {
-        err = file_sync_dir(volume, writer->dir);
+        err = file_sync_dir(fs, writer->dir);
     }
     if (err != 0) {
         return err;
@@ -128,7 +128,7 @@ int run_write_end(struct run_writer *writer, struct run **run)
     (void)close(writer->fd); /* The file is synced, so ignore errors. */
     writer->fd = -1;
     buf_finish(&writer->block);
-    return run_open(volume, writer->dir, writer->kind, writer->number, run);
+    return run_open(fs, writer->dir, writer->kind, writer->number, run);
 }
 
 int run_write_end_temporary(struct run_writer *writer, struct run **run)
@@ -138,7 +138,7 @@ int run_write_end_temporary(struct run_writer *writer, struct run **run)
 
     *run = NULL;
     if (err == 0) {
-        err = file_open(writer->volume, writer->path, O_RDONLY, &fd);
+        err = file_open(writer->fs, writer->path, O_RDONLY, &fd);
     }
     if (err != 0) {
         return err;
@@ -150,13 +150,13 @@ int run_write_end_temporary(struct run_writer *writer, struct run **run)
                          .size = writer->at,
                          .records = writer->records,
                          .path = mem_copy_text(writer->path)};
-    run_write_drop(writer);
+    run_write_discard(writer);
     return 0;
 }
 
-void run_write_drop(struct run_writer *writer)
+void run_write_discard(struct run_writer *writer)
 {
-    if (writer->volume != NULL && writer->fd >= 0) {
+    if (writer->fs != NULL && writer->fd >= 0) {
         (void)close(writer->fd); /* The file is being discarded. */
         /* If this fails, the next start deletes the file. */
         (void)unlink(writer->path);

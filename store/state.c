@@ -14,12 +14,12 @@
 #define MAGIC UINT64_C(0x434f5252414c5354) /* "CORRALST" in ASCII. */
 #define CRC_AT (STATE_SIZE - 4)
 
-static void slot_path(const struct volume *volume, int slot, char *path)
+static void state_file_path(const struct store_fs *fs, int slot, char *path)
 {
-    volume_path(path, volume->data_dir, slot == 0 ? "state.0" : "state.1");
+    store_fs_join_path(path, fs->data_dir, slot == 0 ? "state.0" : "state.1");
 }
 
-static void decode(const uint8_t *from, struct state *state)
+static void decode_state(const uint8_t *from, struct state *state)
 {
     *state = (struct state){
         .format = bytes_load32(from + 8),
@@ -38,25 +38,25 @@ static void decode(const uint8_t *from, struct state *state)
     memcpy(state->cluster_id, from + 32, sizeof(state->cluster_id));
 }
 
-static int slot_read(struct volume *volume, int slot, enum state_slot *kind,
+static int read_state_file(struct store_fs *fs, int slot, enum state_slot *kind,
                      struct state *state)
 {
     uint8_t bytes[STATE_SIZE + 1];
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     size_t len;
     int fd;
     int err;
 
-    slot_path(volume, slot, path);
+    state_file_path(fs, slot, path);
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT) {
         *kind = STATE_MISSING;
         return 0;
     }
     if (fd < 0) {
-        return volume_fail(volume, "open", path);
+        return store_fs_report_errno(fs, "open", path);
     }
-    err = file_read(volume, fd, path, bytes, sizeof(bytes), 0, &len);
+    err = file_read(fs, fd, path, bytes, sizeof(bytes), 0, &len);
     (void)close(fd); /* Nothing was written, so ignore errors. */
     if (err != 0) {
         return err;
@@ -72,17 +72,17 @@ static int slot_read(struct volume *volume, int slot, enum state_slot *kind,
         return 0;
     }
     if (bytes_load32(bytes + 8) > STATE_FORMAT) {
-        (void)volume_fail_text(volume, path,
+        (void)store_fs_report_error(fs, path,
                                "written by a newer version of Corral");
-        volume->err = ERR_INVALID;
+        fs->err = ERR_INVALID;
         return ERR_INVALID;
     }
     *kind = STATE_VALID;
-    decode(bytes, state);
+    decode_state(bytes, state);
     return 0;
 }
 
-int state_load(struct volume *volume, struct state *state,
+int state_load(struct store_fs *fs, struct state *state,
                struct state_found *found)
 {
     struct state read[STATE_SLOTS] = {0};
@@ -90,7 +90,7 @@ int state_load(struct volume *volume, struct state *state,
 
     *found = (struct state_found){0};
     for (int i = 0; i < STATE_SLOTS; i++) {
-        int err = slot_read(volume, i, &found->slots[i], &read[i]);
+        int err = read_state_file(fs, i, &found->slots[i], &read[i]);
 
         if (err != 0) {
             return err;
@@ -115,7 +115,7 @@ int state_load(struct volume *volume, struct state *state,
 /* Encodes the state as specified in docs/disk-format.md. The magic number, the
  * format and the checksum must keep their offsets in all future formats, so
  * that every release can recognize a newer format. */
-static void encode(const struct state *state, uint8_t *to)
+static void encode_state(const struct state *state, uint8_t *to)
 {
     memset(to, 0, STATE_SIZE);
     bytes_store64(to, MAGIC);
@@ -135,25 +135,25 @@ static void encode(const struct state *state, uint8_t *to)
     bytes_store32(to + CRC_AT, crc32c(0, slice_make(to, CRC_AT)));
 }
 
-int state_write(struct volume *volume, struct state *state)
+int state_write(struct store_fs *fs, struct state *state)
 {
     uint8_t bytes[STATE_SIZE];
 
     state->sequence++;
-    encode(state, bytes);
+    encode_state(state, bytes);
     for (int i = 0; i < STATE_SLOTS; i++) {
-        char path[VOLUME_PATH_SIZE];
+        char path[STORE_PATH_SIZE];
         int fd;
         int err;
 
-        slot_path(volume, i, path);
-        err = file_open(volume, path, O_WRONLY | O_CREAT, &fd);
+        state_file_path(fs, i, path);
+        err = file_open(fs, path, O_WRONLY | O_CREAT, &fd);
         if (err != 0) {
             return err;
         }
-        err = file_write(volume, fd, path, slice_make(bytes, STATE_SIZE), 0);
+        err = file_write(fs, fd, path, slice_make(bytes, STATE_SIZE), 0);
         if (err == 0) {
-            err = file_sync_all(volume, fd, path);
+            err = file_sync_all(fs, fd, path);
         }
         (void)close(fd); /* The file is synced or has already failed. */
         if (err != 0) {
@@ -163,12 +163,12 @@ int state_write(struct volume *volume, struct state *state)
     return 0;
 }
 
-static int draw(struct volume *volume, uint64_t *number)
+static int read_random_u64(struct store_fs *fs, uint64_t *number)
 {
     uint8_t random[8];
     size_t len;
     int fd;
-    int err = file_open(volume, "/dev/urandom", O_RDONLY, &fd);
+    int err = file_open(fs, "/dev/urandom", O_RDONLY, &fd);
 
     *number = 0;
     if (err != 0) {
@@ -178,21 +178,21 @@ static int draw(struct volume *volume, uint64_t *number)
     (void)close(fd); /* Nothing was written, so ignore errors. */
     if (len != sizeof(random)) {
         errno = EIO;
-        return volume_fail(volume, "read", "/dev/urandom");
+        return store_fs_report_errno(fs, "read", "/dev/urandom");
     }
     *number = bytes_load64(random);
     return 0;
 }
 
-int state_new(struct volume *volume, struct state *state)
+int state_init_new(struct store_fs *fs, struct state *state)
 {
     uint64_t salt;
-    int err = draw(volume, &salt);
+    int err = read_random_u64(fs, &salt);
 
     *state =
         (struct state){.format = STATE_FORMAT, .generation = 1, .salt = salt};
     if (err == 0) {
-        err = draw(volume, &state->data_id);
+        err = read_random_u64(fs, &state->data_id);
     }
     /* An odd ID shows that no older release has used the data. See
      * proto/members.h. */
@@ -200,12 +200,12 @@ int state_new(struct volume *volume, struct state *state)
     return err;
 }
 
-int state_name_data(struct volume *volume, struct state *state)
+int state_ensure_data_id(struct store_fs *fs, struct state *state)
 {
     int err = 0;
 
     while (err == 0 && state->data_id == 0) {
-        err = draw(volume, &state->data_id);
+        err = read_random_u64(fs, &state->data_id);
         state->data_id &= ~UINT64_C(1);
     }
     return err;

@@ -19,8 +19,8 @@ enum { STATE_FORMAT_FIRST = 1, STATE_FORMAT_MEMBERS = 2, STATE_FORMAT = 3 };
  * again. */
 #define STATE_RECOVERING 1u
 /* The log or the checkpoint is corrupt, and must be quarantined. */
-#define STATE_SETTING_ASIDE 2u
-#define STATE_ALONE 4u /* Only a standalone server has used this data. */
+#define STATE_QUARANTINING 2u
+#define STATE_STANDALONE 4u /* Only a standalone server has used this data. */
 
 struct state {
     uint32_t format;
@@ -61,17 +61,17 @@ struct state_found {
  *   the caller knows whether other data exists.
  * - ERR_INVALID, with an error message, if the format is too new.
  * - ERR_IO after an I/O error. */
-int state_load(struct volume *volume, struct state *state,
+int state_load(struct store_fs *fs, struct state *state,
                struct state_found *found);
 /* Increments the sequence number, and writes and syncs both state files. When
  * the files are first created, the caller must sync the directory. */
-int state_write(struct volume *volume, struct state *state);
+int state_write(struct store_fs *fs, struct state *state);
 /* Initializes the state of a new store, with a salt and a data ID from the
  * kernel's random number generator. */
-int state_new(struct volume *volume, struct state *state);
+int state_init_new(struct store_fs *fs, struct state *state);
 /* Generates a data ID if the data was written by a release that did not have
  * such IDs. The ID is saved by the next state_write(), before anything relies
  * on it. */
-int state_name_data(struct volume *volume, struct state *state);
+int state_ensure_data_id(struct store_fs *fs, struct state *state);
 
 #endif

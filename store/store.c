@@ -12,27 +12,27 @@
 enum { MEASURE_EVERY = 8 };
 /* The free space is measured again after 1/OLD_PART of the reserve's size has
  * been written. */
-enum { OLD_PART = 8 };
+enum { RECHECK_SHARE = 8 };
 
 /* Flushes the checkpoint, appends a final empty batch, and records that batch
  * in the state files. The next start then knows that the log cannot have a torn
  * tail. */
-static int end_cleanly(struct store *store)
+static int record_clean_shutdown(struct store *store)
 {
     struct state *state = &store->state;
     /* A full disk is not an error here, because the log still contains the
      * records. */
     int err = checkpoint_flush(&store->checkpoint);
 
-    store->log.checkpoint = checkpoint_durable(&store->checkpoint);
-    err = err == ERR_IO ? err : log_settle(&store->log);
+    store->log.checkpoint = checkpoint_durable_zxid(&store->checkpoint);
+    err = err == ERR_IO ? err : log_append_empty_batch(&store->log);
     if (err != 0 || (state->batch == store->log.number &&
                      state->checkpoint == store->log.checkpoint)) {
         return err;
     }
     state->batch = store->log.number;
     state->checkpoint = store->log.checkpoint;
-    return state_write(&store->volume, state);
+    return state_write(&store->fs, state);
 }
 
 void store_close(struct store *store)
@@ -40,15 +40,15 @@ void store_close(struct store *store)
     if (store == NULL) {
         return;
     }
-    if (!store->failed && !store->volume.read_only) {
+    if (!store->failed && !store->fs.read_only) {
         /* Ignore errors. No data is lost, because the next start truncates any
          * torn tail. */
-        (void)end_cleanly(store);
+        (void)record_clean_shutdown(store);
     }
     store_destroy(store);
 }
 
-const struct durable_state *store_durable(const struct store *store)
+const struct durable_state *store_durable_state(const struct store *store)
 {
     return &store->durable;
 }
@@ -65,8 +65,8 @@ uint64_t store_segment_size(const struct store *store)
 
 const char *store_failure(const struct store *store)
 {
-    return store->volume.failure[0] != '\0' ? store->volume.failure
-                                            : store->checkpoint_volume.failure;
+    return store->fs.failure[0] != '\0' ? store->fs.failure
+                                            : store->checkpoint_fs.failure;
 }
 
 bool store_release_reserves(struct store *store)
@@ -79,13 +79,13 @@ bool store_release_reserves(struct store *store)
     return released;
 }
 
-int store_no_space(struct store *store, const char *operation, const char *file)
+int store_report_disk_full(struct store *store, const char *operation, const char *file)
 {
     errno = ENOSPC;
-    return volume_fail(&store->volume, operation, file);
+    return store_fs_report_errno(&store->fs, operation, file);
 }
 
-static int append(struct store *store, const struct store_op *op)
+static int append_record(struct store *store, const struct store_op *op)
 {
     struct slice payload = blob_bytes(op->payload);
     int err = log_append(&store->log, op->zxid, payload);
@@ -95,13 +95,13 @@ static int append(struct store *store, const struct store_op *op)
         err = log_append(&store->log, op->zxid, payload);
     }
     if (err == ERR_BUSY) {
-        err = store_no_space(store, "append to the log in",
-                             store->volume.log_dir);
+        err = store_report_disk_full(store, "append to the log in",
+                             store->fs.log_dir);
     }
     return err;
 }
 
-static int commit(struct store *store)
+static int commit_log(struct store *store)
 {
     int err = log_commit(&store->log);
 
@@ -113,18 +113,18 @@ static int commit(struct store *store)
 /* Records in the state files that the log is no longer empty. Otherwise a start
  * after a crash could mistake a missing log for a log that was never written.
  */
-static int note_log_exists(struct store *store)
+static int record_log_not_empty(struct store *store)
 {
     if (store->state.batch != 0 || store->log.number == 0) {
         return 0;
     }
     store->state.batch = store->log.number;
-    return state_write(&store->volume, &store->state);
+    return state_write(&store->fs, &store->state);
 }
 
 static int write_epochs(struct store *store, const struct store_op *op)
 {
-    int err = commit(store);
+    int err = commit_log(store);
 
     if (err != 0) {
         return err;
@@ -132,8 +132,8 @@ static int write_epochs(struct store *store, const struct store_op *op)
     /* Delete the history when joining a new ensemble, because it may contain
      * writes that the new ensemble has lost. */
     if (store->options.history &&
-        cluster_id_follows(op->cluster_id, store->state.cluster_id)) {
-        chapters_remove(&store->chapters,
+        cluster_id_is_successor(op->cluster_id, store->state.cluster_id)) {
+        chapters_remove_all(&store->chapters,
                         "a new ensemble has replaced this server's ensemble");
     }
     store->state.epoch_accepted = op->epoch_accepted;
@@ -142,18 +142,18 @@ static int write_epochs(struct store *store, const struct store_op *op)
         /* The server has finished resynchronizing. */
         store->state.flags &= ~STATE_RECOVERING;
     }
-    store->state.flags &= ~STATE_ALONE;
+    store->state.flags &= ~STATE_STANDALONE;
     memcpy(store->state.cluster_id, op->cluster_id,
            sizeof(store->state.cluster_id));
     store->state.checkpoint = store->log.checkpoint;
     store->state.batch = store->log.number;
-    return state_write(&store->volume, &store->state);
+    return state_write(&store->fs, &store->state);
 }
 
 static int truncate_log(struct store *store, const struct store_op *op)
 {
     struct state next = store->state;
-    int err = commit(store);
+    int err = commit_log(store);
 
     if (op->zxid >= store->log.last || op->zxid < store->log.floor) {
         return err != 0 ? err : log_truncate(&store->log, op->zxid);
@@ -167,7 +167,7 @@ static int truncate_log(struct store *store, const struct store_op *op)
     }
     if (err == 0 &&
         (next.batch != store->state.batch || next.base != store->state.base)) {
-        err = state_write(&store->volume, &next);
+        err = state_write(&store->fs, &next);
         store->state = next;
     }
     return err != 0 ? err : log_truncate(&store->log, op->zxid);
@@ -175,39 +175,39 @@ static int truncate_log(struct store *store, const struct store_op *op)
 
 static int run_log_op(struct store *store, const struct store_op *op)
 {
-    CHECK(!store->volume.read_only);
+    CHECK(!store->fs.read_only);
     if (op->type == STORE_APPEND) {
-        return append(store, op);
+        return append_record(store, op);
     }
     return op->type == STORE_EPOCHS ? write_epochs(store, op)
                                     : truncate_log(store, op);
 }
 
-static int purge(struct store *store, const struct store_op *op)
+static int purge_log(struct store *store, const struct store_op *op)
 {
     zxid_t durable = store->log.checkpoint;
 
     return log_purge(&store->log, op->zxid < durable ? op->zxid : durable);
 }
 
-static int stage_begin(struct store *store)
+static int begin_snapshot(struct store *store)
 {
-    return store_room_to_stage(store,
+    return store_check_snapshot_space(store,
                                checkpoint_stage_begin(&store->checkpoint));
 }
 
 /* Completes a received snapshot, makes it the current generation, and starts an
  * empty log after it. */
-static int stage_end(struct store *store, const struct store_op *op,
+static int finish_snapshot(struct store *store, const struct store_op *op,
                      struct store_members *members)
 {
     struct state next = store->state;
-    int err = store_room_to_stage(
+    int err = store_check_snapshot_space(
         store, checkpoint_stage_end(&store->checkpoint, op->zxid));
 
     if (err == 0) {
-        err = checkpoint_members(&store->checkpoint.next,
-                                 store->checkpoint.volume, members);
+        err = checkpoint_read_members(&store->checkpoint.next,
+                                 store->checkpoint.fs, members);
     }
     if (err != 0) {
         return err;
@@ -216,22 +216,22 @@ static int stage_end(struct store *store, const struct store_op *op,
     next.base = op->zxid;
     next.checkpoint = op->zxid;
     next.batch = 0;
-    err = state_write(&store->volume, &next);
+    err = state_write(&store->fs, &next);
     if (err != 0) {
         return err;
     }
     store->state = next;
-    log_keep_all(&store->log);
+    log_retain_all_for_history(&store->log);
     if (op->zxid_committed != 0 && store->log.archive_ms > 0) {
         /* A restore is replacing the leader's fully committed log. Archive that
          * log, so that the operator can undo the restore. */
         err = log_retire_all(&store->log);
     }
-    checkpoint_go_live(&store->checkpoint);
-    memcpy(store->checkpoint_dir, store->checkpoint.live.dir, VOLUME_PATH_SIZE);
+    checkpoint_install_snapshot(&store->checkpoint);
+    memcpy(store->checkpoint_dir, store->checkpoint.live.dir, STORE_PATH_SIZE);
     store->log.checkpoint = op->zxid;
     log_restart(&store->log, next.generation, op->zxid);
-    chapters_begin(&store->chapters, &store->state, &store->checkpoint.live,
+    chapters_begin_new(&store->chapters, &store->state, &store->checkpoint.live,
                    true);
     log_event(LOG_INFO, "copy_taken", "zxid=0x%llx",
               (unsigned long long)op->zxid);
@@ -252,22 +252,22 @@ static int read_log(struct store *store, const struct store_op *op,
     return err;
 }
 
-static void run_slow_op(struct store *store, const struct store_op *op,
+static void run_background_op(struct store *store, const struct store_op *op,
                         struct store_result *result)
 {
     switch (op->type) {
         case STORE_PURGE:
-            result->err = purge(store, op);
+            result->err = purge_log(store, op);
             result->zxid = store->log.floor;
             break;
         case STORE_READ_LOG:
-            result->err = store_own_damage(store, read_log(store, op, result));
+            result->err = store_handle_corruption(store, read_log(store, op, result));
             break;
         case STORE_SNAP_BEGIN:
-            result->err = stage_begin(store);
+            result->err = begin_snapshot(store);
             break;
         case STORE_SNAP_END:
-            result->err = stage_end(store, op, &result->members);
+            result->err = finish_snapshot(store, op, &result->members);
             break;
         case STORE_CHECKPOINT:
         case STORE_SNAP_CHUNK:
@@ -311,13 +311,13 @@ void store_run(struct store *store, const struct store_op *ops, size_t count,
             failed = results[i].err == ERR_NOT_FOUND ? 0 : results[i].err;
         }
     }
-    failed = failed != 0 ? failed : commit(store);
+    failed = failed != 0 ? failed : commit_log(store);
     if (failed == 0 && appended) {
-        failed = note_log_exists(store);
+        failed = record_log_not_empty(store);
     }
     for (size_t i = 0; i < count && failed == 0; i++) {
         if (!store_op_is_log(ops[i].type)) {
-            run_slow_op(store, &ops[i], &results[i]);
+            run_background_op(store, &ops[i], &results[i]);
             failed = results[i].err == ERR_IO ? ERR_IO : 0;
         }
     }
@@ -332,28 +332,28 @@ void store_run(struct store *store, const struct store_op *ops, size_t count,
     }
 }
 
-int store_tidy(struct store *store)
+int store_do_maintenance(struct store *store)
 {
     uint64_t free_bytes;
     int err;
 
-    if (store->failed || store->volume.read_only) {
+    if (store->failed || store->fs.read_only) {
         return store->failed ? ERR_IO : 0;
     }
-    free_bytes = reserve_free(&store->reserves[0]);
+    free_bytes = reserve_disk_free_bytes(&store->reserves[0]);
     /* Abort a running merge if disk space is low. A merge advances only with
      * new checkpoints, which are rare while writes are being rejected. */
-    if (reserve_low(&store->reserves[0], free_bytes)) {
-        checkpoint_merge_drop(&store->checkpoint);
+    if (reserve_disk_is_low(&store->reserves[0], free_bytes)) {
+        checkpoint_merge_abort(&store->checkpoint);
     }
-    store_find_merge_room(store, free_bytes);
-    store_serve_history(store);
-    err = log_prepare(&store->log);
+    store_update_merge_space(store, free_bytes);
+    store_begin_chapter_if_due(store);
+    err = log_preallocate_segment(&store->log);
     if (err == 0) {
-        err = log_collect(&store->log);
+        err = log_collect_garbage(&store->log);
     }
     if (err == 0) {
-        err = checkpoint_collect(&store->checkpoint);
+        err = checkpoint_collect_garbage(&store->checkpoint);
     }
     store->failed = err != 0;
     return err == 0 ? 0 : ERR_IO;
@@ -367,49 +367,49 @@ static int flush_for_history(struct store *store)
     int err = 0;
 
     if (!store->low &&
-        chapters_want(&store->chapters, checkpoint->marker.zxid)) {
-        err = store_own_damage(store, checkpoint_flush(checkpoint));
-        store->log.checkpoint = checkpoint_durable(checkpoint);
+        chapters_want_new_chapter(&store->chapters, checkpoint->marker.zxid)) {
+        err = store_handle_corruption(store, checkpoint_flush(checkpoint));
+        store->log.checkpoint = checkpoint_durable_zxid(checkpoint);
     }
     return err == ERR_BUSY ? 0 : err;
 }
 
-int store_idle(struct store *store)
+int store_run_idle_tasks(struct store *store)
 {
     int err;
 
-    if (store->failed || store->volume.read_only) {
+    if (store->failed || store->fs.read_only) {
         return store->failed ? ERR_IO : 0;
     }
-    err = log_settle(&store->log);
+    err = log_append_empty_batch(&store->log);
     for (size_t i = 0; i < store->dirs_count && err == 0; i++) {
-        err = reserve_keep(&store->reserves[i]);
+        err = reserve_replenish(&store->reserves[i]);
     }
     if (err == 0) {
         err = flush_for_history(store);
     }
     if (err == 0) {
-        err = store_tidy(store);
+        err = store_do_maintenance(store);
     }
     store->idle_rounds++;
     if (store->idle_rounds % MEASURE_EVERY == 1) {
-        store_measure(store);
+        store_measure_disk_usage(store);
     }
     store->failed = err != 0;
     return err == 0 ? 0 : ERR_IO;
 }
 
-static uint64_t written(const struct store *store)
+static uint64_t total_bytes_written(const struct store *store)
 {
-    return __atomic_load_n(&store->volume.counts.bytes_written,
+    return __atomic_load_n(&store->fs.counts.bytes_written,
                            __ATOMIC_RELAXED) +
-           __atomic_load_n(&store->checkpoint_volume.counts.bytes_written,
+           __atomic_load_n(&store->checkpoint_fs.counts.bytes_written,
                            __ATOMIC_RELAXED);
 }
 
-static bool was_full(const struct store *store)
+static bool disk_was_full(const struct store *store)
 {
-    bool full = store->log.no_room;
+    bool full = store->log.disk_full;
 
     for (size_t i = 0; i < store->dirs_count; i++) {
         full = full || store->reserves[i].released;
@@ -417,17 +417,17 @@ static bool was_full(const struct store *store)
     return full;
 }
 
-bool store_space_is_old(const struct store *store)
+bool store_space_is_stale(const struct store *store)
 {
-    return written(store) > store->old_at || (!store->low && was_full(store));
+    return total_bytes_written(store) > store->space_stale_at || (!store->low && disk_was_full(store));
 }
 
 static bool history_must_shrink(const struct store *store)
 {
     const struct chapters *chapters = &store->chapters;
 
-    return file_free_bytes(store->volume.log_dir) < chapters->log_free_min ||
-           file_free_bytes(store->volume.data_dir) <
+    return file_free_bytes(store->fs.log_dir) < chapters->log_free_min ||
+           file_free_bytes(store->fs.data_dir) <
                chapters->data_free_min + atomic_load(&chapters->merge_bytes);
 }
 
@@ -436,15 +436,15 @@ static bool history_must_shrink(const struct store *store)
  * disk between two of that thread's checks. */
 static void shrink_history(struct store *store)
 {
-    if (store->volume.make_room == NULL || !history_must_shrink(store)) {
+    if (store->fs.reclaim_space == NULL || !history_must_shrink(store)) {
         return;
     }
     while (chapters_drop_oldest(&store->chapters) &&
            history_must_shrink(store)) {
     }
     for (size_t i = 0; i < store->dirs_count; i++) {
-        while (reserve_free(&store->reserves[i]) < store->reserves[i].size &&
-               volume_make_room(&store->volume)) {
+        while (reserve_disk_free_bytes(&store->reserves[i]) < store->reserves[i].size &&
+               store_fs_reclaim_space(&store->fs)) {
         }
     }
 }
@@ -458,29 +458,29 @@ void store_space(struct store *store, struct store_space *space)
         uint64_t free_bytes;
 
         /* Recreate the reserve here because a busy store never calls
-         * store_idle(). Skip this in the first call, which happens during
+         * store_run_idle_tasks(). Skip this in the first call, which happens during
          * startup. */
-        if (store->looked && !store->failed && reserve_keep(reserve) != 0) {
+        if (store->space_checked && !store->failed && reserve_replenish(reserve) != 0) {
             store->failed = true; /* The next operation reports the failure. */
         }
-        free_bytes = reserve_free(reserve);
+        free_bytes = reserve_disk_free_bytes(reserve);
         if (free_bytes < space->free_bytes) {
             space->free_bytes = free_bytes;
             space->reserve_bytes = reserve->size;
         }
         space->low = space->low || free_bytes < reserve->size;
     }
-    space->low = space->low || was_full(store);
-    store->looked = true;
+    space->low = space->low || disk_was_full(store);
+    store->space_checked = true;
     store->low = space->low;
-    store->old_at = space->reserve_bytes == 0
+    store->space_stale_at = space->reserve_bytes == 0
                         ? UINT64_MAX
-                        : written(store) + space->reserve_bytes / OLD_PART;
+                        : total_bytes_written(store) + space->reserve_bytes / RECHECK_SHARE;
 }
 
-static void add_counts(const struct volume *volume, struct store_stats *stats)
+static void add_io_counters(const struct store_fs *fs, struct store_stats *stats)
 {
-    const struct volume_counts *counts = &volume->counts;
+    const struct store_fs_counters *counts = &fs->counts;
     uint64_t max = __atomic_load_n(&counts->sync_us_max, __ATOMIC_RELAXED);
 
     stats->syncs += __atomic_load_n(&counts->syncs, __ATOMIC_RELAXED);
@@ -502,6 +502,6 @@ void store_stats(const struct store *store, struct store_stats *stats)
         .log_bytes = __atomic_load_n(&store->log_bytes, __ATOMIC_RELAXED),
         .damaged = __atomic_load_n(&store->damaged, __ATOMIC_RELAXED),
     };
-    add_counts(&store->volume, stats);
-    add_counts(&store->checkpoint_volume, stats);
+    add_io_counters(&store->fs, stats);
+    add_io_counters(&store->checkpoint_fs, stats);
 }

@@ -34,7 +34,7 @@ struct store_options {
     /* If true, corrupt data is quarantined in DIR/damaged.N, and the server
      * starts empty in the recovering state. Use this only in an ensemble, where
      * other servers have copies of the data. */
-    bool set_aside;
+    bool quarantine;
     /* The age at which a log segment is finished even if it is not full. If
      * nonzero, purged segments are kept for the archive (archive.h). If 0, they
      * are deleted. */
@@ -43,7 +43,7 @@ struct store_options {
 };
 
 /* Locks the directories, verifies all files, and truncates a torn tail of the
- * log. If options->set_aside is true, corrupt data is quarantined and logged
+ * log. If options->quarantine is true, corrupt data is quarantined and logged
  * instead of causing a failure.
  *
  * On failure, sets *store to NULL and writes the reason to error, which must
@@ -60,15 +60,15 @@ void store_close(struct store *store);
 /* Moves all data of a stopped server to DIR/left.NUMBER in both directories, so
  * that the server next starts empty. Stores NUMBER in *number, or deletes the
  * data if number is NULL. Reports errors in the same way as store_open(). */
-int store_move_away(const struct store_options *options, uint64_t *number,
+int store_move_data_aside(const struct store_options *options, uint64_t *number,
                     char *error, size_t error_size);
 
 /* Returns true if dir contains any file of a store. The lock and reserve files
  * are ignored, because even a failed start leaves them behind. */
-bool store_is_in(const char *dir);
+bool store_exists_in_dir(const char *dir);
 /* Returns true if no store has used dir, but dir contains a file that a store
  * would overwrite or remove. The file's path is then written to path. */
-bool store_find_foreign(const char *dir, char *path, size_t size);
+bool store_find_foreign_file(const char *dir, char *path, size_t size);
 #define STORE_FOREIGN_TEXT                                                  \
     "Corral needs this name but did not create the file (move it away, or " \
     "use a directory of its own for Corral)"
@@ -77,7 +77,7 @@ bool store_owns_directory(const char *dir);
 
 /* Returns the persistent state that was found when the store was opened. The
  * result is valid until the store is closed. */
-const struct durable_state *store_durable(const struct store *store);
+const struct durable_state *store_durable_state(const struct store *store);
 /* Returns the state that the store shares with the history thread. The result
  * is valid until the store is closed. */
 struct chapters *store_chapters(struct store *store);
@@ -102,17 +102,17 @@ void store_run_checkpoint(struct store *store, const struct store_op *op,
 void store_finish_checkpoint(struct store *store, const struct store_op *op,
                              struct store_result *result);
 /* Records that the data is corrupt although its checksums are valid. If the
- * option set_aside is enabled, the next start quarantines all data. Returns 0
+ * option quarantine is enabled, the next start quarantines all data. Returns 0
  * or ERR_IO. */
-int store_mark_damaged(struct store *store);
+int store_mark_corrupt(struct store *store);
 /* Performs idle-time maintenance: appends an empty batch after the log's last
- * records, recreates the reserve files, and calls store_tidy(). Call it every
+ * records, recreates the reserve files, and calls store_do_maintenance(). Call it every
  * 100 ms while there are no operations. Returns 0 or ERR_IO. */
-int store_idle(struct store *store);
+int store_run_idle_tasks(struct store *store);
 /* Preallocates the next log segment and deletes a few obsolete files, which
  * takes a few milliseconds. Call it periodically if the store is never idle,
  * but not while a checkpoint operation is running. Returns 0 or ERR_IO. */
-int store_tidy(struct store *store);
+int store_do_maintenance(struct store *store);
 /* Returns the error message after an operation has failed with ERR_IO. */
 const char *store_failure(const struct store *store);
 
@@ -132,7 +132,7 @@ void store_space(struct store *store, struct store_space *space);
 /* Returns true if the last result of store_space() is stale, because the disk
  * has since been found full or a significant fraction of the reserve's size has
  * been written. */
-bool store_space_is_old(const struct store *store);
+bool store_space_is_stale(const struct store *store);
 /* Disk usage and I/O statistics, for the mntr and dirs commands and for
  * benchmarks. */
 struct store_stats {

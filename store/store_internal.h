@@ -14,10 +14,10 @@
 #include "store/volume.h"
 
 struct store {
-    struct volume volume;
+    struct store_fs fs;
     /* Separate error state and counters for checkpoint operations, used once
      * the store is open. */
-    struct volume checkpoint_volume;
+    struct store_fs checkpoint_fs;
     struct store_options options;
     struct lock locks[2];
     struct state state;
@@ -28,22 +28,22 @@ struct store {
     /* 1 if the log and the data share a directory, otherwise 2. */
     size_t dirs_count;
     struct durable_state durable;
-    char checkpoint_dir[VOLUME_PATH_SIZE];
+    char checkpoint_dir[STORE_PATH_SIZE];
     /* The temporary directory in which an older release's checkpoint is
      * converted. */
-    char copy_dir[VOLUME_PATH_SIZE];
+    char copy_dir[STORE_PATH_SIZE];
     bool fresh; /* True if the directories were empty at startup. */
     /* True if the state files must be rewritten at startup. */
     bool repair_state;
     /* The result of verifying an older release's LevelDB checkpoint. */
     struct leveldb_scan leveldb;
     bool failed;
-    bool looked; /* True once store_space() has been called. */
+    bool space_checked; /* True once store_space() has been called. */
     bool low;    /* True if store_space() last reported low disk space. */
     /* The total of bytes written at which the result of store_space() becomes
      * stale. */
-    uint64_t old_at;
-    /* The number of store_idle() calls since the last operation. */
+    uint64_t space_stale_at;
+    /* The number of store_run_idle_tasks() calls since the last operation. */
     unsigned idle_rounds;
     /* Values for store_stats(). Access them atomically. */
     uint64_t data_bytes, log_bytes, damaged;
@@ -53,10 +53,10 @@ struct store {
 /* Verifies the state files, the log and the checkpoint without modifying them.
  * On failure, records an error message and returns ERR_CORRUPT, ERR_INVALID or
  * ERR_IO. */
-int store_examine(struct store *store);
+int store_verify_files(struct store *store);
 /* Checks that the checkpoint's zxid is consistent with the log and the state
  * files. The checkpoint must be open. */
-int store_compare(struct store *store);
+int store_check_consistency(struct store *store);
 /* Opens the checkpoint. An older release's checkpoint is first converted in a
  * temporary directory, and the original is not modified. */
 int store_open_checkpoint(struct store *store);
@@ -65,40 +65,40 @@ int store_open_checkpoint(struct store *store);
 /* Quarantines corrupt data and creates an empty store that is in the recovering
  * state and keeps the accepted epoch. The log and the checkpoint must be
  * closed, and the directories must be locked. Returns 0 or ERR_IO. */
-int store_set_aside(struct store *store);
+int store_quarantine(struct store *store);
 /* Creates `kept`, a subdirectory of dir, and moves the log and checkpoint files
  * from dir into it. Returns 0 or ERR_IO. */
 int store_move_files(struct store *store, const char *dir, const char *kept);
 /* Deletes a directory that store_move_files() has filled. Errors are
  * ignored. */
-void store_remove_kept(const char *path);
+void store_remove_moved_files(const char *path);
 /* Returns the N of the newest quarantine directory damaged.N if it contains
  * data, and otherwise 0. */
-uint64_t store_kept_aside(const struct store *store);
+uint64_t store_last_quarantine_number(const struct store *store);
 
 /* ---- checkpoint_thread.c */
 /* Converts ERR_BUSY to the fatal error ERR_IO, because a server cannot continue
  * if the disk fills up while it receives a snapshot. Returns any other err
  * unchanged. */
-int store_room_to_stage(struct store *store, int err);
+int store_check_snapshot_space(struct store *store, int err);
 /* Handles corruption in the store's own files. If err is ERR_CORRUPT, records
  * the corruption and returns the fatal error ERR_IO; store_failure() then names
  * the file and offset. Returns any other err unchanged. */
-int store_own_damage(struct store *store, int err);
+int store_handle_corruption(struct store *store, int err);
 /* Updates the amount of disk space that a checkpoint merge may use. Must not be
  * called while a checkpoint operation is running. */
-void store_find_merge_room(struct store *store, uint64_t free_bytes);
+void store_update_merge_space(struct store *store, uint64_t free_bytes);
 
 /* Begins a new chapter of the history if one is due. Must not be called while a
  * checkpoint operation is running. */
-void store_serve_history(struct store *store);
+void store_begin_chapter_if_due(struct store *store);
 
 /* ---- store.c */
 /* Deletes the reserve files. Returns true if that freed any space. */
 bool store_release_reserves(struct store *store);
 /* Records a "no space left" error for the operation and file, and returns
  * ERR_IO. */
-int store_no_space(struct store *store, const char *operation,
+int store_report_disk_full(struct store *store, const char *operation,
                    const char *file);
 
 /* ---- open.c */
@@ -107,11 +107,11 @@ int store_no_space(struct store *store, const char *operation,
 struct store *store_create(const struct store_options *options);
 void store_destroy(struct store *store);
 /* Creates the store's directories if necessary, and locks them. */
-int store_enter(struct store *store);
+int store_lock_dirs(struct store *store);
 /* Copies the store's error message to error, destroys the store, and returns
  * err. */
-int store_refuse(struct store *store, int err, char *error, size_t error_size);
+int store_abort_open(struct store *store, int err, char *error, size_t error_size);
 /* Updates the disk usage that store_stats() reports. */
-void store_measure(struct store *store);
+void store_measure_disk_usage(struct store *store);
 
 #endif

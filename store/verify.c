@@ -9,7 +9,7 @@
 
 /* Reads every record of the checkpoint, and checks the numbers of znodes and
  * sessions against the counts in the marker record. */
-static int count_records(struct store *store)
+static int verify_record_counts(struct store *store)
 {
     struct checkpoint *checkpoint = &store->checkpoint;
     struct store_op op = {.type = STORE_READ_SNAP, .size_max = 1 << 20};
@@ -41,7 +41,7 @@ static int count_records(struct store *store)
                        " sessions, its marker says %" PRIu64 " and %" PRIu64,
                        znodes, sessions, checkpoint->marker.znode_count,
                        checkpoint->marker.session_count);
-        err = volume_damage(&store->volume, store->checkpoint_dir, 0, what);
+        err = store_fs_report_corruption(&store->fs, store->checkpoint_dir, 0, what);
     }
     return err;
 }
@@ -59,11 +59,11 @@ int store_verify(const struct store_options *options, store_finding_fn *found,
         (void)snprintf(error, error_size, "a directory's name is too long");
         return ERR_INVALID;
     }
-    store->volume.found = found;
-    store->volume.found_arg = arg;
-    err = store_enter(store);
+    store->fs.found = found;
+    store->fs.found_arg = arg;
+    err = store_lock_dirs(store);
     if (err == 0) {
-        err = store_examine(store);
+        err = store_verify_files(store);
     }
     /* Check that the log and the checkpoint are consistent only if each is
      * intact. */
@@ -71,13 +71,13 @@ int store_verify(const struct store_options *options, store_finding_fn *found,
         err = store_open_checkpoint(store);
     }
     if (err == 0 && !store->fresh) {
-        err = store_compare(store);
+        err = store_check_consistency(store);
     }
     if (err == 0 && store->checkpoint.live.count > 0) {
-        err = count_records(store);
+        err = verify_record_counts(store);
     }
     if (err != 0) {
-        return store_refuse(store, err, error, error_size);
+        return store_abort_open(store, err, error, error_size);
     }
     store_destroy(store);
     return 0;

@@ -16,132 +16,132 @@
 #include "base/portable.h"
 #include "store/owner.h"
 
-static void keep(struct volume *volume, int err, const char *text)
+static void record_first_error(struct store_fs *fs, int err, const char *text)
 {
-    if (volume->err == 0) {
-        volume->err = err;
-        memcpy(volume->failure, text, strlen(text) + 1);
+    if (fs->err == 0) {
+        fs->err = err;
+        memcpy(fs->failure, text, strlen(text) + 1);
     }
 }
 
-int volume_fail(struct volume *volume, const char *operation, const char *file)
+int store_fs_report_errno(struct store_fs *fs, const char *operation, const char *file)
 {
     int error = errno;
-    char text[VOLUME_TEXT_SIZE];
+    char text[STORE_ERROR_SIZE];
 
     (void)snprintf(text, sizeof(text), "%.20s %.300s: %.120s", operation, file,
                    errno_text(error));
-    keep(volume, ERR_IO, text);
+    record_first_error(fs, ERR_IO, text);
     errno = error;
     return ERR_IO;
 }
 
-int volume_fail_text(struct volume *volume, const char *file, const char *text)
+int store_fs_report_error(struct store_fs *fs, const char *file, const char *text)
 {
-    char line[VOLUME_TEXT_SIZE];
+    char line[STORE_ERROR_SIZE];
 
     (void)snprintf(line, sizeof(line), "%.300s: %.200s", file, text);
-    keep(volume, ERR_IO, line);
+    record_first_error(fs, ERR_IO, line);
     return ERR_IO;
 }
 
-int volume_damage(struct volume *volume, const char *file, uint64_t offset,
+int store_fs_report_corruption(struct store_fs *fs, const char *file, uint64_t offset,
                   const char *what)
 {
-    char text[VOLUME_TEXT_SIZE];
+    char text[STORE_ERROR_SIZE];
 
     (void)snprintf(text, sizeof(text),
                    "damage in %.300s at offset %llu: %.150s", file,
                    (unsigned long long)offset, what);
-    keep(volume, ERR_CORRUPT, text);
-    if (volume->found != NULL) {
-        volume->found(volume->found_arg, STORE_DAMAGE, file, offset, what);
+    record_first_error(fs, ERR_CORRUPT, text);
+    if (fs->found != NULL) {
+        fs->found(fs->found_arg, STORE_DAMAGE, file, offset, what);
     }
     return ERR_CORRUPT;
 }
 
-void volume_note(struct volume *volume, const char *file, uint64_t offset,
+void store_fs_report_note(struct store_fs *fs, const char *file, uint64_t offset,
                  const char *what)
 {
-    if (volume->found != NULL) {
-        volume->found(volume->found_arg, STORE_NOTE, file, offset, what);
+    if (fs->found != NULL) {
+        fs->found(fs->found_arg, STORE_NOTE, file, offset, what);
     }
 }
 
 // NOLINTNEXTLINE(readability-non-const-parameter): the builtin writes it
-void volume_count(uint64_t *counter, uint64_t more)
+void store_fs_add_to_counter(uint64_t *counter, uint64_t more)
 {
     (void)__atomic_fetch_add(counter, more, __ATOMIC_RELAXED);
 }
 
-void volume_path(char *path, const char *dir, const char *name)
+void store_fs_join_path(char *path, const char *dir, const char *name)
 {
-    int len = snprintf(path, VOLUME_PATH_SIZE, "%s/%s", dir, name);
+    int len = snprintf(path, STORE_PATH_SIZE, "%s/%s", dir, name);
 
     CHECK(len > 0);
-    CHECK(len < VOLUME_PATH_SIZE);
+    CHECK(len < STORE_PATH_SIZE);
 }
 
-bool volume_make_room(struct volume *volume)
+bool store_fs_reclaim_space(struct store_fs *fs)
 {
-    return volume->make_room != NULL &&
-           volume->make_room(volume->make_room_arg);
+    return fs->reclaim_space != NULL &&
+           fs->reclaim_space(fs->reclaim_space_arg);
 }
 
 /* Returns true if a system call failed because the disk was full, and space has
  * been freed since. Preserves errno. */
-static bool may_retry(struct volume *volume)
+static bool reclaim_space_if_full(struct store_fs *fs)
 {
     int error = errno;
     bool freed =
-        (error == ENOSPC || error == EDQUOT) && volume_make_room(volume);
+        (error == ENOSPC || error == EDQUOT) && store_fs_reclaim_space(fs);
 
     errno = error;
     return freed;
 }
 
-int file_open(struct volume *volume, const char *path, int flags, int *fd)
+int file_open(struct store_fs *fs, const char *path, int flags, int *fd)
 {
     do {
         *fd = open(path, flags | O_CLOEXEC, 0600);
-    } while (*fd < 0 && may_retry(volume));
+    } while (*fd < 0 && reclaim_space_if_full(fs));
     if (*fd < 0) {
-        return volume_fail(volume, "open", path);
+        return store_fs_report_errno(fs, "open", path);
     }
     if ((flags & O_CREAT) != 0) {
-        owner_inherit(path);
+        owner_inherit_from_parent(path);
     }
     return 0;
 }
 
-int file_create(struct volume *volume, const char *path, int flags, int *fd)
+int file_create(struct store_fs *fs, const char *path, int flags, int *fd)
 {
     do {
         *fd = open(path, flags | O_CREAT | O_CLOEXEC, 0600);
-    } while (*fd < 0 && may_retry(volume));
+    } while (*fd < 0 && reclaim_space_if_full(fs));
     if (*fd < 0 && (errno == ENOSPC || errno == EDQUOT)) {
         return ERR_BUSY;
     }
     if (*fd < 0) {
-        return volume_fail(volume, "open", path);
+        return store_fs_report_errno(fs, "open", path);
     }
-    owner_inherit(path);
+    owner_inherit_from_parent(path);
     return 0;
 }
 
-int file_write(struct volume *volume, int fd, const char *path,
+int file_write(struct store_fs *fs, int fd, const char *path,
                struct slice bytes, uint64_t offset)
 {
-    volume_count(&volume->counts.bytes_written, bytes.len);
+    store_fs_add_to_counter(&fs->counts.bytes_written, bytes.len);
     while (bytes.len > 0) {
         ssize_t n = pwrite(fd, bytes.ptr, bytes.len, (off_t)offset);
 
-        if (n < 0 && (errno == EINTR || may_retry(volume))) {
+        if (n < 0 && (errno == EINTR || reclaim_space_if_full(fs))) {
             continue;
         }
         if (n <= 0) {
             errno = n == 0 ? EIO : errno;
-            return volume_fail(volume, "write", path);
+            return store_fs_report_errno(fs, "write", path);
         }
         bytes = slice_after(bytes, (size_t)n);
         offset += (uint64_t)n;
@@ -149,7 +149,7 @@ int file_write(struct volume *volume, int fd, const char *path,
     return 0;
 }
 
-int file_read(struct volume *volume, int fd, const char *path, void *to,
+int file_read(struct store_fs *fs, int fd, const char *path, void *to,
               size_t len, uint64_t offset, size_t *done)
 {
     *done = 0;
@@ -161,7 +161,7 @@ int file_read(struct volume *volume, int fd, const char *path, void *to,
             continue;
         }
         if (n < 0) {
-            return volume_fail(volume, "read", path);
+            return store_fs_report_errno(fs, "read", path);
         }
         if (n == 0) {
             break;
@@ -171,12 +171,12 @@ int file_read(struct volume *volume, int fd, const char *path, void *to,
     return 0;
 }
 
-int file_size(struct volume *volume, int fd, const char *path, uint64_t *size)
+int file_size(struct store_fs *fs, int fd, const char *path, uint64_t *size)
 {
     struct stat st;
 
     if (fstat(fd, &st) != 0) {
-        return volume_fail(volume, "stat", path);
+        return store_fs_report_errno(fs, "stat", path);
     }
     *size = (uint64_t)st.st_size;
     return 0;
@@ -185,45 +185,45 @@ int file_size(struct volume *volume, int fd, const char *path, uint64_t *size)
 /* Syncs a file with `call` and records the latency. A failed sync is never
  * retried, not even after EINTR, because Linux then forgets which pages were
  * not written. */
-static int sync_with(struct volume *volume, int fd, const char *path,
+static int sync_and_measure(struct store_fs *fs, int fd, const char *path,
                      int (*call)(int))
 {
     int64_t begun;
     uint64_t us;
 
-    if (!volume->sync) {
+    if (!fs->sync) {
         return 0;
     }
     begun = clock_monotonic_us();
     if (call(fd) != 0) {
-        return volume_fail(volume, "sync", path);
+        return store_fs_report_errno(fs, "sync", path);
     }
     us = (uint64_t)(clock_monotonic_us() - begun);
-    volume_count(&volume->counts.syncs, 1);
-    volume_count(&volume->counts.sync_us.sum, us);
-    volume_count(&volume->counts.sync_us.counts[histogram_bucket(us)], 1);
-    if (us > volume->counts.sync_us_max) {
-        __atomic_store_n(&volume->counts.sync_us_max, us, __ATOMIC_RELAXED);
+    store_fs_add_to_counter(&fs->counts.syncs, 1);
+    store_fs_add_to_counter(&fs->counts.sync_us.sum, us);
+    store_fs_add_to_counter(&fs->counts.sync_us.counts[histogram_bucket(us)], 1);
+    if (us > fs->counts.sync_us_max) {
+        __atomic_store_n(&fs->counts.sync_us_max, us, __ATOMIC_RELAXED);
     }
     return 0;
 }
 
-int file_sync(struct volume *volume, int fd, const char *path)
+int file_sync(struct store_fs *fs, int fd, const char *path)
 {
-    return sync_with(volume, fd, path, fdatasync);
+    return sync_and_measure(fs, fd, path, fdatasync);
 }
 
-int file_sync_all(struct volume *volume, int fd, const char *path)
+int file_sync_all(struct store_fs *fs, int fd, const char *path)
 {
-    return sync_with(volume, fd, path, fsync);
+    return sync_and_measure(fs, fd, path, fsync);
 }
 
 /* Treats a writeback error as fatal, because a later sync might not report the
  * error again. */
-int file_write_out(struct volume *volume, int fd, const char *path,
+int file_start_writeback(struct store_fs *fs, int fd, const char *path,
                    uint64_t begin, uint64_t end)
 {
-    if (!volume->sync) {
+    if (!fs->sync) {
         return 0;
     }
     if (sync_file_range(fd, (off_t)begin, (off_t)(end - begin),
@@ -232,36 +232,36 @@ int file_write_out(struct volume *volume, int fd, const char *path,
                                        SYNC_FILE_RANGE_WAIT_BEFORE) == 0)) {
         return 0;
     }
-    return errno == ENOSYS ? file_sync(volume, fd, path)
-                           : volume_fail(volume, "write out", path);
+    return errno == ENOSYS ? file_sync(fs, fd, path)
+                           : store_fs_report_errno(fs, "write out", path);
 }
 
-int file_sync_dir(struct volume *volume, const char *path)
+int file_sync_dir(struct store_fs *fs, const char *path)
 {
     int fd;
     int err;
 
-    if (!volume->sync) {
+    if (!fs->sync) {
         return 0;
     }
-    err = file_open(volume, path, O_RDONLY | O_DIRECTORY, &fd);
+    err = file_open(fs, path, O_RDONLY | O_DIRECTORY, &fd);
     if (err != 0) {
         return err;
     }
-    err = file_sync_all(volume, fd, path);
+    err = file_sync_all(fs, fd, path);
     (void)close(fd); /* Nothing was written, so ignore errors. */
     return err;
 }
 
-int file_unlink(struct volume *volume, const char *path)
+int file_unlink(struct store_fs *fs, const char *path)
 {
     if (unlink(path) != 0 && errno != ENOENT) {
-        return volume_fail(volume, "unlink", path);
+        return store_fs_report_errno(fs, "unlink", path);
     }
     return 0;
 }
 
-const char *file_next(DIR **dir)
+const char *file_next_dir_entry(DIR **dir)
 {
     const struct dirent *entry;
 
@@ -280,13 +280,13 @@ const char *file_next(DIR **dir)
 
 void file_remove_dir(const char *path)
 {
-    char file[VOLUME_PATH_SIZE];
+    char file[STORE_PATH_SIZE];
     const char *name;
     DIR *listing = opendir(path);
 
-    while ((name = file_next(&listing)) != NULL) {
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
         if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0) {
-            volume_path(file, path, name);
+            store_fs_join_path(file, path, name);
             /* If this fails, rmdir() leaves the directory in place. */
             (void)unlink(file);
         }
@@ -294,9 +294,9 @@ void file_remove_dir(const char *path)
     (void)rmdir(path);
 }
 
-int file_make_dir(struct volume *volume, const char *path)
+int file_make_dir(struct store_fs *fs, const char *path)
 {
-    char parent[VOLUME_PATH_SIZE];
+    char parent[STORE_PATH_SIZE];
     char *slash;
     struct stat st;
     int err;
@@ -306,7 +306,7 @@ int file_make_dir(struct volume *volume, const char *path)
             return 0;
         }
         errno = ENOTDIR;
-        return volume_fail(volume, "open", path);
+        return store_fs_report_errno(fs, "open", path);
     }
     (void)snprintf(parent, sizeof(parent), "%s", path);
     slash = strrchr(parent, '/');
@@ -316,28 +316,28 @@ int file_make_dir(struct volume *volume, const char *path)
         parent[1] = '\0';
     } else {
         *slash = '\0';
-        err = file_make_dir(volume, parent);
+        err = file_make_dir(fs, parent);
         if (err != 0) {
             return err;
         }
     }
     while (mkdir(path, 0700) != 0 && errno != EEXIST) {
-        if (!may_retry(volume)) {
-            return volume_fail(volume, "mkdir", path);
+        if (!reclaim_space_if_full(fs)) {
+            return store_fs_report_errno(fs, "mkdir", path);
         }
     }
-    owner_inherit(path);
-    return file_sync_dir(volume, parent);
+    owner_inherit_from_parent(path);
+    return file_sync_dir(fs, parent);
 }
 
-int file_allocate(struct volume *volume, int fd, const char *path,
+int file_allocate(struct store_fs *fs, int fd, const char *path,
                   uint64_t size)
 {
     do {
         if (fallocate(fd, 0, 0, (off_t)size) == 0) {
             return 0;
         }
-    } while (may_retry(volume));
+    } while (reclaim_space_if_full(fs));
     if (errno == EOPNOTSUPP && ftruncate(fd, (off_t)size) == 0) {
         /* The file system does not support preallocation, which only makes
          * syncs slower. */
@@ -346,7 +346,7 @@ int file_allocate(struct volume *volume, int fd, const char *path,
     if (errno == ENOSPC || errno == EDQUOT) {
         return ERR_BUSY;
     }
-    return volume_fail(volume, "fallocate", path);
+    return store_fs_report_errno(fs, "fallocate", path);
 }
 
 /* Treats the free space as unknown on network file systems that report a size
@@ -368,7 +368,7 @@ uint64_t file_dir_bytes(const char *path, const char *prefix_skipped)
     uint64_t bytes = 0;
     DIR *dir = opendir(path);
 
-    while ((name = file_next(&dir)) != NULL) {
+    while ((name = file_next_dir_entry(&dir)) != NULL) {
         struct stat st;
 
         if (prefix_skipped != NULL &&

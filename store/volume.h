@@ -15,19 +15,19 @@
 #include "base/slice.h"
 #include "store/verify.h"
 
-enum { VOLUME_PATH_SIZE = 4096, VOLUME_TEXT_SIZE = 512 };
+enum { STORE_PATH_SIZE = 4096, STORE_ERROR_SIZE = 512 };
 
 /* I/O counters. Access them atomically. */
-struct volume_counts {
+struct store_fs_counters {
     uint64_t syncs, bytes_written, sync_us_max;
     struct histogram sync_us;
 };
 
-struct volume {
+struct store_fs {
     bool sync, read_only;
-    char data_dir[VOLUME_PATH_SIZE], log_dir[VOLUME_PATH_SIZE];
+    char data_dir[STORE_PATH_SIZE], log_dir[STORE_PATH_SIZE];
     /* The first error message, or an empty string. */
-    char failure[VOLUME_TEXT_SIZE];
+    char failure[STORE_ERROR_SIZE];
     int err; /* The code of the first error, or 0. */
     /* Receives each finding during verification. If NULL, verification stops at
      * the first corruption. */
@@ -35,70 +35,70 @@ struct volume {
     void *found_arg;
     /* Called whenever the disk is full, to free space by deleting expendable
      * files. Returns false if there are no such files. May be NULL. */
-    bool (*make_room)(void *arg);
-    void *make_room_arg;
-    struct volume_counts counts;
+    bool (*reclaim_space)(void *arg);
+    void *reclaim_space_arg;
+    struct store_fs_counters counts;
 };
 
 /* Records the error message "OPERATION FILE: REASON", taking the reason from
  * errno. Returns ERR_IO. */
-int volume_fail(struct volume *volume, const char *operation, const char *file);
+int store_fs_report_errno(struct store_fs *fs, const char *operation, const char *file);
 /* Records the error message "FILE: TEXT". Returns ERR_IO. */
-int volume_fail_text(struct volume *volume, const char *file, const char *text);
+int store_fs_report_error(struct store_fs *fs, const char *file, const char *text);
 /* Reports corruption with the message "damage in FILE at offset N: WHAT".
  * Returns ERR_CORRUPT. */
-int volume_damage(struct volume *volume, const char *file, uint64_t offset,
+int store_fs_report_corruption(struct store_fs *fs, const char *file, uint64_t offset,
                   const char *what);
 /* Reports a harmless finding, such as a torn tail, to the verification
  * callback. */
-void volume_note(struct volume *volume, const char *file, uint64_t offset,
+void store_fs_report_note(struct store_fs *fs, const char *file, uint64_t offset,
                  const char *what);
-/* Tries to free disk space by calling the make_room callback. Returns true if
+/* Tries to free disk space by calling the reclaim_space callback. Returns true if
  * the caller should retry its operation. */
-bool volume_make_room(struct volume *volume);
-void volume_count(uint64_t *counter, uint64_t more);
+bool store_fs_reclaim_space(struct store_fs *fs);
+void store_fs_add_to_counter(uint64_t *counter, uint64_t more);
 
-/* Writes "DIR/NAME" to path, which must have space for VOLUME_PATH_SIZE
+/* Writes "DIR/NAME" to path, which must have space for STORE_PATH_SIZE
  * bytes. */
-void volume_path(char *path, const char *dir, const char *name);
+void store_fs_join_path(char *path, const char *dir, const char *name);
 
 /* Opens a file. On failure, this function and the following ones record an
  * error message and return ERR_IO. */
-int file_open(struct volume *volume, const char *path, int flags, int *fd);
+int file_open(struct store_fs *fs, const char *path, int flags, int *fd);
 /* Opens a file, creating it if necessary. Returns ERR_BUSY if the disk is
  * full. */
-int file_create(struct volume *volume, const char *path, int flags, int *fd);
-int file_write(struct volume *volume, int fd, const char *path,
+int file_create(struct store_fs *fs, const char *path, int flags, int *fd);
+int file_write(struct store_fs *fs, int fd, const char *path,
                struct slice bytes, uint64_t offset);
 /* Reads up to len bytes at offset, and stores the number of bytes read in
  * *done. A short read means that the end of the file was reached. */
-int file_read(struct volume *volume, int fd, const char *path, void *to,
+int file_read(struct store_fs *fs, int fd, const char *path, void *to,
               size_t len, uint64_t offset, size_t *done);
-int file_size(struct volume *volume, int fd, const char *path, uint64_t *size);
+int file_size(struct store_fs *fs, int fd, const char *path, uint64_t *size);
 /* Syncs the file's data with fdatasync(). */
-int file_sync(struct volume *volume, int fd, const char *path);
+int file_sync(struct store_fs *fs, int fd, const char *path);
 /* Starts writeback of the range [begin, end), and waits for the writeback of
  * the preceding part of the file. The data is not durable until the file is
  * synced. */
-int file_write_out(struct volume *volume, int fd, const char *path,
+int file_start_writeback(struct store_fs *fs, int fd, const char *path,
                    uint64_t begin, uint64_t end);
 /* Syncs the file's data and metadata with fsync(). */
-int file_sync_all(struct volume *volume, int fd, const char *path);
-int file_sync_dir(struct volume *volume, const char *path);
+int file_sync_all(struct store_fs *fs, int fd, const char *path);
+int file_sync_dir(struct store_fs *fs, const char *path);
 /* Deletes a file. A missing file is not an error. */
-int file_unlink(struct volume *volume, const char *path);
+int file_unlink(struct store_fs *fs, const char *path);
 /* Deletes a directory and the files in it. Errors are ignored. */
 void file_remove_dir(const char *path);
 /* Creates a directory and any missing parent directories. */
-int file_make_dir(struct volume *volume, const char *path);
+int file_make_dir(struct store_fs *fs, const char *path);
 /* Preallocates size bytes for the file. If the disk is full, returns ERR_BUSY
  * without recording an error message. */
-int file_allocate(struct volume *volume, int fd, const char *path,
+int file_allocate(struct store_fs *fs, int fd, const char *path,
                   uint64_t size);
 /* Returns the name of the next entry in a directory, which is valid until the
  * next call. After the last entry, closes the directory, sets *dir to NULL and
  * returns NULL. If *dir is already NULL, the directory is treated as empty. */
-const char *file_next(DIR **dir);
+const char *file_next_dir_entry(DIR **dir);
 /* Returns the free space of the file system that contains dir, or UINT64_MAX if
  * it is unknown. */
 uint64_t file_free_bytes(const char *dir);

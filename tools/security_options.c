@@ -12,14 +12,14 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 
-static void set_tls(struct access *access, enum corral_tls tls)
+static void set_tls(struct security_options *access, enum corral_tls tls)
 {
     access->options.tls = tls;
     access->tls_chosen = true;
 }
 
 /* Parses the value of --sasl, which is MECHANISM or MECHANISM:USER. */
-static bool set_sasl(struct access *access, const char *text)
+static bool set_sasl(struct security_options *access, const char *text)
 {
     char *colon;
 
@@ -34,7 +34,7 @@ static bool set_sasl(struct access *access, const char *text)
     return true;
 }
 
-static void forget(char *secret)
+static void wipe_and_free(char *secret)
 {
     if (secret != NULL) {
         explicit_bzero(secret, strlen(secret));
@@ -42,23 +42,23 @@ static void forget(char *secret)
     }
 }
 
-static void take_password(char **password, const char *text)
+static void replace_password(char **password, const char *text)
 {
-    forget(*password);
+    wipe_and_free(*password);
     *password = mem_copy_text(text);
 }
 
 /* Reads a password from the first line of a file. On failure, returns false
  * with the reason in access->why. */
-static bool read_password(struct access *access, const char *path,
+static bool read_password(struct security_options *access, const char *path,
                           char **password)
 {
     struct buf line = {0};
     const char *why;
-    int err = text_file_line(path, &line, &why);
+    int err = text_file_read_first_line(path, &line, &why);
 
     if (err == 0) {
-        take_password(password, (const char *)line.data);
+        replace_password(password, (const char *)line.data);
     } else if (err == ERR_NOT_FOUND) {
         (void)snprintf(access->why, sizeof(access->why),
                        "%.128s has no password", path);
@@ -70,7 +70,7 @@ static bool read_password(struct access *access, const char *path,
     return err == 0;
 }
 
-bool access_set(struct access *access, enum access_option option,
+bool security_set_option(struct security_options *access, enum security_option option,
                 const char *value)
 {
     struct corral_options *options = &access->options;
@@ -124,20 +124,20 @@ bool access_set(struct access *access, enum access_option option,
     return true;
 }
 
-void access_finish(struct access *access)
+void security_options_finish(struct security_options *access)
 {
-    forget(access->tls_password);
-    forget(access->sasl_password);
+    wipe_and_free(access->tls_password);
+    wipe_and_free(access->sasl_password);
     mem_free(access->mechanism);
     for (size_t i = 0; i < ACCESS_OPTIONS; i++) {
-        forget(access->variables[i]);
+        wipe_and_free(access->variables[i]);
     }
-    *access = (struct access){.tls_chosen = false};
+    *access = (struct security_options){.tls_chosen = false};
 }
 
 /* Falls back to a password from the environment if one is needed and no option
  * supplied it. */
-struct corral_options access_options(const struct access *access)
+struct corral_options security_client_options(const struct security_options *access)
 {
     struct corral_options options = access->options;
 
@@ -151,9 +151,9 @@ struct corral_options access_options(const struct access *access)
     return options;
 }
 
-void access_ask(struct access *access)
+void security_prompt_for_password(struct security_options *access)
 {
-    const struct corral_options options = access_options(access);
+    const struct corral_options options = security_client_options(access);
     char prompt[128];
     char *typed;
 
@@ -166,7 +166,7 @@ void access_ask(struct access *access)
                    "Password of %.64s: ", options.sasl_user);
     typed = getpass(prompt);
     if (typed != NULL) {
-        take_password(&access->sasl_password, typed);
+        replace_password(&access->sasl_password, typed);
         access->options.sasl_password = access->sasl_password;
         explicit_bzero(typed, strlen(typed));
     }
@@ -174,7 +174,7 @@ void access_ask(struct access *access)
 
 /* ---- environment variables ---- */
 
-static bool choose_tls(struct access *access, const char *text)
+static bool parse_tls_mode(struct security_options *access, const char *text)
 {
     static const char *const modes[] = {
         [CORRAL_TLS_OFF] = "off",
@@ -196,10 +196,10 @@ static bool choose_tls(struct access *access, const char *text)
 }
 
 /* The supported environment variables. Passwords are only saved for
- * access_options(), whereas the other variables are applied immediately. */
+ * security_client_options(), whereas the other variables are applied immediately. */
 static const struct {
     const char *name;
-    enum access_option option;
+    enum security_option option;
 } variables[] = {
     {"CORRAL_TLS", ACCESS_TLS},
     {"CORRAL_TLS_CA", ACCESS_TLS_CA},
@@ -213,25 +213,25 @@ static const struct {
 };
 #define VARIABLES ARRAY_SIZE(variables)
 
-bool access_take_environment(struct access *access)
+bool security_read_environment(struct security_options *access)
 {
     bool known = true;
 
     for (size_t i = 0; known && i < VARIABLES; i++) {
-        enum access_option option = variables[i].option;
-        char *value = text_of_variable(variables[i].name);
+        enum security_option option = variables[i].option;
+        char *value = text_copy_env(variables[i].name);
 
         access->variables[option] = value;
         if (value != NULL && value[0] != '\0' &&
             option != ACCESS_TLS_PASSWORD && option != ACCESS_SASL_PASSWORD) {
-            known = option == ACCESS_TLS ? choose_tls(access, value)
-                                         : access_set(access, option, value);
+            known = option == ACCESS_TLS ? parse_tls_mode(access, value)
+                                         : security_set_option(access, option, value);
         }
     }
     return known;
 }
 
-bool access_is_variable(const char *item)
+bool security_is_env_variable(const char *item)
 {
     struct slice name = slice_make(item, strcspn(item, "="));
 

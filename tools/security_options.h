@@ -20,7 +20,7 @@
     X(ACCESS_SASL_KEYTAB, "sasl-keytab", "FILE")          \
     X(ACCESS_SASL_SERVICE, "sasl-service", "NAME[/HOST]")
 
-enum access_option {
+enum security_option {
 #define X(id, name, value) id,
     ACCESS_MAP(X) ACCESS_OPTIONS
 #undef X
@@ -40,8 +40,8 @@ enum access_option {
     "      --sasl GSSAPI       Kerberos, with kinit or --sasl-keytab FILE;\n"  \
     "                          --sasl-service NAME[/HOST]: the servers\n"
 
-struct access {
-    struct corral_options options; /* read this through access_options() */
+struct security_options {
+    struct corral_options options; /* read this through security_client_options() */
     bool tls_chosen;
     char *mechanism, *tls_password, *sasl_password; /* owned by this struct */
     /* Owned copies of the environment variables, indexed by option. */
@@ -51,20 +51,20 @@ struct access {
 
 /* Applies an option, overriding any earlier value. value is not copied and must
  * outlive access. On failure, returns false with the reason in access->why. */
-bool access_set(struct access *access, enum access_option option,
+bool security_set_option(struct security_options *access, enum security_option option,
                 const char *value);
 /* Applies the CORRAL_TLS* and CORRAL_SASL* environment variables. Returns false
  * if one is invalid. */
-bool access_take_environment(struct access *access);
+bool security_read_environment(struct security_options *access);
 /* Returns true if item, which has the form NAME=VALUE, is one of the TLS or
  * SASL environment variables. */
-bool access_is_variable(const char *item);
+bool security_is_env_variable(const char *item);
 /* Returns options for corral_open() with the TLS and SASL fields filled in. The
  * strings remain valid as long as access does. */
-struct corral_options access_options(const struct access *access);
+struct corral_options security_client_options(const struct security_options *access);
 /* Prompts for the SASL password if it is missing and standard input is a
  * terminal. */
-void access_ask(struct access *access);
-void access_finish(struct access *access);
+void security_prompt_for_password(struct security_options *access);
+void security_options_finish(struct security_options *access);
 
 #endif

@@ -12,7 +12,7 @@ enum proof { PROOF_NONE, PROOF_ALONE, PROOF_ACK, PROOF_PONG };
 /* Returns the capacity of the barrier queue. A barrier is positioned at an
  * in-flight zxid or at the zxid just before them. Each position needs at most
  * two entries, one for the current PING round and one for the next. */
-static size_t barriers_max(const struct zab *zab)
+static size_t barrier_queue_capacity(const struct zab *zab)
 {
     return 2 * ((size_t)zab->config.proposals_inflight_max + 1);
 }
@@ -32,9 +32,9 @@ static void merge_barriers(struct zab *zab)
         struct zab_barrier barrier = *first;
 
         ring_pop(&zab->barriers);
-        if (last != NULL && last->place == barrier.place &&
+        if (last != NULL && last->zxid == barrier.zxid &&
             (barrier.round <= zab->rounds.done ||
-             barrier.place < zab->logged)) {
+             barrier.zxid < zab->logged)) {
             barrier.learners |= last->learners;
             *last = barrier;
         } else {
@@ -51,7 +51,7 @@ void leader_on_barrier(struct zab *zab, uint64_t number, size_t learner,
      * before this barrier and cannot confirm it. */
     struct zab_barrier barrier = {
         .number = number,
-        .place = zab->logged,
+        .zxid = zab->logged,
         .round = zab->rounds.sent + 1,
         .learners = learner == SIZE_MAX ? 0 : zab_bit(learner),
     };
@@ -63,14 +63,14 @@ void leader_on_barrier(struct zab *zab, uint64_t number, size_t learner,
         last = ring_at(&zab->barriers, count - 1);
         CHECK(number > last->number);
     }
-    if (last != NULL && last->place == barrier.place &&
+    if (last != NULL && last->zxid == barrier.zxid &&
         last->round == barrier.round) {
         /* Extend the last entry, because one ZAB_BARRIER_DONE covers all lower
          * barrier numbers. */
         last->number = number;
         last->learners |= barrier.learners;
     } else {
-        if (count == barriers_max(zab)) {
+        if (count == barrier_queue_capacity(zab)) {
             merge_barriers(zab);
             CHECK(zab->barriers.count < count);
         }
@@ -81,43 +81,43 @@ void leader_on_barrier(struct zab *zab, uint64_t number, size_t learner,
 
 /* Returns how a quorum has confirmed our leadership since the barrier was
  * requested, or PROOF_NONE if it has not. */
-static enum proof proof_of(const struct zab *zab,
+static enum proof leadership_proof(const struct zab *zab,
                            const struct zab_barrier *barrier)
 {
     uint64_t acked = zab_bit(zab->self), answered = acked;
 
-    if (quorum_holds(&zab->quorum, acked)) {
+    if (quorum_reached(&zab->quorum, acked)) {
         return PROOF_ALONE;
     }
-    if (zab->committed > barrier->place) {
+    if (zab->committed > barrier->zxid) {
         return PROOF_ACK;
     }
     for (size_t i = 0; i < zab->peers_count; i++) {
-        if (!leader_counts(&zab->peers[i])) {
+        if (!learner_counts_in_quorum(&zab->peers[i])) {
             continue;
         }
-        if (zab->leader.acked[i] > barrier->place) {
+        if (zab->leader.acked[i] > barrier->zxid) {
             acked |= zab_bit(i);
             answered |= zab_bit(i);
         } else if (zab->peers[i].ping.answered >= barrier->round) {
             answered |= zab_bit(i);
         }
     }
-    if (quorum_holds(&zab->quorum, acked)) {
+    if (quorum_reached(&zab->quorum, acked)) {
         return PROOF_ACK;
     }
-    return quorum_holds(&zab->quorum, answered) ? PROOF_PONG : PROOF_NONE;
+    return quorum_reached(&zab->quorum, answered) ? PROOF_PONG : PROOF_NONE;
 }
 
-void leader_end_barriers(struct zab *zab, zxid_t place,
+void leader_complete_barriers(struct zab *zab, zxid_t zxid,
                          struct zab_effects *effects)
 {
     const struct zab_barrier *first;
     uint64_t number = 0, learners = 0;
 
     while ((first = ring_first(&zab->barriers)) != NULL &&
-           first->place <= place) {
-        enum proof proof = proof_of(zab, first);
+           first->zxid <= zxid) {
+        enum proof proof = leadership_proof(zab, first);
 
         if (proof == PROOF_NONE) {
             break;
@@ -134,12 +134,12 @@ void leader_end_barriers(struct zab *zab, zxid_t place,
     if (number != 0) {
         /* Send delayed COMMITs first, because a learner cannot use the reply
          * that replica/ is about to send until it has them. */
-        sync_release(zab, learners, effects);
+        sync_flush_delayed_commits(zab, learners, effects);
         zab_emit(effects, ZAB_BARRIER_DONE)->barrier = number;
     }
 }
 
-void barrier_ping(struct zab *zab, uint64_t peers, uint32_t epoch,
+void barrier_send_ping(struct zab *zab, uint64_t peers, uint32_t epoch,
                   uint64_t number, struct zab_effects *effects)
 {
     struct peer_msg *msg;
@@ -152,7 +152,7 @@ void barrier_ping(struct zab *zab, uint64_t peers, uint32_t epoch,
             zab->peers[i].ping.tick = zab->ticks;
         }
     }
-    sync_release(zab, peers, effects);
+    sync_flush_delayed_commits(zab, peers, effects);
     msg = zab_send(zab, PEER_LINK_LEARNER, peers, PEER_PING, effects);
     msg->epoch = epoch;
     msg->ping.number = number;
@@ -160,12 +160,12 @@ void barrier_ping(struct zab *zab, uint64_t peers, uint32_t epoch,
 
 /* Returns true if a recovering learner needs a new PING round before it can be
  * sent NEW_LEADER. */
-static bool copy_awaits_round(const struct zab *zab)
+static bool recovering_learner_needs_ping(const struct zab *zab)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_peer *learner = &zab->peers[i];
 
-        if (sync_awaits_round(zab, learner) &&
+        if (sync_needs_ping_round(zab, learner) &&
             learner->sync.stage >= LEARNER_SNAP &&
             learner->sync.stage <= LEARNER_STREAM &&
             learner->sync.confirm_round > zab->rounds.sent) {
@@ -176,22 +176,22 @@ static bool copy_awaits_round(const struct zab *zab)
 }
 
 /* Returns true if a quorum has answered the latest PING round. */
-static bool round_is_over(const struct zab *zab)
+static bool ping_round_is_complete(const struct zab *zab)
 {
     uint64_t answered = zab_bit(zab->self);
 
     for (size_t i = 0; i < zab->peers_count; i++) {
-        if (leader_counts(&zab->peers[i]) &&
+        if (learner_counts_in_quorum(&zab->peers[i]) &&
             zab->peers[i].ping.answered >= zab->rounds.sent) {
             answered |= zab_bit(i);
         }
     }
-    return quorum_holds(&zab->quorum, answered);
+    return quorum_reached(&zab->quorum, answered);
 }
 
 /* Runs at most one PING round at a time. No round is started for a barrier that
  * the ACKs of later proposals will confirm. */
-void barrier_run_rounds(struct zab *zab, struct zab_effects *effects)
+void barrier_run_ping_rounds(struct zab *zab, struct zab_effects *effects)
 {
     const struct zab_barrier *last = NULL;
     uint64_t peers = 0;
@@ -199,21 +199,21 @@ void barrier_run_rounds(struct zab *zab, struct zab_effects *effects)
     if (zab->barriers.count > 0) {
         last = ring_at(&zab->barriers, zab->barriers.count - 1);
     }
-    if (zab->rounds.done < zab->rounds.sent && round_is_over(zab)) {
+    if (zab->rounds.done < zab->rounds.sent && ping_round_is_complete(zab)) {
         zab->rounds.done = zab->rounds.sent;
         for (size_t i = 0; i < zab->peers_count; i++) {
             /* A recovering learner may have been waiting for this round to get
              * NEW_LEADER. */
-            sync_pump(zab, i, effects);
+            sync_send_pending(zab, i, effects);
         }
     }
     /* Start a new round if a recovering learner needs one or the last barrier
      * is unconfirmed. A barrier also becomes unconfirmed again if the learners
      * that answered its round disconnect before the commit. */
     if (zab->rounds.done == zab->rounds.sent &&
-        (copy_awaits_round(zab) ||
-         (last != NULL && last->place == zab->logged &&
-          proof_of(zab, last) == PROOF_NONE))) {
+        (recovering_learner_needs_ping(zab) ||
+         (last != NULL && last->zxid == zab->logged &&
+          leadership_proof(zab, last) == PROOF_NONE))) {
         zab->rounds.sent++;
     }
     if (zab->rounds.done == zab->rounds.sent) {
@@ -228,5 +228,5 @@ void barrier_run_rounds(struct zab *zab, struct zab_effects *effects)
             peers |= zab_bit(i);
         }
     }
-    barrier_ping(zab, peers, zab->epoch, zab->rounds.sent, effects);
+    barrier_send_ping(zab, peers, zab->epoch, zab->rounds.sent, effects);
 }

@@ -7,9 +7,9 @@
 #include "proto/record.h"
 #include "zab/zab_internal.h"
 
-static void read_tree(struct zab *zab, struct zab_effects *effects)
+static void request_checkpoint_chunk(struct zab *zab, struct zab_effects *effects)
 {
-    struct store_op *op = zab_store(zab, STORE_READ_SNAP, effects);
+    struct store_op *op = zab_emit_store_op(zab, STORE_READ_SNAP, effects);
 
     op->reader_id = zab->config.self_id;
     op->size_max = CHUNK_SIZE_MAX;
@@ -21,9 +21,9 @@ static void load_tree(struct zab *zab, struct zab_effects *effects)
 {
     zab->tree = ZAB_TREE_LOADING;
     (void)zab_emit(effects, ZAB_TREE_BEGIN);
-    read_tree(zab, effects);
+    request_checkpoint_chunk(zab, effects);
     zab->disk.read_seq = zab->disk.seq;
-    read_tree(zab, effects);
+    request_checkpoint_chunk(zab, effects);
     zab->disk.read_ahead_seq = zab->disk.seq;
 }
 
@@ -31,7 +31,7 @@ void boot_begin(struct zab *zab, struct zab_effects *effects)
 {
     zab_set_phase(zab, ZAB_PHASE_TREE);
     /* A state machine from zab_create_migrated() already has its tree. */
-    if (zab->tree == ZAB_TREE_WHOLE) {
+    if (zab->tree == ZAB_TREE_LOADED) {
         zab_set_phase(zab, ZAB_PHASE_REPLAY);
         election_begin(zab, effects);
         return;
@@ -41,15 +41,15 @@ void boot_begin(struct zab *zab, struct zab_effects *effects)
 
 void boot_reload(struct zab *zab, struct zab_effects *effects)
 {
-    CHECK(zab->tree == ZAB_TREE_WHOLE);
+    CHECK(zab->tree == ZAB_TREE_LOADED);
     zab_record_epoch_end(zab, zab->log.checkpoint);
     load_tree(zab, effects);
 }
 
-static void tree_whole(struct zab *zab, struct zab_effects *effects)
+static void mark_tree_loaded(struct zab *zab, struct zab_effects *effects)
 {
     CHECK(zab->tree == ZAB_TREE_LOADING);
-    zab->tree = ZAB_TREE_WHOLE;
+    zab->tree = ZAB_TREE_LOADED;
     zab->delivered = zab->log.checkpoint;
     zab_emit(effects, ZAB_TREE_END)->deliver.zxid = zab->log.checkpoint;
 }
@@ -60,7 +60,7 @@ static void advance_phase(struct zab *zab, struct zab_effects *effects)
 {
     zab_deliver_committed(zab, effects);
     if (zab->phase == ZAB_PHASE_REPLAY) {
-        if (zab->delivered == zab_deliverable(zab)) {
+        if (zab->delivered == zab_deliverable_zxid(zab)) {
             election_begin(zab, effects);
         }
     } else if (zab_is_leader(zab)) {
@@ -73,13 +73,13 @@ static void advance_phase(struct zab *zab, struct zab_effects *effects)
     }
 }
 
-static void end_tree(struct zab *zab, struct zab_effects *effects)
+static void finish_loading_tree(struct zab *zab, struct zab_effects *effects)
 {
     /* Close the reader, because the prefetch may have started a second pass
      * over the checkpoint. */
-    zab_store(zab, STORE_READ_CLOSE, effects)->reader_id = zab->config.self_id;
+    zab_emit_store_op(zab, STORE_READ_CLOSE, effects)->reader_id = zab->config.self_id;
     zab->disk.read_seq = 0;
-    tree_whole(zab, effects);
+    mark_tree_loaded(zab, effects);
     if (zab->phase == ZAB_PHASE_ELECTION) {
         /* The election was postponed until the tree was loaded. */
         election_begin(zab, effects);
@@ -112,28 +112,28 @@ static void on_tree_chunk(struct zab *zab, const struct store_result *read,
         zab->leader.began = zab->ticks;
     }
     if (!none && !read->last) {
-        read_tree(zab, effects);
+        request_checkpoint_chunk(zab, effects);
         zab->disk.read_seq = zab->disk.read_ahead_seq;
         zab->disk.read_ahead_seq = zab->disk.seq;
         return;
     }
     if (!none && read->zxid != zab->log.checkpoint) {
-        zab_damaged(zab, "the checkpoint changed since the start", effects);
+        zab_fatal_corruption(zab, "the checkpoint changed since the start", effects);
         return;
     }
-    end_tree(zab, effects);
+    finish_loading_tree(zab, effects);
 }
 
 void boot_read_log(struct zab *zab, zxid_t after, struct zab_effects *effects)
 {
-    struct store_op *op = zab_store(zab, STORE_READ_LOG, effects);
+    struct store_op *op = zab_emit_store_op(zab, STORE_READ_LOG, effects);
 
     CHECK(zab->disk.read_seq == 0);
     op->reader_id = zab->config.self_id;
     op->size_max = CHUNK_SIZE_MAX;
     op->zxid = after;
     zab->disk.read_seq = op->seq;
-    zab->disk.read_until = zab_deliverable(zab);
+    zab->disk.read_until = zab_deliverable_zxid(zab);
 }
 
 /* Delivers the committed records in the result of a log read. Uncommitted
@@ -143,7 +143,7 @@ static const char *deliver_records(struct zab *zab,
                                    const struct store_result *read,
                                    struct zab_effects *effects)
 {
-    zxid_t last = zab_deliverable(zab), before = 0, zxid;
+    zxid_t last = zab_deliverable_zxid(zab), before = 0, zxid;
     struct slice list = {0}, payload;
     int err;
 
@@ -156,7 +156,7 @@ static const char *deliver_records(struct zab *zab,
         }
         /* Check for gaps only after `delivered`. Earlier records were delivered
          * from the cache while this read was pending. */
-        if (zxid > zab->delivered && !history_follows(before, zxid)) {
+        if (zxid > zab->delivered && !zxid_directly_follows(before, zxid)) {
             return "the log has a gap";
         }
         before = zxid;
@@ -186,7 +186,7 @@ static void on_log_chunk(struct zab *zab, const struct store_result *read,
     zab->disk.read_seq = 0;
     /* Prefetch the next chunk while this one is being delivered. */
     if (!read->last && read->zxid > zab->delivered &&
-        read->zxid < zab_deliverable(zab)) {
+        read->zxid < zab_deliverable_zxid(zab)) {
         boot_read_log(zab, read->zxid, effects);
     }
     damage = deliver_records(zab, read, effects);
@@ -199,7 +199,7 @@ static void on_log_chunk(struct zab *zab, const struct store_result *read,
         }
     }
     if (damage != NULL) {
-        zab_damaged(zab, damage, effects);
+        zab_fatal_corruption(zab, damage, effects);
         return;
     }
     advance_phase(zab, effects);
@@ -221,21 +221,21 @@ void boot_on_read(struct zab *zab, const struct store_result *read,
     }
 }
 
-void boot_receive(struct zab *zab, struct zab_effects *effects)
+void boot_begin_streamed_tree(struct zab *zab, struct zab_effects *effects)
 {
-    CHECK(zab->tree == ZAB_TREE_WHOLE);
+    CHECK(zab->tree == ZAB_TREE_LOADED);
     zab->tree = ZAB_TREE_LOADING;
     (void)zab_emit(effects, ZAB_TREE_BEGIN);
 }
 
-void boot_received(struct zab *zab, struct zab_effects *effects)
+void boot_finish_streamed_tree(struct zab *zab, struct zab_effects *effects)
 {
     zab_record_epoch_end(zab, zab->log.checkpoint);
-    tree_whole(zab, effects);
+    mark_tree_loaded(zab, effects);
 }
 
-void boot_receive_failed(struct zab *zab, struct zab_effects *effects)
+void boot_abort_streamed_tree(struct zab *zab, struct zab_effects *effects)
 {
     (void)zab_emit(effects, ZAB_TREE_BEGIN);
-    tree_whole(zab, effects);
+    mark_tree_loaded(zab, effects);
 }

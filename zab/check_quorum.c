@@ -5,12 +5,12 @@
 
 /* Returns true if enough learners have replied, so that the next phase is
  * waiting only for the leader's own disk write. */
-static bool waits_for_disk(const struct zab *zab)
+static bool waits_only_for_own_disk(const struct zab *zab)
 {
     uint64_t acks = zab->phase == ZAB_PHASE_DISCOVERY ? zab->discovery.promises
                                                       : zab->leader.epoch_acks;
 
-    return quorum_holds(&zab->quorum, acks | zab_bit(zab->self));
+    return quorum_reached(&zab->quorum, acks | zab_bit(zab->self));
 }
 
 /* Returns true if the leader has recently heard from a quorum that can help it
@@ -30,17 +30,17 @@ static bool has_quorum_contact(const struct zab *zab)
             zab->ticks - learner->received_tick <=
                 zab->config.ticks_leader_timeout &&
             (zab->phase == ZAB_PHASE_DISCOVERY ||
-             learner->sync.stage != LEARNER_ASKED) &&
+             learner->sync.stage != LEARNER_INFO_RECEIVED) &&
             (zab->phase != ZAB_PHASE_SYNC ||
-             learner->sync.stage > LEARNER_ASKED)) {
+             learner->sync.stage > LEARNER_INFO_RECEIVED)) {
             active |= zab_bit(i);
         }
     }
-    return quorum_holds(&zab->quorum, active);
+    return quorum_reached(&zab->quorum, active);
 }
 
 /* Returns true if the peers' VOTEs show that a quorum follows a later epoch. */
-static bool is_outvoted(const struct zab *zab)
+static bool quorum_follows_later_epoch(const struct zab *zab)
 {
     uint64_t elsewhere = 0;
 
@@ -58,13 +58,13 @@ static bool is_outvoted(const struct zab *zab)
         }
         elsewhere |= zab_bit(i);
     }
-    return quorum_holds(&zab->quorum, elsewhere);
+    return quorum_reached(&zab->quorum, elsewhere);
 }
 
 /* Returns true if another leader has become established, in an epoch at least
  * as high as ours, while we were collecting promises. An old and possibly
  * frozen leader does not qualify, because we had already accepted its epoch. */
-static bool is_overtaken(const struct zab *zab)
+static bool other_leader_is_established(const struct zab *zab)
 {
     uint64_t ours = (uint64_t)zab->requested.accepted + !zab->discovery.chosen;
 
@@ -79,7 +79,7 @@ static bool is_overtaken(const struct zab *zab)
     return false;
 }
 
-const char *contact_lost(struct zab *zab)
+const char *leader_step_down_reason(struct zab *zab)
 {
     uint64_t since = zab->ticks - zab->leader.began;
     bool leads = zab_is_established(zab);
@@ -89,7 +89,7 @@ const char *contact_lost(struct zab *zab)
          * step down. */
         return NULL;
     }
-    if (zab->role == ZAB_LEADING ? is_outvoted(zab) : is_overtaken(zab)) {
+    if (zab->role == ZAB_LEADING ? quorum_follows_later_epoch(zab) : other_leader_is_established(zab)) {
         ZAB_MARK(zab, OUTVOTED);
         return "a later epoch is established";
     }
@@ -103,7 +103,7 @@ const char *contact_lost(struct zab *zab)
     if (zab_disk_stuck(zab)) {
         return "our disk does not respond";
     }
-    if (leads || waits_for_disk(zab)) {
+    if (leads || waits_only_for_own_disk(zab)) {
         return NULL;
     }
     /* Use the shorter timeout during an in-place epoch change, because clients

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "zab/zab_internal.h"
 
-static void end(struct zab *zab, const char *why, bool damage,
+static void emit_fatal(struct zab *zab, const char *why, bool damage,
                 struct zab_effects *effects)
 {
     struct zab_effect *effect = zab_emit(effects, ZAB_FATAL);
@@ -17,12 +17,12 @@ static void end(struct zab *zab, const char *why, bool damage,
 
 void zab_fatal(struct zab *zab, const char *why, struct zab_effects *effects)
 {
-    end(zab, why, false, effects);
+    emit_fatal(zab, why, false, effects);
 }
 
-void zab_damaged(struct zab *zab, const char *why, struct zab_effects *effects)
+void zab_fatal_corruption(struct zab *zab, const char *why, struct zab_effects *effects)
 {
-    end(zab, why, true, effects);
+    emit_fatal(zab, why, true, effects);
 }
 
 void zab_set_role(struct zab *zab, enum zab_role role, const char *why,
@@ -41,7 +41,7 @@ void zab_set_role(struct zab *zab, enum zab_role role, const char *why,
 }
 
 /* Updates the role of a serving learner to match the last membership record. */
-static void show_role(struct zab *zab, struct zab_effects *effects)
+static void update_learner_role(struct zab *zab, struct zab_effects *effects)
 {
     enum zab_role role = members_role(zab);
 
@@ -72,7 +72,7 @@ void zab_drop_peer(struct zab *zab, enum peer_link link, size_t peer,
     effect->why = why;
     zab->peers[peer].up[link] = false;
     if (link == PEER_LINK_LEARNER) {
-        sync_forget(zab, peer, effects);
+        sync_reset_learner(zab, peer, effects);
     } else if (link == PEER_LINK_ELECTION) {
         election_on_link(zab, peer, false, effects);
     }
@@ -81,10 +81,10 @@ void zab_drop_peer(struct zab *zab, enum peer_link link, size_t peer,
 /* Makes a newly logged membership record determine the quorum. If the member
  * table is full, first disconnects non-members to free slots for the record's
  * members. */
-static void take_members(struct zab *zab, zxid_t zxid, struct blob *payload,
+static void apply_membership_record(struct zab *zab, zxid_t zxid, struct blob *payload,
                          struct zab_effects *effects)
 {
-    for (uint64_t left = zab->guests; left != 0; left &= left - 1) {
+    for (uint64_t left = zab->non_members; left != 0; left &= left - 1) {
         size_t i = (size_t)__builtin_ctzll(left);
 
         if (zab->peers_count == MEMBERS_MAX &&
@@ -93,9 +93,9 @@ static void take_members(struct zab *zab, zxid_t zxid, struct blob *payload,
             zab_drop_peer(zab, PEER_LINK_LEARNER, i, "no room", effects);
         }
     }
-    members_release(zab, effects);
+    members_free_unused_slots(zab, effects);
     members_append(zab, zxid, payload, effects);
-    show_role(zab, effects);
+    update_learner_role(zab, effects);
 }
 
 void zab_record_epoch_end(struct zab *zab, zxid_t zxid)
@@ -132,37 +132,37 @@ static void push_log_op(struct zab *zab, const struct zab_log_op *op)
  * proposals, whose number is bounded by the in-flight limit. A learner may
  * receive more uncommitted proposals than fit in memory, so it evicts any that
  * are durable and later reads them back from its log. */
-static void trim_history(struct zab *zab)
+static void trim_proposal_cache(struct zab *zab)
 {
     /* A single server has no lagging learners to keep proposals for. */
     size_t max = zab->peers_count == 1 ? 0 : zab->config.history_bytes_max;
 
-    history_trim(&zab->history,
+    proposal_cache_trim(&zab->proposal_cache,
                  zab_is_learner(zab) ? zab->stored : zab->delivered, max);
 }
 
 void zab_append(struct zab *zab, zxid_t zxid, struct blob *payload,
                 struct zab_effects *effects)
 {
-    struct store_op *op = zab_store(zab, STORE_APPEND, effects);
+    struct store_op *op = zab_emit_store_op(zab, STORE_APPEND, effects);
 
     op->zxid = zxid;
     op->zxid_committed = zab->committed < zxid ? zab->committed : zxid;
     op->payload = blob_ref(payload);
     push_log_op(zab, &(struct zab_log_op){
                          .seq = op->seq, .type = STORE_APPEND, .zxid = zxid});
-    history_append(&zab->history, zxid, payload);
+    proposal_cache_append(&zab->proposal_cache, zxid, payload);
     zab_record_epoch_end(zab, zxid);
     zab->logged = zxid;
-    trim_history(zab);
-    if (members_in(blob_bytes(payload))) {
-        take_members(zab, zxid, payload, effects);
+    trim_proposal_cache(zab);
+    if (members_payload_has_record(blob_bytes(payload))) {
+        apply_membership_record(zab, zxid, payload, effects);
     }
 }
 
 void zab_truncate(struct zab *zab, zxid_t after, struct zab_effects *effects)
 {
-    struct store_op *op = zab_store(zab, STORE_TRUNCATE, effects);
+    struct store_op *op = zab_emit_store_op(zab, STORE_TRUNCATE, effects);
     size_t count = zab->log.epoch_ends_count;
 
     CHECK(after >= zab->committed);
@@ -180,7 +180,7 @@ void zab_truncate(struct zab *zab, zxid_t after, struct zab_effects *effects)
     push_log_op(zab, &(struct zab_log_op){.seq = op->seq,
                                           .type = STORE_TRUNCATE,
                                           .zxid = after});
-    history_truncate(&zab->history, after);
+    proposal_cache_truncate(&zab->proposal_cache, after);
     while (count > 0 && zab->log.epoch_ends[count - 1] > after) {
         count--;
     }
@@ -194,7 +194,7 @@ void zab_truncate(struct zab *zab, zxid_t after, struct zab_effects *effects)
     if (zab->log.base > after) {
         zab->log.base = after;
     }
-    if (zab->tree == ZAB_TREE_WHOLE) {
+    if (zab->tree == ZAB_TREE_LOADED) {
         /* Ignore any pending log read, because its result may contain truncated
          * records. */
         zab->disk.read_seq = 0;
@@ -204,7 +204,7 @@ void zab_truncate(struct zab *zab, zxid_t after, struct zab_effects *effects)
 void zab_store_epochs(struct zab *zab, uint32_t accepted, uint32_t current,
                       struct zab_effects *effects)
 {
-    struct store_op *op = zab_store(zab, STORE_EPOCHS, effects);
+    struct store_op *op = zab_emit_store_op(zab, STORE_EPOCHS, effects);
 
     CHECK(accepted >= zab->requested.accepted);
     CHECK(current <= accepted);
@@ -219,7 +219,7 @@ void zab_store_epochs(struct zab *zab, uint32_t accepted, uint32_t current,
                                           .epoch_current = current});
 }
 
-zxid_t zab_deliverable(const struct zab *zab)
+zxid_t zab_deliverable_zxid(const struct zab *zab)
 {
     return zab->committed < zab->stored ? zab->committed : zab->stored;
 }
@@ -230,32 +230,32 @@ void zab_deliver(struct zab *zab, zxid_t zxid, struct blob *payload,
     const struct zab_barrier *barrier = ring_first(&zab->barriers);
     struct zab_effect *effect;
 
-    CHECK(zab->tree == ZAB_TREE_WHOLE);
-    CHECK(zxid <= zab_deliverable(zab));
-    CHECK(history_follows(zab->delivered, zxid));
-    if (barrier != NULL && barrier->place <= zab->delivered) {
+    CHECK(zab->tree == ZAB_TREE_LOADED);
+    CHECK(zxid <= zab_deliverable_zxid(zab));
+    CHECK(zxid_directly_follows(zab->delivered, zxid));
+    if (barrier != NULL && barrier->zxid <= zab->delivered) {
         /* Announce earlier commits first, because they must reach the learners
          * before the replies that replica/ sends on ZAB_BARRIER_DONE. */
         leader_announce_committed(zab, zab->delivered, effects);
-        leader_end_barriers(zab, zab->delivered, effects);
+        leader_complete_barriers(zab, zab->delivered, effects);
     }
     effect = zab_emit(effects, ZAB_DELIVER);
     effect->deliver.zxid = zxid;
     effect->deliver.payload = payload;
     zab->delivered = zxid;
     if (zab->records.count > 1) {
-        members_forget_delivered(zab, effects);
-        show_role(zab, effects);
+        members_discard_superseded(zab, effects);
+        update_learner_role(zab, effects);
     }
 }
 
-static void deliver_from(struct zab *zab, size_t index,
+static void deliver_from_cache(struct zab *zab, size_t index,
                          struct zab_effects *effects)
 {
-    zxid_t last = zab_deliverable(zab);
+    zxid_t last = zab_deliverable_zxid(zab);
 
     for (; zab->delivered < last; index++) {
-        const struct proposal *next = history_at(&zab->history, index);
+        const struct proposal *next = proposal_cache_at(&zab->proposal_cache, index);
 
         zab_deliver(zab, next->zxid, blob_ref(next->payload), effects);
     }
@@ -265,10 +265,10 @@ void zab_deliver_committed(struct zab *zab, struct zab_effects *effects)
 {
     size_t index;
 
-    if (zab->tree == ZAB_TREE_WHOLE && zab->delivered < zab_deliverable(zab)) {
-        index = history_after(&zab->history, zab->delivered);
+    if (zab->tree == ZAB_TREE_LOADED && zab->delivered < zab_deliverable_zxid(zab)) {
+        index = proposal_cache_index_after(&zab->proposal_cache, zab->delivered);
         if (index != SIZE_MAX) {
-            deliver_from(zab, index, effects);
+            deliver_from_cache(zab, index, effects);
         } else if (zab->disk.read_seq == 0) {
             /* The next proposal is no longer cached, so read it from the
              * log. */
@@ -288,7 +288,7 @@ void zab_return_to_election(struct zab *zab, const char *why,
                             struct zab_effects *effects)
 {
     CHECK(zab_is_leader(zab) || zab_is_learner(zab));
-    election_failed(zab);
+    election_note_leader_failure(zab);
     if (zab_is_leader(zab)) {
         leader_end(zab, why, effects);
     } else {
@@ -299,15 +299,15 @@ void zab_return_to_election(struct zab *zab, const char *why,
     election_begin(zab, effects);
 }
 
-void zab_copy_history(struct zab *zab, const struct zab *from, zxid_t last)
+void zab_copy_log_metadata(struct zab *zab, const struct zab *from, zxid_t last)
 {
     zab->log.checkpoint = from->log.checkpoint;
     /* Limit the base to `last`. After a restart, a log that begins with the
      * first record of an epoch uses that record as its base, and the record may
      * not be delivered yet. */
     zab->log.base = from->log.base < last ? from->log.base : last;
-    zab->log.copy_zxid = from->log.copy_zxid;
-    zab->log.copy_records = from->log.copy_records;
+    zab->log.latest_checkpoint_zxid = from->log.latest_checkpoint_zxid;
+    zab->log.latest_checkpoint_records = from->log.latest_checkpoint_records;
     zab->log.epoch_ends_count = 0;
     for (size_t i = 0; i < from->log.epoch_ends_count &&
                        zxid_epoch(from->log.epoch_ends[i]) < zxid_epoch(last);

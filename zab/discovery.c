@@ -11,20 +11,20 @@ static const uint8_t no_cluster[PEER_CLUSTER_ID_SIZE];
  * keep their links, while learners that are still synchronizing are
  * disconnected and must reconnect. A learner that has only sent FOLLOWER_INFO
  * stays connected and is sent the new epoch too. */
-static void keep_synced(struct zab *zab, struct zab_effects *effects)
+static void keep_only_synced_learners(struct zab *zab, struct zab_effects *effects)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
         struct zab_peer *learner = &zab->peers[i];
 
         if (learner->sync.stage == LEARNER_SYNCED) {
-            learner->sync.stage = LEARNER_ASKED;
+            learner->sync.stage = LEARNER_INFO_RECEIVED;
             learner->sync.in_place = true;
             learner->sync.fresh = false;
             learner->sync.epoch_accepted = zab->epoch;
             /* Ignore any pending log read. Sending resumes once the new epoch
              * is current. */
             learner->sync.read_seq = 0;
-        } else if (learner->sync.stage > LEARNER_ASKED) {
+        } else if (learner->sync.stage > LEARNER_INFO_RECEIVED) {
             zab_drop_peer(zab, PEER_LINK_LEARNER, i,
                           "the epoch changes in place", effects);
         }
@@ -33,7 +33,7 @@ static void keep_synced(struct zab *zab, struct zab_effects *effects)
 
 /* Restarts the timeouts of all learners. Learners that connected before we were
  * elected have not been sent a PING yet, so their silence means nothing. */
-static void reset_silence(struct zab *zab)
+static void reset_learner_timeouts(struct zab *zab)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
         zab->peers[i].received_tick = zab->ticks;
@@ -42,7 +42,7 @@ static void reset_silence(struct zab *zab)
     }
 }
 
-static bool all_voters_asked(const struct zab *zab)
+static bool all_voters_sent_info(const struct zab *zab)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
         if (zab->peers[i].voter && i != zab->self &&
@@ -71,7 +71,7 @@ static void send_new_epoch(struct zab *zab, uint64_t peers,
     }
     msg = zab_send(zab, PEER_LINK_LEARNER, peers, PEER_NEW_EPOCH, effects);
     msg->epoch = zab->epoch;
-    msg->new_epoch.members = members_zxid(zab);
+    msg->new_epoch.members = members_record_zxid(zab);
     memcpy(msg->new_epoch.cluster_id, zab->cluster_id,
            sizeof(msg->new_epoch.cluster_id));
 }
@@ -79,9 +79,9 @@ static void send_new_epoch(struct zab *zab, uint64_t peers,
 /* Once the membership has changed, the promises of non-voters matter too (rule
  * LaterPromises in docs/zab.md). A former voter may have promised an epoch
  * while it had a vote, and cannot follow us unless our epoch is higher. */
-bool discovery_accepts(const struct zab *zab, const struct zab_peer *learner)
+bool discovery_must_exceed_promise(const struct zab *zab, const struct zab_peer *learner)
 {
-    return learner->voter || members_zxid(zab) != 0;
+    return learner->voter || members_record_zxid(zab) != 0;
 }
 
 /* Chooses a new epoch and sends NEW_EPOCH once a quorum of voters has sent
@@ -92,12 +92,12 @@ bool discovery_accepts(const struct zab *zab, const struct zab_peer *learner)
  * FOLLOWER_INFO, so that the epoch exceeds all of their promises. */
 static void choose_epoch(struct zab *zab, struct zab_effects *effects)
 {
-    bool all = all_voters_asked(zab);
+    bool all = all_voters_sent_info(zab);
     bool fresh = all || zab->config.bootstrap;
     uint64_t asked = 0, voting = 0;
     uint32_t highest = zab->requested.accepted;
 
-    if (!zab_recovering(zab) || fresh) {
+    if (!zab_is_recovering(zab) || fresh) {
         voting |= zab_bit(zab->self);
     }
     if (highest < zab->epoch_floor) {
@@ -114,12 +114,12 @@ static void choose_epoch(struct zab *zab, struct zab_effects *effects)
         if (counts) {
             voting |= zab_bit(i);
         }
-        if (discovery_accepts(zab, learner) &&
+        if (discovery_must_exceed_promise(zab, learner) &&
             highest < learner->sync.epoch_accepted) {
             highest = learner->sync.epoch_accepted;
         }
     }
-    if (!quorum_holds(&zab->quorum, voting)) {
+    if (!quorum_reached(&zab->quorum, voting)) {
         return;
     }
     if (highest == UINT32_MAX) {
@@ -137,7 +137,7 @@ static void choose_epoch(struct zab *zab, struct zab_effects *effects)
      * means that the server was synchronizing from another leader (rule
      * Founders in docs/zab.md). */
     zab_store_epochs(zab, zab->epoch,
-                     members_one_votes(zab) && zab->logged == 0
+                     members_has_single_voter(zab) && zab->logged == 0
                          ? zab->epoch
                          : zab->requested.current,
                      effects);
@@ -159,13 +159,13 @@ void discovery_begin(struct zab *zab, struct zab_effects *effects)
     }
     if (in_place) {
         zab->in_place_at = zab->ticks;
-        keep_synced(zab, effects);
+        keep_only_synced_learners(zab, effects);
     } else {
-        reset_silence(zab);
+        reset_learner_timeouts(zab);
         /* A leader's commit point must not be ahead of its own disk. The
          * remaining records are committed again with the rest of the log when a
          * quorum makes our epoch current. */
-        zab->committed = zab_deliverable(zab);
+        zab->committed = zab_deliverable_zxid(zab);
         zab->leader.announced = zab->committed;
     }
     choose_epoch(zab, effects);
@@ -176,7 +176,7 @@ void discovery_on_link(struct zab *zab, size_t peer, bool up,
 {
     struct zab_peer *learner = &zab->peers[peer];
 
-    sync_forget(zab, peer, effects);
+    sync_reset_learner(zab, peer, effects);
     if (up) {
         learner->received_tick = zab->ticks;
         learner->ping.sent_tick = zab->ticks;
@@ -184,7 +184,7 @@ void discovery_on_link(struct zab *zab, size_t peer, bool up,
     }
 }
 
-static bool is_chosen(const struct zab *zab)
+static bool epoch_is_chosen(const struct zab *zab)
 {
     return zab_is_leader(zab) &&
            (zab->phase != ZAB_PHASE_DISCOVERY || zab->discovery.chosen);
@@ -192,7 +192,7 @@ static bool is_chosen(const struct zab *zab)
 
 /* Restarts discovery with an epoch higher than `above`, because a voter has
  * already promised our epoch or a later one to another leader. */
-static void restart(struct zab *zab, uint32_t above,
+static void restart_discovery(struct zab *zab, uint32_t above,
                     struct zab_effects *effects)
 {
     ZAB_MARK(zab, EPOCH_RACE);
@@ -202,7 +202,7 @@ static void restart(struct zab *zab, uint32_t above,
     zab->discovery.confirming = 0;
     for (size_t i = 0; i < zab->peers_count; i++) {
         if (zab->peers[i].sync.stage == LEARNER_PROMISING) {
-            zab->peers[i].sync.stage = LEARNER_ASKED;
+            zab->peers[i].sync.stage = LEARNER_INFO_RECEIVED;
         }
     }
     choose_epoch(zab, effects);
@@ -211,7 +211,7 @@ static void restart(struct zab *zab, uint32_t above,
 /* Restarts the discovery timeout when a learner makes progress. The bitmask
  * *once limits this to one time per learner, so that a learner that keeps
  * reconnecting cannot extend the timeout forever. */
-static void note_progress(struct zab *zab, uint64_t *once, size_t peer)
+static void extend_timeout_once(struct zab *zab, uint64_t *once, size_t peer)
 {
     if ((*once & zab_bit(peer)) == 0) {
         *once |= zab_bit(peer);
@@ -221,13 +221,13 @@ static void note_progress(struct zab *zab, uint64_t *once, size_t peer)
 
 /* Returns a bitmask of this server and the voting learners that have been sent
  * NEW_EPOCH. */
-static uint64_t following(const struct zab *zab)
+static uint64_t voters_sent_new_epoch(const struct zab *zab)
 {
     uint64_t mask = zab_bit(zab->self);
 
     for (size_t i = 0; i < zab->peers_count; i++) {
         if (zab->peers[i].sync.voting &&
-            zab->peers[i].sync.stage > LEARNER_ASKED) {
+            zab->peers[i].sync.stage > LEARNER_INFO_RECEIVED) {
             mask |= zab_bit(i);
         }
     }
@@ -243,31 +243,31 @@ static void answer_follower_info(struct zab *zab, size_t peer,
     if (!zab_is_leader(zab) || zab->phase == ZAB_PHASE_REPLACING) {
         return;
     }
-    if (!learner->voter && discovery_accepts(zab, learner) &&
+    if (!learner->voter && discovery_must_exceed_promise(zab, learner) &&
         accepted > zab->requested.accepted) {
         ZAB_MARK(zab, MEMBERS_HEEDED);
     }
     if (zab->phase == ZAB_PHASE_DISCOVERY) {
-        note_progress(zab, &zab->discovery.asked_once, peer);
+        extend_timeout_once(zab, &zab->discovery.asked_once, peer);
         if (!zab->discovery.chosen) {
             choose_epoch(zab, effects);
         } else if (accepted > zab->epoch
-                       ? discovery_accepts(zab, learner)
+                       ? discovery_must_exceed_promise(zab, learner)
                        : accepted == zab->epoch && learner->sync.voting) {
-            restart(zab, accepted, effects);
+            restart_discovery(zab, accepted, effects);
         } else {
             send_new_epoch(zab, zab_bit(peer), effects);
         }
         return;
     }
-    if (discovery_accepts(zab, learner) && accepted > zab->epoch) {
+    if (discovery_must_exceed_promise(zab, learner) && accepted > zab->epoch) {
         /* This voter cannot follow our epoch. Start a new election if we need
          * its vote. Otherwise, it waits until we move to a higher epoch. */
         if (zab->epoch_floor < accepted) {
             zab->epoch_floor = accepted;
         }
         if (zab->phase == ZAB_PHASE_SYNC &&
-            !quorum_holds(&zab->quorum, following(zab))) {
+            !quorum_reached(&zab->quorum, voters_sent_new_epoch(zab))) {
             ZAB_MARK(zab, EPOCH_RACE);
             zab_return_to_election(zab, "a voter has promised a later epoch",
                                    effects);
@@ -302,15 +302,15 @@ void discovery_on_follower_info(struct zab *zab, size_t peer,
     members_set_data_id(zab, peer, msg->follower_info.data, effects);
     /* The member table may have been reallocated. */
     learner = &zab->peers[peer];
-    learner->sync.stage = LEARNER_ASKED;
+    learner->sync.stage = LEARNER_INFO_RECEIVED;
     learner->sync.fresh = msg->follower_info.epoch_current == 0;
     learner->sync.joining = msg->follower_info.joining;
     /* A membership record that the learner has not received yet may make it a
      * voter, so do not rely on its own voting flag alone. */
     learner->sync.voting =
         learner->voter && (msg->follower_info.voting ||
-                           (members_zxid(zab) != 0 && !learner->sync.fresh));
-    if (learner->sync.fresh && is_chosen(zab) && !zab->discovery.of_all) {
+                           (members_record_zxid(zab) != 0 && !learner->sync.fresh));
+    if (learner->sync.fresh && epoch_is_chosen(zab) && !zab->discovery.of_all) {
         learner->sync.voting = false;
     }
     learner->sync.epoch_accepted = msg->epoch;
@@ -322,11 +322,11 @@ void discovery_on_follower_info(struct zab *zab, size_t peer,
 /* Returns true if a quorum that includes this server has promised the new
  * epoch. None of those servers has a longer history, or we would have stepped
  * down. */
-static bool is_promised(const struct zab *zab)
+static bool quorum_has_promised(const struct zab *zab)
 {
     return zab->phase == ZAB_PHASE_DISCOVERY && zab->discovery.chosen &&
            (zab->discovery.promises & zab_bit(zab->self)) != 0 &&
-           quorum_holds(&zab->quorum, zab->discovery.promises);
+           quorum_reached(&zab->quorum, zab->discovery.promises);
 }
 
 /* Starts a PING round to confirm that the promises are still valid.
@@ -335,7 +335,7 @@ static bool is_promised(const struct zab *zab)
  * in a socket, the learner may have lost its disk, synchronized with another
  * leader and helped that leader commit. A PONG on the same link proves that the
  * learner still held its promise after all other promises were made. */
-static void confirm(struct zab *zab, struct zab_effects *effects)
+static void ping_to_confirm_promises(struct zab *zab, struct zab_effects *effects)
 {
     zab->rounds.sent++;
     zab->discovery.confirming = zab->discovery.promises;
@@ -344,11 +344,11 @@ static void confirm(struct zab *zab, struct zab_effects *effects)
             zab->peers[i].ping.round = zab->rounds.sent;
         }
     }
-    barrier_ping(zab, zab->discovery.confirming & ~zab_bit(zab->self),
+    barrier_send_ping(zab, zab->discovery.confirming & ~zab_bit(zab->self),
                  zab->epoch, zab->rounds.sent, effects);
 }
 
-static bool is_confirmed(const struct zab *zab)
+static bool promises_are_confirmed(const struct zab *zab)
 {
     uint64_t answered = zab_bit(zab->self);
 
@@ -358,7 +358,7 @@ static bool is_confirmed(const struct zab *zab)
             answered |= zab_bit(i);
         }
     }
-    return quorum_holds(&zab->quorum, answered);
+    return quorum_reached(&zab->quorum, answered);
 }
 
 /* Enters the synchronization phase. The leader's log at this point becomes the
@@ -381,23 +381,23 @@ static void end_discovery(struct zab *zab, struct zab_effects *effects)
 
 void discovery_advance(struct zab *zab, struct zab_effects *effects)
 {
-    if (!is_promised(zab)) {
+    if (!quorum_has_promised(zab)) {
         return;
     }
-    if (!quorum_holds(&zab->quorum, zab->discovery.confirming)) {
-        confirm(zab, effects);
+    if (!quorum_reached(&zab->quorum, zab->discovery.confirming)) {
+        ping_to_confirm_promises(zab, effects);
     }
-    if (is_confirmed(zab)) {
+    if (promises_are_confirmed(zab)) {
         end_discovery(zab, effects);
     }
 }
 
 /* Returns true if the ACK_EPOCH answers a NEW_EPOCH that has since been
  * superseded. */
-static bool is_outdated(const struct zab_peer *learner,
+static bool ack_epoch_is_stale(const struct zab_peer *learner,
                         const struct peer_msg *msg)
 {
-    if (learner->sync.stage == LEARNER_ASKED) {
+    if (learner->sync.stage == LEARNER_INFO_RECEIVED) {
         return msg->epoch <= learner->sync.epoch;
     }
     return learner->sync.stage == LEARNER_PROMISING &&
@@ -406,7 +406,7 @@ static bool is_outdated(const struct zab_peer *learner,
 
 /* Validates an ACK_EPOCH. Returns NULL if it is valid, or a description of the
  * protocol violation. */
-static const char *broken_ack_epoch(const struct zab *zab, size_t peer,
+static const char *validate_ack_epoch(const struct zab *zab, size_t peer,
                                     const struct peer_msg *msg)
 {
     const struct zab_peer *learner = &zab->peers[peer];
@@ -437,12 +437,12 @@ static const char *broken_ack_epoch(const struct zab *zab, size_t peer,
 
 /* Returns true if the sender of an ACK_EPOCH has a more recent history than
  * ours. */
-static bool is_ahead(const struct zab *zab, const struct peer_msg *msg)
+static bool learner_history_is_newer(const struct zab *zab, const struct peer_msg *msg)
 {
     if (msg->ack_epoch.epoch_current != zab->requested.current) {
         return msg->ack_epoch.epoch_current > zab->requested.current;
     }
-    return msg->zxid > members_end_of_history(zab);
+    return msg->zxid > members_effective_last_zxid(zab);
 }
 
 void discovery_on_ack_epoch(struct zab *zab, size_t peer,
@@ -450,29 +450,29 @@ void discovery_on_ack_epoch(struct zab *zab, size_t peer,
                             struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
-    const char *broken;
+    const char *violation;
 
-    if (is_outdated(learner, msg)) {
+    if (ack_epoch_is_stale(learner, msg)) {
         return;
     }
-    broken = broken_ack_epoch(zab, peer, msg);
-    if (broken != NULL) {
-        zab_drop_peer(zab, PEER_LINK_LEARNER, peer, broken, effects);
+    violation = validate_ack_epoch(zab, peer, msg);
+    if (violation != NULL) {
+        zab_drop_peer(zab, PEER_LINK_LEARNER, peer, violation, effects);
         return;
     }
     if (zab->phase == ZAB_PHASE_DISCOVERY && learner->sync.voting &&
-        is_ahead(zab, msg)) {
+        learner_history_is_newer(zab, msg)) {
         ZAB_MARK(zab, LEADER_BEHIND);
         zab_return_to_election(zab, "a voter has a later history", effects);
         return;
     }
     learner->sync.promised = true;
     learner->sync.progressed = zab->ticks;
-    note_progress(zab, &zab->discovery.promised_once, peer);
+    extend_timeout_once(zab, &zab->discovery.promised_once, peer);
     if (learner->sync.voting && msg->ack_epoch.counted) {
         zab->discovery.promises |= zab_bit(peer);
     }
-    sync_begin(zab, peer, msg, effects);
+    sync_choose_method(zab, peer, msg, effects);
     discovery_advance(zab, effects);
 }
 
@@ -481,13 +481,13 @@ void discovery_on_ack_epoch(struct zab *zab, size_t peer,
  * unresponsive. */
 void discovery_on_tick(struct zab *zab, struct zab_effects *effects)
 {
-    if (is_promised(zab) &&
+    if (quorum_has_promised(zab) &&
         (zab->discovery.promises & ~zab->discovery.confirming) != 0) {
-        confirm(zab, effects);
+        ping_to_confirm_promises(zab, effects);
     }
 }
 
-void discovery_on_epochs(struct zab *zab, const struct zab_log_op *op,
+void discovery_on_epochs_stored(struct zab *zab, const struct zab_log_op *op,
                          struct zab_effects *effects)
 {
     if (zab->phase == ZAB_PHASE_DISCOVERY && zab->discovery.chosen &&
@@ -514,7 +514,7 @@ void discovery_on_epochs(struct zab *zab, const struct zab_log_op *op,
  * If the leader fails before that, the other servers may elect a leader that
  * has the old tree. This server then gets the old tree back by SNAP. */
 
-void replace_on_request(struct zab *zab, struct zab_effects *effects)
+void replace_tree_begin(struct zab *zab, struct zab_effects *effects)
 {
     zab->leader.replacing = true;
     zab_set_phase(zab, ZAB_PHASE_DRAINING);
@@ -523,14 +523,14 @@ void replace_on_request(struct zab *zab, struct zab_effects *effects)
 
 /* The restored tree can take the next zxid, because all proposals have been
  * delivered and no server has a record with that zxid. */
-void replace_drained(struct zab *zab, struct zab_effects *effects)
+void replace_tree_install(struct zab *zab, struct zab_effects *effects)
 {
     struct store_op *op;
 
     if (zab->snap.state != SNAP_NONE) {
         return;
     }
-    op = zab_store(zab, STORE_SNAP_END, effects);
+    op = zab_emit_store_op(zab, STORE_SNAP_END, effects);
     op->zxid = zab_next_zxid(zab);
     op->zxid_committed = zab->delivered;
     zab->snap.state = SNAP_ENDING;
@@ -540,13 +540,13 @@ void replace_drained(struct zab *zab, struct zab_effects *effects)
 
 /* Makes the learners reconnect by sending RESIGN with this server as the
  * successor. */
-static void invite(struct zab *zab, struct zab_effects *effects)
+static void ask_learners_to_reconnect(struct zab *zab, struct zab_effects *effects)
 {
     uint64_t peers = 0;
     struct peer_msg *msg;
 
     for (size_t i = 0; i < zab->peers_count; i++) {
-        if (zab->peers[i].sync.stage > LEARNER_ASKED) {
+        if (zab->peers[i].sync.stage > LEARNER_INFO_RECEIVED) {
             peers |= zab_bit(i);
         }
     }
@@ -558,7 +558,7 @@ static void invite(struct zab *zab, struct zab_effects *effects)
     zab->leader.resigned_at = zab->ticks;
 }
 
-void replace_installed(struct zab *zab, struct zab_effects *effects)
+void replace_tree_on_installed(struct zab *zab, struct zab_effects *effects)
 {
     ZAB_MARK(zab, TREE_REPLACED);
     zab->leader.replacing = false;
@@ -566,23 +566,23 @@ void replace_installed(struct zab *zab, struct zab_effects *effects)
     zab->rounds.done = zab->rounds.sent;
     zab_set_role(zab, ZAB_LOOKING, "another tree replaces ours", effects);
     zab_set_phase(zab, ZAB_PHASE_REPLACING);
-    invite(zab, effects);
+    ask_learners_to_reconnect(zab, effects);
 }
 
 /* Lets the learners close their links after RESIGN and reconnect. If the leader
  * closed a link first, a TCP reset could discard the RESIGN. */
-void replace_advance(struct zab *zab, struct zab_effects *effects)
+void replace_tree_advance(struct zab *zab, struct zab_effects *effects)
 {
     bool waited = zab->ticks - zab->leader.resigned_at >= RESIGN_TICKS;
 
     CHECK(zab->phase == ZAB_PHASE_REPLACING);
     for (size_t i = 0; i < zab->peers_count; i++) {
-        if (zab->peers[i].sync.stage > LEARNER_ASKED && !waited) {
+        if (zab->peers[i].sync.stage > LEARNER_INFO_RECEIVED && !waited) {
             return;
         }
     }
     for (size_t i = 0; i < zab->peers_count; i++) {
-        if (zab->peers[i].sync.stage > LEARNER_ASKED) {
+        if (zab->peers[i].sync.stage > LEARNER_INFO_RECEIVED) {
             zab_drop_peer(zab, PEER_LINK_LEARNER, i, "it did not connect again",
                           effects);
         }

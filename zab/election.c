@@ -14,17 +14,17 @@
 /* Highest valid round number. Only a faulty peer sends a higher one. */
 #define ROUND_MAX (UINT64_MAX - 1)
 /* Minimum time for which the candidate of an undecided round is avoided. */
-#define SHUN_TICKS 25U
+#define CANDIDATE_BACKOFF_TICKS 25U
 /* Initial time for which a failed leader is avoided. It doubles with each
  * consecutive failure. */
-#define FAILED_TICKS 2U
+#define FAILED_LEADER_BACKOFF_TICKS 2U
 #define FAILURES_MAX 5U
 
 /* Returns true if this server or any peer that has sent a VOTE has a membership
  * record. */
-static bool has_records(const struct zab *zab)
+static bool any_membership_record_known(const struct zab *zab)
 {
-    bool records = members_zxid(zab) != 0;
+    bool records = members_record_zxid(zab) != 0;
 
     for (size_t i = 0; i < zab->peers_count && !records; i++) {
         records = zab->peers[i].known && zab->peers[i].vote.members != 0;
@@ -34,14 +34,14 @@ static bool has_records(const struct zab *zab)
 
 /* Returns true if this is the first election of a new ensemble, in which no
  * data can be lost. Returns false on a server that had data and lost it. */
-static bool is_first(const struct zab *zab)
+static bool is_first_election(const struct zab *zab)
 {
     /* A membership record proves that the ensemble already exists. A record
      * reported by a peer counts too, because the local files may be out of date
      * (rule Founders in docs/zab.md). */
-    bool founders = !has_records(zab) && !zab->config.members_of_record;
+    bool founders = !any_membership_record_known(zab) && !zab->config.members_of_record;
 
-    if (members_one_votes(zab) && founders) {
+    if (members_has_single_voter(zab) && founders) {
         /* An accepted epoch without a current epoch means that this server was
          * synchronizing from another leader, so the ensemble is not new. */
         return zab->epochs.accepted == 0 || zab->config.bootstrap;
@@ -70,20 +70,20 @@ bool zab_may_vote(const struct zab *zab)
 {
     /* Once membership records exist, even a non-voter votes, because a record
      * that it lacks may make it a voter (rule WhoIsAsked in docs/zab.md). */
-    if ((!zab->peers[zab->self].voter && !has_records(zab)) ||
+    if ((!zab->peers[zab->self].voter && !any_membership_record_known(zab)) ||
         zab->snap.state == SNAP_ENDING) {
         return false;
     }
-    return !zab_recovering(zab) || is_first(zab);
+    return !zab_is_recovering(zab) || is_first_election(zab);
 }
 
-static void set_end(struct zab *zab)
+static void reset_round_deadline(struct zab *zab)
 {
     zab->election.round_ends =
         zab->ticks + ROUND_TICKS + prng_below(&zab->prng, ROUND_TICKS / 2);
 }
 
-static void new_round(struct zab *zab)
+static void start_new_round(struct zab *zab)
 {
     /* Stop at the maximum round number. All servers then stay in that round, so
      * their votes still match. */
@@ -93,21 +93,21 @@ static void new_round(struct zab *zab)
     zab->election.vote = (struct zab_vote){0};
     zab->election.since = zab->ticks;
     zab->election.has_quorum = false;
-    set_end(zab);
+    reset_round_deadline(zab);
 }
 
-bool zab_may_elect(const struct zab *zab)
+bool zab_ready_for_election(const struct zab *zab)
 {
-    return zab->tree == ZAB_TREE_WHOLE && zab->snap.state != SNAP_ENDING;
+    return zab->tree == ZAB_TREE_LOADED && zab->snap.state != SNAP_ENDING;
 }
 
 /* Returns true if the VOTEs show that a quorum, including the leader itself,
  * follows the given leader. */
-static bool is_followed(const struct zab *zab, size_t leader)
+static bool leader_has_quorum(const struct zab *zab, size_t leader)
 {
     uint64_t followers = zab_bit(leader);
 
-    if (members_differ(zab, leader) &&
+    if (members_peer_record_differs(zab, leader) &&
         zab->election.vote.candidate == zab->peers[leader].id) {
         /* The leader uses a different membership record, under which our vote
          * was enough to elect it. */
@@ -121,7 +121,7 @@ static bool is_followed(const struct zab *zab, size_t leader)
             followers |= zab_bit(i);
         }
     }
-    return quorum_holds(&zab->quorum, followers);
+    return quorum_reached(&zab->quorum, followers);
 }
 
 /* Returns true if `leader` is a better server to join than `best`, which is
@@ -132,7 +132,7 @@ static bool is_better_leader(const struct zab *zab, size_t leader, size_t best)
     const struct zab_peer *peer = &zab->peers[leader];
 
     if (peer->vote.state == PEER_LEADING) {
-        return best == SIZE_MAX && is_followed(zab, leader);
+        return best == SIZE_MAX && leader_has_quorum(zab, leader);
     }
     return peer->vote.state == PEER_ESTABLISHED &&
            (best == SIZE_MAX ||
@@ -140,9 +140,9 @@ static bool is_better_leader(const struct zab *zab, size_t leader, size_t best)
             peer->vote.epoch > zab->peers[best].vote.epoch);
 }
 
-static bool is_shunned(const struct zab *zab, size_t peer)
+static bool candidate_is_in_backoff(const struct zab *zab, size_t peer)
 {
-    return zab->ticks < zab->peers[peer].shunned_until;
+    return zab->ticks < zab->peers[peer].backoff_until;
 }
 
 /* Returns the member index of an existing leader that we can join without an
@@ -154,8 +154,8 @@ static size_t find_leader(const struct zab *zab)
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_peer *peer = &zab->peers[i];
 
-        if (!peer->known || is_shunned(zab, i) ||
-            !(peer->electable || members_differ(zab, i)) ||
+        if (!peer->known || candidate_is_in_backoff(zab, i) ||
+            !(peer->electable || members_peer_record_differs(zab, i)) ||
             peer->vote.candidate != peer->id) {
             continue;
         }
@@ -169,7 +169,7 @@ static size_t find_leader(const struct zab *zab)
 /* Picks a random voter to use as observer master and returns its member index,
  * or SIZE_MAX if there is none. Skips voters that are known not to be following
  * a leader, because they would refuse the connection. */
-static size_t find_feeder(struct zab *zab)
+static size_t pick_observer_master(struct zab *zab)
 {
     size_t best = SIZE_MAX;
     uint64_t count = 0;
@@ -180,7 +180,7 @@ static size_t find_feeder(struct zab *zab)
          * observers directly. */
         bool alone = zab_is_quorum(zab, zab_bit(i));
 
-        if (peer->voter && !is_shunned(zab, i) &&
+        if (peer->voter && !candidate_is_in_backoff(zab, i) &&
             (!peer->known || peer->vote.state == PEER_FOLLOWING || alone) &&
             prng_below(&zab->prng, ++count) == 0) {
             best = i;
@@ -211,13 +211,13 @@ static void join_latest_round(struct zab *zab)
         (asked && round > 0 && round < zab->election.round)) {
         ZAB_MARK(zab, ELECTION_ROUND_BEHIND);
         zab->election.round = round - 1;
-        new_round(zab);
+        start_new_round(zab);
     }
 }
 
 /* Returns true if the candidate is another connected server that votes for
  * itself or is leading, and that we are not currently avoiding. */
-static bool is_candidate(const struct zab *zab, uint64_t candidate)
+static bool is_valid_candidate(const struct zab *zab, uint64_t candidate)
 {
     size_t index = zab_member_index(zab, candidate);
     const struct zab_peer *peer;
@@ -227,12 +227,12 @@ static bool is_candidate(const struct zab *zab, uint64_t candidate)
     }
     peer = &zab->peers[index];
     return peer->known && peer->vote.candidate == candidate &&
-           !is_shunned(zab, index);
+           !candidate_is_in_backoff(zab, index);
 }
 
 /* Returns true if vote a beats vote b, comparing epoch, zxid and server ID in
  * that order. */
-static bool is_better(const struct zab_vote *a, const struct zab_vote *b)
+static bool vote_is_better(const struct zab_vote *a, const struct zab_vote *b)
 {
     if (a->candidate == 0 || b->candidate == 0) {
         return a->candidate != 0;
@@ -249,19 +249,19 @@ static bool is_better(const struct zab_vote *a, const struct zab_vote *b)
 /* Updates our vote to the best candidate of this round, which may be this
  * server. We keep voting for a candidate as long as it is valid, even if the
  * peers that proposed it disconnect. */
-static void choose(struct zab *zab)
+static void update_vote(struct zab *zab)
 {
     struct zab_vote best = {0};
 
     if (zab_may_vote(zab)) {
         if (zab->election.vote.candidate != zab->config.self_id &&
-            is_candidate(zab, zab->election.vote.candidate)) {
+            is_valid_candidate(zab, zab->election.vote.candidate)) {
             best = zab->election.vote;
         } else if (zab->peers[zab->self].electable && !zab->resigning &&
                    !zab_disk_stuck(zab)) {
             best = (struct zab_vote){.candidate = zab->config.self_id,
                                      .epoch = zab->epochs.current,
-                                     .zxid = members_end_of_history(zab)};
+                                     .zxid = members_effective_last_zxid(zab)};
         }
         for (size_t i = 0; i < zab->peers_count; i++) {
             const struct zab_peer *peer = &zab->peers[i];
@@ -269,8 +269,8 @@ static void choose(struct zab *zab)
             if (members_accept_vote(zab, i) &&
                 peer->vote.state == PEER_LOOKING &&
                 peer->vote.round == zab->election.round &&
-                is_better(&peer->vote, &best) &&
-                is_candidate(zab, peer->vote.candidate)) {
+                vote_is_better(&peer->vote, &best) &&
+                is_valid_candidate(zab, peer->vote.candidate)) {
                 best = peer->vote;
             }
         }
@@ -279,7 +279,7 @@ static void choose(struct zab *zab)
         zab->election.since = zab->ticks;
         zab->election.has_quorum = false;
         if (zab->election.vote.candidate == 0) {
-            set_end(zab); /* The round's timeout starts with our first vote. */
+            reset_round_deadline(zab); /* The round's timeout starts with our first vote. */
         }
     }
     zab->election.vote = best;
@@ -288,24 +288,24 @@ static void choose(struct zab *zab)
 /* Returns true if the election need not wait for this peer to agree. This
  * applies to a peer that votes for nobody, and to a leader that has just
  * failed, which may be frozen and never update its VOTE. */
-static bool is_not_awaited(const struct zab *zab, size_t peer)
+static bool can_decide_without_peer(const struct zab *zab, size_t peer)
 {
     const struct zab_peer *other = &zab->peers[peer];
 
     return other->known &&
            (other->vote.candidate == 0 ||
-            (other->vote.state >= PEER_LEADING && is_shunned(zab, peer)));
+            (other->vote.state >= PEER_LEADING && candidate_is_in_backoff(zab, peer)));
 }
 
 /* Returns true if the decision must be unanimous, which is the case when a
  * recovering server votes for a recovering candidate. A voter that disagrees
  * may be about to lead servers that have since lost their disks. */
-static bool is_first_vote(const struct zab *zab)
+static bool requires_unanimous_vote(const struct zab *zab)
 {
     uint64_t id = zab->election.vote.candidate;
     size_t candidate = zab_member_index(zab, id);
 
-    if (!zab_recovering(zab) || zab->config.bootstrap) {
+    if (!zab_is_recovering(zab) || zab->config.bootstrap) {
         return false;
     }
     return candidate == zab->self ||
@@ -313,7 +313,7 @@ static bool is_first_vote(const struct zab *zab)
 }
 
 /* Starts leading or following, depending on which server was elected. */
-static void elected(struct zab *zab, uint64_t id, struct zab_effects *effects)
+static void on_leader_elected(struct zab *zab, uint64_t id, struct zab_effects *effects)
 {
     if (id == zab->config.self_id) {
         zab->leader_id = id;
@@ -332,10 +332,10 @@ static void elected(struct zab *zab, uint64_t id, struct zab_effects *effects)
 /* Ends the election if a quorum agrees with our vote, and either all connected
  * voters agree or ELECTION_WAIT_TICKS have passed. If the decision must be
  * unanimous, waiting is not sufficient. */
-static void decide(struct zab *zab, struct zab_effects *effects)
+static void try_finish_election(struct zab *zab, struct zab_effects *effects)
 {
     uint64_t votes = zab_bit(zab->self);
-    bool unanimous = is_first_vote(zab), everybody = true;
+    bool unanimous = requires_unanimous_vote(zab), everybody = true;
 
     if (zab->election.vote.candidate == 0) {
         return;
@@ -350,11 +350,11 @@ static void decide(struct zab *zab, struct zab_effects *effects)
         if (peer->known && peer->vote.round == zab->election.round &&
             peer->vote.candidate == zab->election.vote.candidate) {
             votes |= zab_bit(i);
-        } else if (unanimous || !is_not_awaited(zab, i)) {
+        } else if (unanimous || !can_decide_without_peer(zab, i)) {
             everybody = false;
         }
     }
-    if (!quorum_holds(&zab->quorum, votes)) {
+    if (!quorum_reached(&zab->quorum, votes)) {
         zab->election.has_quorum = false;
         return;
     }
@@ -370,31 +370,31 @@ static void decide(struct zab *zab, struct zab_effects *effects)
     } else {
         return;
     }
-    if (zab_recovering(zab)) {
+    if (zab_is_recovering(zab)) {
         ZAB_MARK(zab, ELECTION_FIRST);
     }
-    elected(zab, zab->election.vote.candidate, effects);
+    on_leader_elected(zab, zab->election.vote.candidate, effects);
 }
 
 /* Processes the latest VOTEs. Joins an existing leader if there is one, and
  * otherwise updates our vote and checks whether it has won. */
-static void evaluate(struct zab *zab, struct zab_effects *effects)
+static void evaluate_votes(struct zab *zab, struct zab_effects *effects)
 {
     size_t leader;
 
-    if (!zab_may_elect(zab)) {
+    if (!zab_ready_for_election(zab)) {
         zab->election.vote = (struct zab_vote){0};
         return;
     }
-    leader = zab_is_fed(zab) ? find_feeder(zab) : find_leader(zab);
+    leader = zab_uses_observer_master(zab) ? pick_observer_master(zab) : find_leader(zab);
     if (leader != SIZE_MAX) {
         ZAB_MARK(zab, ELECTION_JOIN);
-        elected(zab, zab->peers[leader].id, effects);
+        on_leader_elected(zab, zab->peers[leader].id, effects);
         return;
     }
     join_latest_round(zab);
-    choose(zab);
-    decide(zab, effects);
+    update_vote(zab);
+    try_finish_election(zab, effects);
 }
 
 void election_begin(struct zab *zab, struct zab_effects *effects)
@@ -402,36 +402,36 @@ void election_begin(struct zab *zab, struct zab_effects *effects)
     /* The server must not vote before it has delivered everything known to be
      * committed. */
     CHECK(zab->phase != ZAB_PHASE_REPLAY ||
-          zab->delivered == zab_deliverable(zab));
+          zab->delivered == zab_deliverable_zxid(zab));
     if (zab->phase != ZAB_PHASE_ELECTION) {
         zab->counts.looks++;
     }
     zab_set_phase(zab, ZAB_PHASE_ELECTION);
-    new_round(zab);
+    start_new_round(zab);
     if (zab->peers[zab->self].voter && !zab_may_vote(zab)) {
         ZAB_MARK(zab, ELECTION_NO_VOTE);
     }
-    if (zab_recovering(zab) &&
-        (members_zxid(zab) != 0 || zab->config.members_of_record)) {
+    if (zab_is_recovering(zab) &&
+        (members_record_zxid(zab) != 0 || zab->config.members_of_record)) {
         ZAB_MARK(zab, MEMBERS_NO_FOUNDER);
     }
-    evaluate(zab, effects);
+    evaluate_votes(zab, effects);
 }
 
 /* Avoids a server as leader for a random time between `ticks` and twice
  * that. */
-static void shun(struct zab *zab, uint64_t id, uint64_t ticks)
+static void start_candidate_backoff(struct zab *zab, uint64_t id, uint64_t ticks)
 {
     size_t peer = zab_member_index(zab, id);
 
     /* A non-member loses its slot when it disconnects. */
     if (peer != SIZE_MAX) {
-        zab->peers[peer].shunned_until =
+        zab->peers[peer].backoff_until =
             zab->ticks + ticks + prng_below(&zab->prng, ticks + 1);
     }
 }
 
-void election_failed(struct zab *zab)
+void election_note_leader_failure(struct zab *zab)
 {
     size_t peer = zab_member_index(zab, zab->leader_id);
     struct zab_peer *leader;
@@ -445,7 +445,7 @@ void election_failed(struct zab *zab)
      * still report it as their leader. */
     if (zab_is_learner(zab) &&
         zab->ticks - zab->link.received_tick > zab->link.timeout) {
-        shun(zab, zab->leader_id, zab->config.ticks_leader_timeout);
+        start_candidate_backoff(zab, zab->leader_id, zab->config.ticks_leader_timeout);
         return;
     }
     if (zab->role != ZAB_LOOKING) {
@@ -454,7 +454,7 @@ void election_failed(struct zab *zab)
     } else if (leader->failures < FAILURES_MAX) {
         leader->failures++;
     }
-    shun(zab, zab->leader_id, FAILED_TICKS << leader->failures);
+    start_candidate_backoff(zab, zab->leader_id, FAILED_LEADER_BACKOFF_TICKS << leader->failures);
 }
 
 void election_on_tick(struct zab *zab, struct zab_effects *effects)
@@ -462,11 +462,11 @@ void election_on_tick(struct zab *zab, struct zab_effects *effects)
     if (zab->election.vote.candidate != 0 &&
         zab->ticks >= zab->election.round_ends) {
         if (zab->election.vote.candidate != zab->config.self_id) {
-            shun(zab, zab->election.vote.candidate, SHUN_TICKS);
+            start_candidate_backoff(zab, zab->election.vote.candidate, CANDIDATE_BACKOFF_TICKS);
         }
-        new_round(zab);
+        start_new_round(zab);
     }
-    evaluate(zab, effects);
+    evaluate_votes(zab, effects);
 }
 
 void election_on_link(struct zab *zab, size_t peer, bool up,
@@ -478,7 +478,7 @@ void election_on_link(struct zab *zab, size_t peer, bool up,
      * machine. */
     members_set_vote_data_id(zab, peer, 0, effects);
     if (zab->phase == ZAB_PHASE_ELECTION) {
-        evaluate(zab, effects);
+        evaluate_votes(zab, effects);
     }
 }
 
@@ -507,11 +507,11 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
     /* Treat a vote for an unknown server or an observer as a vote for nobody
      * (ZOOKEEPER-764). */
     if (candidate != SIZE_MAX &&
-        (zab->peers[candidate].electable || members_differ(zab, peer))) {
+        (zab->peers[candidate].electable || members_peer_record_differs(zab, peer))) {
         from->vote.candidate = msg->vote.candidate;
     }
     if (zab->phase == ZAB_PHASE_ELECTION) {
-        evaluate(zab, effects);
+        evaluate_votes(zab, effects);
     }
 }
 
@@ -526,9 +526,9 @@ static struct zab_vote current_vote(const struct zab *zab)
     }
     vote.round = zab->election.round;
     vote.state = PEER_LOOKING;
-    vote.recovering = zab_recovering(zab);
+    vote.recovering = zab_is_recovering(zab);
     vote.no_log = zab->logged == 0 && !zab->data_lost;
-    vote.members = members_zxid(zab);
+    vote.members = members_record_zxid(zab);
     if (zab_is_learner(zab)) {
         vote.state = PEER_FOLLOWING;
         vote.candidate = zab->leader_id;
@@ -543,7 +543,7 @@ static struct zab_vote current_vote(const struct zab *zab)
     return vote;
 }
 
-static bool is_same(const struct zab_vote *a, const struct zab_vote *b)
+static bool votes_equal(const struct zab_vote *a, const struct zab_vote *b)
 {
     return a->candidate == b->candidate && a->epoch == b->epoch &&
            a->zxid == b->zxid && a->round == b->round && a->state == b->state &&
@@ -554,7 +554,7 @@ static bool is_same(const struct zab_vote *a, const struct zab_vote *b)
 void election_send_vote(struct zab *zab, struct zab_effects *effects)
 {
     struct zab_vote now = current_vote(zab);
-    bool changed = !is_same(&now, &zab->election.sent);
+    bool changed = !votes_equal(&now, &zab->election.sent);
     uint64_t to = 0;
     struct peer_msg *msg;
 

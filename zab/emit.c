@@ -40,12 +40,12 @@ struct peer_msg *zab_send(struct zab *zab, enum peer_link link, uint64_t peers,
     return &effect->message;
 }
 
-struct blob **zab_payloads(struct zab *zab, size_t count)
+struct blob **zab_alloc_payloads(struct zab *zab, size_t count)
 {
     return ARENA_NEW(zab->arena, struct blob *, count);
 }
 
-struct store_op *zab_store(struct zab *zab, enum store_op_type type,
+struct store_op *zab_emit_store_op(struct zab *zab, enum store_op_type type,
                            struct zab_effects *effects)
 {
     struct store_op *op = &zab_emit(effects, ZAB_STORE)->store;

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
-static bool is_receiving(const struct zab *zab)
+static bool can_accept_proposals(const struct zab *zab)
 {
     return (zab->phase == ZAB_PHASE_SYNCING ||
             zab->phase == ZAB_PHASE_FOLLOWING) &&
@@ -15,7 +15,7 @@ static bool is_receiving(const struct zab *zab)
 const char *follower_on_commit(struct zab *zab, zxid_t zxid,
                                struct zab_effects *effects)
 {
-    if (!is_receiving(zab) || zxid_epoch(zxid) > zab->link.epoch) {
+    if (!can_accept_proposals(zab) || zxid_epoch(zxid) > zab->link.epoch) {
         return "unexpected COMMIT";
     }
     if (!zab->link.up_to_date) {
@@ -36,7 +36,7 @@ const char *follower_on_commit(struct zab *zab, zxid_t zxid,
         ZAB_MARK(zab, COMMITTED_AHEAD);
     }
     if (zab->committed < zxid) {
-        zab->counts.received_commits += zab_count_between(zab->committed, zxid);
+        zab->counts.received_commits += zab_count_txns_between(zab->committed, zxid);
         zab->committed = zxid;
     }
     zab_deliver_committed(zab, effects);
@@ -48,16 +48,16 @@ const char *follower_on_commit(struct zab *zab, zxid_t zxid,
  * installed. Every received proposal passes through here, so a gap in the zxids
  * is always rejected (ZOOKEEPER-4925). Returns NULL on success, or a
  * description of the protocol violation. */
-static const char *take(struct zab *zab, zxid_t zxid, struct blob *payload,
+static const char *accept_proposal(struct zab *zab, zxid_t zxid, struct blob *payload,
                         struct zab_effects *effects)
 {
     bool ending = zab->snap.state == SNAP_ENDING;
     zxid_t last = ending ? zab->snap.held.last : zab->logged;
 
-    if (zxid_epoch(zxid) > zab->link.epoch || !history_follows(last, zxid)) {
+    if (zxid_epoch(zxid) > zab->link.epoch || !zxid_directly_follows(last, zxid)) {
         return "a proposal does not follow the one before";
     }
-    if (!members_parse(zab, payload)) {
+    if (!members_payload_is_valid(zab, payload)) {
         return "a record of members does not parse";
     }
     if (!ending) {
@@ -65,11 +65,11 @@ static const char *take(struct zab *zab, zxid_t zxid, struct blob *payload,
         return NULL;
     }
     if (zab->snap.held.count > SYNC_WINDOW_BYTES + PEER_PAYLOADS_MAX ||
-        history_bytes(&zab->snap.held, zab->snap.zxid, last) >
+        proposal_cache_range_bytes(&zab->snap.held, zab->snap.zxid, last) >
             2 * (size_t)PEER_FRAME_SIZE_MAX) {
         return "too many records during a snapshot";
     }
-    history_append(&zab->snap.held, zxid, blob_ref(payload));
+    proposal_cache_append(&zab->snap.held, zxid, blob_ref(payload));
     return NULL;
 }
 
@@ -78,7 +78,7 @@ const char *follower_on_propose(struct zab *zab, const struct peer_msg *msg,
 {
     zxid_t zxid = msg->zxid;
 
-    if (!is_receiving(zab)) {
+    if (!can_accept_proposals(zab)) {
         return "unexpected PROPOSE";
     }
     if (msg->payloads_count == 0) {
@@ -90,10 +90,10 @@ const char *follower_on_propose(struct zab *zab, const struct peer_msg *msg,
     }
     zab->counts.received_proposals += msg->payloads_count;
     for (uint32_t i = 0; i < msg->payloads_count; i++, zxid++) {
-        const char *broken = take(zab, zxid, msg->payloads[i], effects);
+        const char *violation = accept_proposal(zab, zxid, msg->payloads[i], effects);
 
-        if (broken != NULL) {
-            return broken;
+        if (violation != NULL) {
+            return violation;
         }
     }
     if (msg->type == PEER_INFORM) {
@@ -105,14 +105,14 @@ const char *follower_on_propose(struct zab *zab, const struct peer_msg *msg,
 
 /* ACKs are also sent during synchronization. Until the epoch is current, they
  * only advance the leader's send window. */
-void follower_ack(struct zab *zab, struct zab_effects *effects)
+void follower_send_ack(struct zab *zab, struct zab_effects *effects)
 {
     zxid_t zxid = zab->stored;
     struct peer_msg *msg;
 
     /* Do not acknowledge during a snapshot transfer, because `stored` still
      * refers to the history that is being replaced. */
-    if (!is_receiving(zab) || zab->snap.state != SNAP_NONE ||
+    if (!can_accept_proposals(zab) || zab->snap.state != SNAP_NONE ||
         zxid <= zab->link.acked) {
         return;
     }

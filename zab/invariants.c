@@ -34,7 +34,7 @@ static void check_history(const struct zab *zab)
     CHECK(zab->stored <= zab->logged);
     CHECK(zab->log.checkpoint <= zab->logged);
     CHECK(zab->log.base <= zab->logged);
-    CHECK(zab->history.last == zab->logged);
+    CHECK(zab->proposal_cache.last == zab->logged);
     CHECK(ends == 0 ? zab->logged == 0
                     : zab->log.epoch_ends[ends - 1] == zab->logged);
     if (zab->disk.log_ops.count == 0) {
@@ -60,7 +60,7 @@ static void check_role(const struct zab *zab)
               zab->phase != ZAB_PHASE_LEADING);
     }
     if (zab->role != ZAB_LOOKING) {
-        CHECK(zab->tree == ZAB_TREE_WHOLE);
+        CHECK(zab->tree == ZAB_TREE_LOADED);
     }
     if (zab->phase <= ZAB_PHASE_ELECTION) {
         CHECK(zab->leader_id == 0);
@@ -80,7 +80,7 @@ static void check_leader(const struct zab *zab)
         const struct zab_peer *peer = &zab->peers[i];
 
         CHECK(peer->sync.stage == LEARNER_NONE || peer->up[PEER_LINK_LEARNER]);
-        CHECK(leader || peer->sync.stage <= LEARNER_ASKED);
+        CHECK(leader || peer->sync.stage <= LEARNER_INFO_RECEIVED);
         CHECK(!leader || zab->leader.acked[i] <= zab->logged);
     }
     if (!leader) {

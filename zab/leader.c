@@ -10,20 +10,20 @@
  * and that is durable on the leader's own disk. Records of earlier epochs are
  * never committed by counting ACKs. They are committed when a quorum makes this
  * epoch current (phase 3 of the Zab paper). */
-static void commit(struct zab *zab)
+static void advance_commit_point(struct zab *zab)
 {
     zxid_t zxid;
 
     if ((zab->leader.epoch_acks & zab_bit(zab->self)) != 0) {
         zab->leader.acked[zab->self] = zab->stored;
     }
-    zxid = quorum_acked(&zab->quorum, zab->leader.acked);
+    zxid = quorum_highest_acked(&zab->quorum, zab->leader.acked);
     if (zxid > zab->stored) {
         zxid = zab->stored;
     }
     if (zxid > zab->committed && zxid_epoch(zxid) == zab->epoch &&
         zxid_counter(zxid) > 0) {
-        zab->counts.commits += zab_count_between(zab->committed, zxid);
+        zab->counts.commits += zab_count_txns_between(zab->committed, zxid);
         zab->committed = zxid;
     }
 }
@@ -31,7 +31,7 @@ static void commit(struct zab *zab)
 /* Returns true if the epoch should be raised because a voter that has accepted
  * a higher epoch is waiting to join. Limits such changes to one per
  * EPOCH_IN_PLACE_TICKS. */
-static bool voter_needs_epoch(const struct zab *zab)
+static bool voter_needs_higher_epoch(const struct zab *zab)
 {
     if (zab->in_place_at != 0 &&
         zab->ticks - zab->in_place_at < EPOCH_IN_PLACE_TICKS) {
@@ -40,8 +40,8 @@ static bool voter_needs_epoch(const struct zab *zab)
     for (size_t i = 0; i < zab->peers_count; i++) {
         const struct zab_peer *learner = &zab->peers[i];
 
-        if (learner->sync.stage == LEARNER_ASKED &&
-            discovery_accepts(zab, learner) &&
+        if (learner->sync.stage == LEARNER_INFO_RECEIVED &&
+            discovery_must_exceed_promise(zab, learner) &&
             learner->sync.epoch_accepted > zab->epoch) {
             return true;
         }
@@ -52,7 +52,7 @@ static bool voter_needs_epoch(const struct zab *zab)
 /* Returns true if this leader must transfer leadership, because it was asked to
  * resign or because a committed membership record has removed its vote. Until
  * that record is committed, it keeps leading without counting its own vote. */
-static bool is_leaving(const struct zab *zab)
+static bool must_transfer_leadership(const struct zab *zab)
 {
     return zab->resigning || zab->successor != 0 ||
            (!zab->peers[zab->self].voter && zab->records.count == 1);
@@ -60,7 +60,7 @@ static bool is_leaving(const struct zab *zab)
 
 /* Stops accepting proposals. Once the outstanding ones are delivered,
  * leader_advance() changes the epoch in place or resigns. */
-static void drain(struct zab *zab)
+static void start_draining(struct zab *zab)
 {
     zab->leader.resigned_at = zab->ticks;
     zab_set_phase(zab, ZAB_PHASE_DRAINING);
@@ -69,7 +69,7 @@ static void drain(struct zab *zab)
 /* Returns true if the leadership transfer should wait for the requested
  * successor, which may acknowledge the last proposals slightly later than the
  * quorum. */
-static bool awaits_successor(const struct zab *zab)
+static bool must_wait_for_successor(const struct zab *zab)
 {
     size_t successor = zab_member_index(zab, zab->successor);
 
@@ -110,7 +110,7 @@ static uint64_t choose_successor(const struct zab *zab)
         const struct zab_peer *learner = &zab->peers[i];
 
         if (!learner->sync.voting || learner->sync.stage != LEARNER_SYNCED ||
-            (learner->sync.joining && members_zxid(zab) == 0)) {
+            (learner->sync.joining && members_record_zxid(zab) == 0)) {
             continue;
         }
         if (learner->id == zab->successor) {
@@ -125,7 +125,7 @@ static uint64_t choose_successor(const struct zab *zab)
     return best == NULL ? 0 : best->id;
 }
 
-static void hand_over(struct zab *zab, struct zab_effects *effects)
+static void send_resign(struct zab *zab, struct zab_effects *effects)
 {
     uint64_t peers = 0;
     struct peer_msg *msg;
@@ -148,31 +148,31 @@ static void hand_over(struct zab *zab, struct zab_effects *effects)
 void leader_advance(struct zab *zab, struct zab_effects *effects)
 {
     if (zab_is_established(zab)) {
-        commit(zab);
+        advance_commit_point(zab);
     }
     zab_deliver_committed(zab, effects);
-    leader_end_barriers(zab, zab->delivered, effects);
-    if (zab->phase == ZAB_PHASE_LEADING && is_leaving(zab)) {
-        drain(zab);
-    } else if (zab->phase == ZAB_PHASE_LEADING && voter_needs_epoch(zab)) {
+    leader_complete_barriers(zab, zab->delivered, effects);
+    if (zab->phase == ZAB_PHASE_LEADING && must_transfer_leadership(zab)) {
+        start_draining(zab);
+    } else if (zab->phase == ZAB_PHASE_LEADING && voter_needs_higher_epoch(zab)) {
         ZAB_MARK(zab, EPOCH_IN_PLACE_VOTER);
-        drain(zab);
+        start_draining(zab);
     }
     if (zab_is_established(zab)) {
-        barrier_run_rounds(zab, effects);
+        barrier_run_ping_rounds(zab, effects);
     }
     if (zab->phase == ZAB_PHASE_DRAINING && zab->delivered == zab->logged) {
         /* Send the delayed COMMITs of this epoch before any RESIGN or NEW_EPOCH
          * (rule EndOfEpoch in docs/zab.md). */
-        sync_release(zab, UINT64_MAX, effects);
+        sync_flush_delayed_commits(zab, UINT64_MAX, effects);
         if (zab->leader.replacing) {
-            replace_drained(zab, effects);
-        } else if (!is_leaving(zab)) {
+            replace_tree_install(zab, effects);
+        } else if (!must_transfer_leadership(zab)) {
             discovery_begin(zab, effects);
         } else if (zab->leader.resigned_to != 0) {
             finish_resign(zab, effects);
-        } else if (zab->barriers.count == 0 && !awaits_successor(zab)) {
-            hand_over(zab, effects);
+        } else if (zab->barriers.count == 0 && !must_wait_for_successor(zab)) {
+            send_resign(zab, effects);
         }
     }
 }
@@ -186,8 +186,8 @@ void leader_establish(struct zab *zab, struct zab_effects *effects)
     /* If a restored tree is still loading, boot.c calls this function again
      * afterwards. */
     if ((zab->leader.epoch_acks & zab_bit(zab->self)) == 0 ||
-        !quorum_holds(&zab->quorum, zab->leader.epoch_acks) ||
-        zab->tree != ZAB_TREE_WHOLE) {
+        !quorum_reached(&zab->quorum, zab->leader.epoch_acks) ||
+        zab->tree != ZAB_TREE_LOADED) {
         return;
     }
     zab_set_phase(zab, ZAB_PHASE_LEADING);
@@ -213,16 +213,16 @@ void leader_establish(struct zab *zab, struct zab_effects *effects)
     }
     zab_set_role(zab, ZAB_LEADING, "a quorum has made the epoch current",
                  effects);
-    sync_up_to_date(zab, acked, effects);
+    sync_send_up_to_date(zab, acked, effects);
     for (size_t i = 0; i < zab->peers_count; i++) {
         /* A recovering learner is sent NEW_LEADER only by an established
          * leader, so it may have been waiting. */
-        sync_pump(zab, i, effects);
+        sync_send_pending(zab, i, effects);
     }
     leader_advance(zab, effects);
 }
 
-bool leader_counts(const struct zab_peer *learner)
+bool learner_counts_in_quorum(const struct zab_peer *learner)
 {
     return learner->sync.voting && learner->sync.stage >= LEARNER_ACKED;
 }
@@ -233,17 +233,17 @@ bool leader_counts(const struct zab_peer *learner)
 static void propose_members(struct zab *zab, struct blob *proposal,
                             struct zab_effects *effects)
 {
-    CHECK(members_parse(zab, proposal));
-    CHECK(zab_can_change_members(zab) || zab_must_end_change(zab));
-    if (zab_must_end_change(zab) &&
-        zxid_epoch(members_zxid(zab)) < zab->epoch) {
+    CHECK(members_payload_is_valid(zab, proposal));
+    CHECK(zab_can_change_members(zab) || zab_must_finalize_members(zab));
+    if (zab_must_finalize_members(zab) &&
+        zxid_epoch(members_record_zxid(zab)) < zab->epoch) {
         ZAB_MARK(zab, MEMBERS_RESUMED);
     }
     /* Send delayed COMMITs first, because a learner may change between voter
      * and observer. */
-    sync_release(zab, UINT64_MAX, effects);
+    sync_flush_delayed_commits(zab, UINT64_MAX, effects);
     zab_append(zab, zab_next_zxid(zab), blob_ref(proposal), effects);
-    history_await(&zab->history, UINT64_MAX);
+    proposal_cache_set_waiters(&zab->proposal_cache, UINT64_MAX);
     for (size_t i = 0; i < zab->peers_count; i++) {
         struct zab_peer *learner = &zab->peers[i];
 
@@ -252,11 +252,11 @@ static void propose_members(struct zab *zab, struct blob *proposal,
             (learner->sync.stage >= LEARNER_ACKED || !learner->sync.fresh);
         if (i != zab->self) {
             zab->leader.acked[i] =
-                leader_counts(learner) ? learner->sync.acked : 0;
+                learner_counts_in_quorum(learner) ? learner->sync.acked : 0;
         }
     }
     for (size_t i = 0; i < zab->peers_count; i++) {
-        sync_pump(zab, i, effects);
+        sync_send_pending(zab, i, effects);
     }
 }
 
@@ -274,8 +274,8 @@ static void count_proposal(struct zab_counts *counts, size_t bytes)
 
 /* Sends a proposal to the voters that have been sent all earlier proposals and
  * have space in their send window. The other learners get it later from
- * sync_pump(). */
-static void broadcast(struct zab *zab, zxid_t before, struct blob *proposal,
+ * sync_send_pending(). */
+static void broadcast_proposal(struct zab *zab, zxid_t before, struct blob *proposal,
                       struct zab_effects *effects)
 {
     size_t bytes = blob_bytes(proposal).len;
@@ -304,12 +304,12 @@ static void broadcast(struct zab *zab, zxid_t before, struct blob *proposal,
     }
     if ((zab->leader.held & peers) != 0) {
         ZAB_MARK(zab, COMMIT_WITH_PROPOSE);
-        sync_release(zab, peers, effects);
+        sync_flush_delayed_commits(zab, peers, effects);
     }
     msg = zab_send(zab, PEER_LINK_LEARNER, peers, PEER_PROPOSE, effects);
     msg->epoch = zab->epoch;
     msg->zxid = zab->logged;
-    msg->payloads = zab_payloads(zab, 1);
+    msg->payloads = zab_alloc_payloads(zab, 1);
     msg->payloads[0] = blob_ref(proposal);
     msg->payloads_count = 1;
 }
@@ -321,23 +321,23 @@ void leader_on_propose(struct zab *zab, struct blob *proposal, size_t waits,
 
     CHECK(proposal != NULL);
     count_proposal(&zab->counts, blob_bytes(proposal).len);
-    if (members_in(blob_bytes(proposal))) {
+    if (members_payload_has_record(blob_bytes(proposal))) {
         propose_members(zab, proposal, effects);
     } else {
         zab_append(zab, zab_next_zxid(zab), blob_ref(proposal), effects);
-        history_await(&zab->history, waits == SIZE_MAX ? 0 : zab_bit(waits));
-        broadcast(zab, before, proposal, effects);
+        proposal_cache_set_waiters(&zab->proposal_cache, waits == SIZE_MAX ? 0 : zab_bit(waits));
+        broadcast_proposal(zab, before, proposal, effects);
     }
     if (zxid_counter(zab->logged) >= zab->config.counter_max) {
         ZAB_MARK(zab, EPOCH_IN_PLACE_COUNTER);
-        drain(zab);
+        start_draining(zab);
     }
 }
 
 /* Validates an ACK. Returns NULL if it is valid, or a description of the
  * protocol violation. ACKs from the previous epoch are valid during an in-place
  * epoch change. */
-static const char *broken_ack(const struct zab_peer *learner,
+static const char *validate_ack(const struct zab_peer *learner,
                               const struct peer_msg *msg)
 {
     bool streams = learner->sync.stage >= LEARNER_STREAM &&
@@ -358,10 +358,10 @@ void leader_on_ack(struct zab *zab, size_t peer, const struct peer_msg *msg,
                    struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
-    const char *broken = broken_ack(learner, msg);
+    const char *violation = validate_ack(learner, msg);
 
-    if (broken != NULL) {
-        zab_drop_peer(zab, PEER_LINK_LEARNER, peer, broken, effects);
+    if (violation != NULL) {
+        zab_drop_peer(zab, PEER_LINK_LEARNER, peer, violation, effects);
         return;
     }
     if (learner->sync.acked < msg->zxid) {
@@ -371,12 +371,12 @@ void leader_on_ack(struct zab *zab, size_t peer, const struct peer_msg *msg,
             zab->leader.began = zab->ticks;
         }
     }
-    if (leader_counts(learner)) {
+    if (learner_counts_in_quorum(learner)) {
         zab->leader.acked[peer] = learner->sync.acked;
         leader_advance(zab, effects);
     }
     if (learner->sync.stage >= LEARNER_STREAM) {
-        sync_pump(zab, peer, effects);
+        sync_send_pending(zab, peer, effects);
     }
 }
 
@@ -401,11 +401,11 @@ void leader_on_pong(struct zab *zab, size_t peer, const struct peer_msg *msg,
 /* Returns the reason why a learner has timed out, or NULL if it has not. The
  * synchronization timeout does not apply while the learner is waiting for the
  * leader. */
-static const char *silence_of(const struct zab *zab,
+static const char *learner_timeout_reason(const struct zab *zab,
                               const struct zab_peer *learner)
 {
     bool waits =
-        learner->sync.stage == LEARNER_ASKED ||
+        learner->sync.stage == LEARNER_INFO_RECEIVED ||
         learner->sync.stage >= LEARNER_ACKED ||
         (learner->sync.stage == LEARNER_PROMISING && learner->sync.promised) ||
         learner->sync.read_seq != 0;
@@ -420,7 +420,7 @@ static const char *silence_of(const struct zab *zab,
     return NULL;
 }
 
-static void drop_silent(struct zab *zab, struct zab_effects *effects)
+static void drop_timed_out_learners(struct zab *zab, struct zab_effects *effects)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
         const char *why;
@@ -428,7 +428,7 @@ static void drop_silent(struct zab *zab, struct zab_effects *effects)
         if (!zab->peers[i].up[PEER_LINK_LEARNER]) {
             continue;
         }
-        why = silence_of(zab, &zab->peers[i]);
+        why = learner_timeout_reason(zab, &zab->peers[i]);
         if (why != NULL) {
             ZAB_MARK(zab, LEARNER_SILENT);
             zab_drop_peer(zab, PEER_LINK_LEARNER, i, why, effects);
@@ -438,7 +438,7 @@ static void drop_silent(struct zab *zab, struct zab_effects *effects)
 
 /* Sends a PING to each learner that we have not sent anything to, or not heard
  * from, for one heartbeat interval. */
-static void heartbeats(struct zab *zab, struct zab_effects *effects)
+static void send_heartbeats(struct zab *zab, struct zab_effects *effects)
 {
     uint32_t wait = zab->config.ticks_heartbeat;
     uint64_t peers = 0;
@@ -455,10 +455,10 @@ static void heartbeats(struct zab *zab, struct zab_effects *effects)
         if (learner->sync.epoch == zab->epoch) {
             peers |= zab_bit(i);
         } else {
-            barrier_ping(zab, zab_bit(i), learner->sync.epoch, 0, effects);
+            barrier_send_ping(zab, zab_bit(i), learner->sync.epoch, 0, effects);
         }
     }
-    barrier_ping(zab, peers, zab->epoch, 0, effects);
+    barrier_send_ping(zab, peers, zab->epoch, 0, effects);
 }
 
 void leader_on_tick(struct zab *zab, struct zab_effects *effects)
@@ -466,11 +466,11 @@ void leader_on_tick(struct zab *zab, struct zab_effects *effects)
     const char *why;
 
     if (zab->phase == ZAB_PHASE_REPLACING) {
-        replace_advance(zab, effects);
+        replace_tree_advance(zab, effects);
         return;
     }
-    drop_silent(zab, effects);
-    why = contact_lost(zab);
+    drop_timed_out_learners(zab, effects);
+    why = leader_step_down_reason(zab);
     if (why != NULL) {
         zab_return_to_election(zab, why, effects);
         return;
@@ -478,11 +478,11 @@ void leader_on_tick(struct zab *zab, struct zab_effects *effects)
     discovery_on_tick(zab, effects);
     leader_advance(zab, effects);
     if (zab_is_leader(zab)) {
-        heartbeats(zab, effects);
+        send_heartbeats(zab, effects);
     }
 }
 
-void leader_on_hand_over(struct zab *zab, uint64_t successor,
+void leader_transfer_leadership(struct zab *zab, uint64_t successor,
                          struct zab_effects *effects)
 {
     if (zab->phase == ZAB_PHASE_LEADING) {
@@ -491,12 +491,12 @@ void leader_on_hand_over(struct zab *zab, uint64_t successor,
     }
 }
 
-void leader_on_raise(struct zab *zab, uint32_t epoch,
+void leader_raise_epoch(struct zab *zab, uint32_t epoch,
                      struct zab_effects *effects)
 {
     if (zab->phase == ZAB_PHASE_LEADING && epoch >= zab->epoch) {
         zab->epoch_floor = epoch;
-        drain(zab);
+        start_draining(zab);
         leader_advance(zab, effects);
     }
 }
@@ -504,7 +504,7 @@ void leader_on_raise(struct zab *zab, uint32_t epoch,
 void leader_on_link_down(struct zab *zab, struct zab_effects *effects)
 {
     if (zab->phase == ZAB_PHASE_REPLACING) {
-        replace_advance(zab, effects);
+        replace_tree_advance(zab, effects);
     } else if (zab->leader.resigned_to != 0) {
         finish_resign(zab, effects);
     }
@@ -518,9 +518,9 @@ void leader_on_link_down(struct zab *zab, struct zab_effects *effects)
  * another reason. It is also not delayed if the range includes proposals that
  * predate the learner's link, because those proposals may identify the waiting
  * learner by a different slot or by its observer master. */
-static uint64_t choose_held(const struct zab *zab, zxid_t before)
+static uint64_t select_delayed_learners(const struct zab *zab, zxid_t before)
 {
-    uint64_t held = zab->leader.held;
+    uint64_t delayed = zab->leader.held;
 
     if (zab->leader.lazy == 0 || zab->phase != ZAB_PHASE_LEADING) {
         return 0;
@@ -529,14 +529,14 @@ static uint64_t choose_held(const struct zab *zab, zxid_t before)
         const struct zab_peer *learner = &zab->peers[i];
 
         if (learner->sync.stage == LEARNER_SYNCED &&
-            learner->sync.older <= before &&
+            learner->sync.last_at_new_leader <= before &&
             (learner->voter ? learner->sync.committed_sent
                             : learner->sync.sent) == before) {
-            held |= zab->leader.lazy & zab_bit(i);
+            delayed |= zab->leader.lazy & zab_bit(i);
         }
     }
-    return held &
-           ~history_awaited(&zab->history, before, zab->leader.announced);
+    return delayed &
+           ~proposal_cache_waiters(&zab->proposal_cache, before, zab->leader.announced);
 }
 
 /* A lagging learner is not notified here. It is sent the COMMIT later, together
@@ -553,14 +553,14 @@ void leader_announce_committed(struct zab *zab, zxid_t zxid,
     if (zab->peers_count == 1) {
         return; /* There are no learners to notify. */
     }
-    zab->leader.held = choose_held(zab, before);
+    zab->leader.held = select_delayed_learners(zab, before);
     if (zab->leader.held != 0) {
         ZAB_MARK(zab, COMMIT_HELD);
     }
-    sync_announced(zab, ~zab->leader.held, effects);
+    sync_send_commits(zab, ~zab->leader.held, effects);
 }
 
-void leader_on_lazy(struct zab *zab, size_t peer, bool lazy,
+void leader_allow_commit_delay(struct zab *zab, size_t peer, bool lazy,
                     struct zab_effects *effects)
 {
     if (lazy) {
@@ -570,7 +570,7 @@ void leader_on_lazy(struct zab *zab, size_t peer, bool lazy,
     zab->leader.lazy &= ~zab_bit(peer);
     if ((zab->leader.held & zab_bit(peer)) != 0) {
         ZAB_MARK(zab, COMMIT_HURRIED);
-        sync_release(zab, zab_bit(peer), effects);
+        sync_flush_delayed_commits(zab, zab_bit(peer), effects);
     }
 }
 
@@ -582,9 +582,9 @@ void leader_on_lazy(struct zab *zab, size_t peer, bool lazy,
  * This is safe because only this leader decides what its epoch commits, and
  * FINAL is proposed only after JOINT is committed. No other server can
  * therefore rely on the record or on our copy of it. */
-static void withdraw_change(struct zab *zab, struct zab_effects *effects)
+static void withdraw_membership_change(struct zab *zab, struct zab_effects *effects)
 {
-    zxid_t joint = members_zxid(zab), last = zab->logged;
+    zxid_t joint = members_record_zxid(zab), last = zab->logged;
 
     if (zab->role != ZAB_LEADING || zab->quorum.old.voters == 0 ||
         joint <= zab->committed || zxid_epoch(joint) != zab->epoch) {
@@ -606,7 +606,7 @@ void leader_end(struct zab *zab, const char *why, struct zab_effects *effects)
     }
     ring_clear(&zab->barriers);
     zab->rounds.done = zab->rounds.sent;
-    withdraw_change(zab, effects);
+    withdraw_membership_change(zab, effects);
     zab->discovery = (struct zab_discovery){0};
     zab->leader = (struct zab_leader){0};
 }

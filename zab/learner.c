@@ -8,13 +8,13 @@
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
-static void forget_link(struct zab *zab, struct zab_effects *effects)
+static void reset_leader_link(struct zab *zab, struct zab_effects *effects)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
         zab->peers[i].up[PEER_LINK_LEADER] = false;
     }
     zab->link = (struct zab_link){0};
-    sync_learner_forget(zab, effects);
+    sync_learner_abort_snapshot(zab, effects);
 }
 
 static uint64_t leader_bit(const struct zab *zab)
@@ -29,9 +29,9 @@ void learner_begin(struct zab *zab, uint64_t leader_id,
 
     CHECK(leader_id != zab->config.self_id);
     zab_set_phase(zab, ZAB_PHASE_CONNECTING);
-    forget_link(zab, effects);
+    reset_leader_link(zab, effects);
     zab->leader_id = leader_id;
-    zab->link.from_feeder = zab_is_fed(zab);
+    zab->link.via_observer_master = zab_uses_observer_master(zab);
     zab->link.received_tick = zab->ticks;
     zab->link.progressed = zab->ticks;
     /* Add jitter so that the learners do not all abandon their leader in the
@@ -50,15 +50,15 @@ void learner_end(struct zab *zab, const char *why, struct zab_effects *effects)
 
     effect->link = PEER_LINK_LEADER;
     effect->why = why;
-    forget_link(zab, effects);
+    reset_leader_link(zab, effects);
 }
 
 static uint32_t current_epoch(const struct zab *zab)
 {
-    return zab_recovering(zab) ? 0 : zab->epochs.current;
+    return zab_is_recovering(zab) ? 0 : zab->epochs.current;
 }
 
-static void ask(struct zab *zab, struct zab_effects *effects)
+static void send_follower_info(struct zab *zab, struct zab_effects *effects)
 {
     struct peer_msg *msg = zab_send(zab, PEER_LINK_LEADER, leader_bit(zab),
                                     PEER_FOLLOWER_INFO, effects);
@@ -70,7 +70,7 @@ static void ask(struct zab *zab, struct zab_effects *effects)
     msg->follower_info.voting = zab_may_vote(zab);
     msg->follower_info.epoch_current = current_epoch(zab);
     msg->follower_info.data = zab->peers[zab->self].data;
-    msg->follower_info.joining = members_joining(zab);
+    msg->follower_info.joining = members_is_joining(zab);
 }
 
 void learner_on_link(struct zab *zab, bool up, struct zab_effects *effects)
@@ -82,10 +82,10 @@ void learner_on_link(struct zab *zab, bool up, struct zab_effects *effects)
     zab->link.received_tick = zab->ticks;
     zab->link.progressed = zab->ticks;
     zab_set_phase(zab, ZAB_PHASE_PROMISING);
-    ask(zab, effects);
+    send_follower_info(zab, effects);
 }
 
-void learner_store_current(struct zab *zab, struct zab_effects *effects)
+void learner_store_current_epoch(struct zab *zab, struct zab_effects *effects)
 {
     uint32_t accepted = zab->requested.accepted;
 
@@ -112,7 +112,7 @@ static const char *on_new_leader(struct zab *zab, const struct peer_msg *msg,
     }
     zab->snap.new_leader = ending;
     if (!ending) {
-        learner_store_current(zab, effects);
+        learner_store_current_epoch(zab, effects);
     }
     return NULL;
 }
@@ -138,7 +138,7 @@ static const char *on_up_to_date(struct zab *zab, const struct peer_msg *msg,
 
 /* Dispatches a synchronization or broadcast message. Returns NULL on success,
  * or a description of the protocol violation. */
-static const char *on_history(struct zab *zab, const struct peer_msg *msg,
+static const char *on_replication_message(struct zab *zab, const struct peer_msg *msg,
                               struct zab_effects *effects)
 {
     zab->link.progressed = zab->ticks;
@@ -165,7 +165,7 @@ static const char *on_history(struct zab *zab, const struct peer_msg *msg,
 /* Returns true if this is our first promise of the epoch. A repeated promise
  * must not count, because it might go to a different leader, and two leaders
  * would then count our vote. */
-static bool may_count(const struct zab *zab, uint32_t epoch)
+static bool is_first_promise(const struct zab *zab, uint32_t epoch)
 {
     return epoch > zab->requested.accepted;
 }
@@ -190,7 +190,7 @@ void learner_ack_epoch(struct zab *zab, struct zab_effects *effects)
     msg->ack_epoch.counted = zab->link.ack_counted;
     /* A recovering server's history cannot be trusted, so it needs a snapshot
      * unless the history is empty. */
-    msg->ack_epoch.whole = !zab_recovering(zab) || zab->logged == 0;
+    msg->ack_epoch.whole = !zab_is_recovering(zab) || zab->logged == 0;
     msg->ack_epoch.epoch_current = current_epoch(zab);
     msg->ack_epoch.checkpoint = zab->log.checkpoint;
     /* The array may be NULL if the history is empty. */
@@ -203,7 +203,7 @@ void learner_ack_epoch(struct zab *zab, struct zab_effects *effects)
 
 /* Answers NEW_EPOCH. First persists the epoch if the promise counts towards the
  * quorum. `store` forces a write in order to persist a new cluster ID. */
-static void promise(struct zab *zab, bool store, struct zab_effects *effects)
+static void promise_epoch(struct zab *zab, bool store, struct zab_effects *effects)
 {
     uint32_t accepted = zab->requested.accepted;
 
@@ -219,7 +219,7 @@ static void promise(struct zab *zab, bool store, struct zab_effects *effects)
 
 /* Adopts the cluster ID from a NEW_EPOCH message. Returns true if the ID
  * changed. */
-static bool take_cluster_id(struct zab *zab, const struct peer_msg *msg)
+static bool adopt_cluster_id(struct zab *zab, const struct peer_msg *msg)
 {
     size_t size = sizeof(zab->cluster_id);
 
@@ -235,7 +235,7 @@ static const char *on_new_epoch(struct zab *zab, const struct peer_msg *msg,
 {
     /* The leader's membership record may make us a voter even if our own last
      * record does not (rule WhoIsAsked in docs/zab.md). */
-    bool asked = msg->new_epoch.members != 0 && !zab_recovering(zab) &&
+    bool asked = msg->new_epoch.members != 0 && !zab_is_recovering(zab) &&
                  zab->snap.state == SNAP_NONE;
     bool voting = zab_may_vote(zab) || asked, new_id;
     /* Earlier promises remain binding even while the server is recovering. */
@@ -252,22 +252,22 @@ static const char *on_new_epoch(struct zab *zab, const struct peer_msg *msg,
     /* Accept a different cluster ID if we have no data. The ensemble's first
      * leader may have stored its cluster ID on some servers and then failed
      * before it was established. */
-    if (!zab_recovering(zab) && zab->logged != 0 &&
+    if (!zab_is_recovering(zab) && zab->logged != 0 &&
         memcmp(msg->new_epoch.cluster_id, zab->cluster_id,
                sizeof(zab->cluster_id)) != 0) {
         return "it is of another cluster";
     }
     zab->link.progressed = zab->ticks;
-    new_id = take_cluster_id(zab, msg);
+    new_id = adopt_cluster_id(zab, msg);
     zab->link.epoch = msg->epoch;
     zab->link.ack_leader_due = false;
     zab->link.new_leader_acked = false;
-    zab->link.ack_counted = voting && may_count(zab, msg->epoch);
+    zab->link.ack_counted = voting && is_first_promise(zab, msg->epoch);
     if (zab->link.ack_counted && !zab->peers[zab->self].voter) {
         ZAB_MARK(zab, MEMBERS_ASKED);
     }
     zab->link.ack_epoch_due = true;
-    promise(zab, new_id, effects);
+    promise_epoch(zab, new_id, effects);
     return NULL;
 }
 
@@ -303,7 +303,7 @@ static void on_resign(struct zab *zab, uint64_t successor,
 
     /* Fall back to an election if the successor is unusable or a snapshot is
      * still being installed. The election waits for the installation. */
-    if (!zab_may_elect(zab) || (!ours && !can_follow(zab, successor))) {
+    if (!zab_ready_for_election(zab) || (!ours && !can_follow(zab, successor))) {
         zab_return_to_election(zab, why, effects);
         return;
     }
@@ -344,25 +344,25 @@ static const char *on_message(struct zab *zab, const struct peer_msg *msg,
     if (zab->link.ack_epoch_due) {
         return "message before our ACK_EPOCH";
     }
-    return on_history(zab, msg, effects);
+    return on_replication_message(zab, msg, effects);
 }
 
 void learner_on_message(struct zab *zab, size_t peer,
                         const struct peer_msg *msg, struct zab_effects *effects)
 {
-    const char *broken;
+    const char *violation;
 
     zab->link.received_tick = zab->ticks;
-    broken = on_message(zab, msg, effects);
-    if (broken != NULL) {
-        zab_drop_peer(zab, PEER_LINK_LEADER, peer, broken, effects);
+    violation = on_message(zab, msg, effects);
+    if (violation != NULL) {
+        zab_drop_peer(zab, PEER_LINK_LEADER, peer, violation, effects);
         if (zab_is_learner(zab)) {
-            zab_return_to_election(zab, broken, effects);
+            zab_return_to_election(zab, violation, effects);
         }
     }
 }
 
-static void acknowledge(struct zab *zab, zxid_t zxid,
+static void send_ack_new_leader(struct zab *zab, zxid_t zxid,
                         struct zab_effects *effects)
 {
     struct peer_msg *msg = zab_send(zab, PEER_LINK_LEADER, leader_bit(zab),
@@ -385,7 +385,7 @@ void learner_on_stored(struct zab *zab, const struct zab_log_op *op,
     if (zab->link.ack_leader_due && op->epoch_current == zab->link.epoch) {
         /* Log operations complete in order, so everything received before
          * NEW_LEADER is durable too (ZOOKEEPER-4646). */
-        acknowledge(zab, zab->stored, effects);
+        send_ack_new_leader(zab, zab->stored, effects);
     }
 }
 
@@ -394,7 +394,7 @@ void learner_on_tick(struct zab *zab, struct zab_effects *effects)
     if (zab->ticks - zab->link.received_tick > zab->link.timeout) {
         ZAB_MARK(zab, LEADER_SILENT);
         zab_return_to_election(zab, "the leader is silent", effects);
-    } else if (zab->link.from_feeder && !zab_is_fed(zab)) {
+    } else if (zab->link.via_observer_master && !zab_uses_observer_master(zab)) {
         zab_return_to_election(zab, "it has a vote now, and follows the leader",
                                effects);
     } else if (zab->phase != ZAB_PHASE_FOLLOWING &&
@@ -409,7 +409,7 @@ void learner_on_tick(struct zab *zab, struct zab_effects *effects)
  * that a snapshot is about to replace. */
 void learner_on_diverged(struct zab *zab, struct zab_effects *effects)
 {
-    if (!zab_is_learner(zab) || zab_recovering(zab)) {
+    if (!zab_is_learner(zab) || zab_is_recovering(zab)) {
         return;
     }
     ZAB_MARK(zab, DIVERGED);
@@ -419,9 +419,9 @@ void learner_on_diverged(struct zab *zab, struct zab_effects *effects)
 
 void learner_advance(struct zab *zab, struct zab_effects *effects)
 {
-    follower_ack(zab, effects);
+    follower_send_ack(zab, effects);
     if (zab->phase == ZAB_PHASE_FOLLOWING && zab->link.up_to_date &&
-        zab->role == ZAB_LOOKING && zab->tree == ZAB_TREE_WHOLE &&
+        zab->role == ZAB_LOOKING && zab->tree == ZAB_TREE_LOADED &&
         zab->delivered >= zab->link.serve_from) {
         zab_set_role(zab, members_role(zab), "up to date", effects);
     }

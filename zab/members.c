@@ -6,23 +6,23 @@
 
 /* The decoded members of one record, without their addresses. The first
  * old_count items are the old member list, and the rest are the new list. */
-struct lists {
+struct decoded_members {
     struct member *items;
     size_t old_count, count;
 };
 
 /* The combined result of all active membership records. The bitmasks are
  * indexed by member index. */
-struct tally {
+struct membership_summary {
     uint64_t named, electable;
     struct quorum quorum;
 };
 
-bool members_parse(struct zab *zab, struct blob *payload)
+bool members_payload_is_valid(struct zab *zab, struct blob *payload)
 {
     struct members members;
 
-    return !members_in(blob_bytes(payload)) ||
+    return !members_payload_has_record(blob_bytes(payload)) ||
            (members_decode(blob_bytes(payload), zab->arena, &members) == 0 &&
             members_count(&members) <= MEMBERS_RECORD_MAX);
 }
@@ -30,10 +30,10 @@ bool members_parse(struct zab *zab, struct blob *payload)
 /* Appends a membership record and takes ownership of the payload reference. The
  * record is decoded once here, because every change re-evaluates all records
  * and a log may contain many. */
-static void push(struct zab *zab, zxid_t zxid, struct blob *payload)
+static void append_record(struct zab *zab, zxid_t zxid, struct blob *payload)
 {
     struct members members;
-    struct lists *lists;
+    struct decoded_members *lists;
 
     CHECK(members_decode(blob_bytes(payload), zab->arena, &members) == 0);
     zab->records.lists =
@@ -57,7 +57,7 @@ static void push(struct zab *zab, zxid_t zxid, struct blob *payload)
     zab->records.count++;
 }
 
-static void drop(struct zab *zab, size_t index)
+static void remove_record(struct zab *zab, size_t index)
 {
     blob_unref(zab->records.items[index].payload);
     mem_free(zab->records.lists[index].items);
@@ -68,12 +68,12 @@ static void drop(struct zab *zab, size_t index)
             (zab->records.count - index) * sizeof(zab->records.items[0]));
 }
 
-bool members_joining(const struct zab *zab)
+bool members_is_joining(const struct zab *zab)
 {
-    return members_zxid(zab) == 0 && zab->config.joins;
+    return members_record_zxid(zab) == 0 && zab->config.joins;
 }
 
-bool members_one_votes(const struct zab *zab)
+bool members_has_single_voter(const struct zab *zab)
 {
     uint64_t voters = zab->quorum.now.voters | zab->quorum.old.voters;
 
@@ -83,14 +83,14 @@ bool members_one_votes(const struct zab *zab)
 /* Returns true if a server with this data ID is the machine that the membership
  * record refers to, and not another machine with the same server ID. An unknown
  * data ID (0) always matches. */
-static bool is_meant(const struct member *member, uint64_t data)
+static bool data_id_matches(const struct member *member, uint64_t data)
 {
     return member->data == 0 || data == 0 || member->data == data;
 }
 
 /* Returns a small number that identifies a member's group, namely the list
  * index of the group's first member. */
-static uint32_t group_of(const struct member_list *list, size_t index)
+static uint32_t group_number(const struct member_list *list, size_t index)
 {
     uint32_t first = 0;
 
@@ -102,7 +102,7 @@ static uint32_t group_of(const struct member_list *list, size_t index)
 
 /* Returns the member index of a server. If the server has no slot, allocates
  * one and adds it to *changed. Returns SIZE_MAX if the table is full. */
-static size_t take_slot(struct zab *zab, uint64_t id, uint64_t *changed)
+static size_t find_or_allocate_slot(struct zab *zab, uint64_t id, uint64_t *changed)
 {
     size_t index = zab_member_index(zab, id);
 
@@ -128,13 +128,13 @@ static size_t take_slot(struct zab *zab, uint64_t id, uint64_t *changed)
 
 /* Assigns slots to the members of a list and adds them to *tally. Also adds
  * their voting weights to *votes, unless votes is NULL. */
-static void tally_members(struct zab *zab, const struct member_list *list,
-                          struct quorum_votes *votes, struct tally *tally,
+static void add_list_to_summary(struct zab *zab, const struct member_list *list,
+                          struct quorum_votes *votes, struct membership_summary *summary,
                           uint64_t *changed)
 {
     for (size_t i = 0; i < list->count; i++) {
         const struct member *member = &list->items[i];
-        size_t slot = take_slot(zab, member->id, changed);
+        size_t slot = find_or_allocate_slot(zab, member->id, changed);
         const struct zab_peer *peer;
 
         if (slot == SIZE_MAX) {
@@ -143,15 +143,15 @@ static void tally_members(struct zab *zab, const struct member_list *list,
             continue;
         }
         peer = &zab->peers[slot];
-        tally->named |= zab_bit(slot);
-        if (member->weight > 0 && is_meant(member, peer->vote_data)) {
-            tally->electable |= zab_bit(slot);
+        summary->named |= zab_bit(slot);
+        if (member->weight > 0 && data_id_matches(member, peer->vote_data)) {
+            summary->electable |= zab_bit(slot);
         }
         if (votes != NULL) {
-            quorum_add(votes, slot, member->weight, group_of(list, i));
-            if (!is_meant(member, peer->data)) {
+            quorum_add(votes, slot, member->weight, group_number(list, i));
+            if (!data_id_matches(member, peer->data)) {
                 ZAB_MARK(zab, MEMBERS_STRANGER);
-                quorum_distrust(votes, slot);
+                quorum_exclude_voter(votes, slot);
             }
         }
     }
@@ -167,45 +167,45 @@ static void emit_members(uint64_t changed, struct zab_effects *effects)
 /* Rebuilds the member table and the quorum rules from the active records.
  * Processes the last record first, because its members must get slots, whereas
  * slots are optional for members of earlier records. */
-static void count(struct zab *zab, struct zab_effects *effects)
+static void rebuild_member_table(struct zab *zab, struct zab_effects *effects)
 {
-    struct tally tally = {.named = 0};
+    struct membership_summary summary = {.named = 0};
     uint64_t changed = 0, voters;
 
     for (size_t i = zab->records.count; i > 0; i--) {
-        const struct lists *lists = &zab->records.lists[i - 1];
+        const struct decoded_members *lists = &zab->records.lists[i - 1];
         struct member_list old = {lists->items, lists->old_count};
         struct member_list now = {lists->items + lists->old_count,
                                   lists->count - lists->old_count};
         bool last = i == zab->records.count;
 
-        tally_members(zab, &now, last ? &tally.quorum.now : NULL, &tally,
+        add_list_to_summary(zab, &now, last ? &summary.quorum.now : NULL, &summary,
                       &changed);
-        tally_members(zab, &old, last ? &tally.quorum.old : NULL, &tally,
+        add_list_to_summary(zab, &old, last ? &summary.quorum.old : NULL, &summary,
                       &changed);
     }
-    voters = quorum_voters(&tally.quorum);
-    zab->quorum = tally.quorum;
+    voters = quorum_voters(&summary.quorum);
+    zab->quorum = summary.quorum;
     /* A joining server must not be elected (rule Joining in docs/zab.md). As
      * leader, it would count votes by its configured member list, which may
      * contain only a few of the members. It could then form a quorum alone or
      * with another new server. */
-    if (members_joining(zab) && !zab->config.standalone) {
-        tally.electable &= ~zab_bit(zab->self);
+    if (members_is_joining(zab) && !zab->config.standalone) {
+        summary.electable &= ~zab_bit(zab->self);
     }
-    zab->guests = 0;
+    zab->non_members = 0;
     for (size_t i = 0; i < zab->peers_count; i++) {
         struct zab_peer *peer = &zab->peers[i];
-        bool named = (tally.named & zab_bit(i)) != 0;
+        bool named = (summary.named & zab_bit(i)) != 0;
         bool voter = (voters & zab_bit(i)) != 0;
 
         changed |=
             peer->named != named || peer->voter != voter ? zab_bit(i) : 0;
         peer->named = named;
         peer->voter = voter;
-        peer->electable = (tally.electable & zab_bit(i)) != 0;
+        peer->electable = (summary.electable & zab_bit(i)) != 0;
         if (!named && i != zab->self && peer->id != 0) {
-            zab->guests |= zab_bit(i);
+            zab->non_members |= zab_bit(i);
         }
     }
     emit_members(changed, effects);
@@ -222,37 +222,37 @@ const char *members_init(struct zab *zab, const struct zab_config *config,
     members_encode(&founders, &bytes);
     zab->records.configured = blob_copy(buf_bytes(&bytes));
     buf_finish(&bytes);
-    push(zab, 0, blob_ref(zab->records.configured));
+    append_record(zab, 0, blob_ref(zab->records.configured));
     for (size_t i = 0; i < durable->members_count; i++) {
         const struct store_members *found = &durable->members[i];
 
-        if (!members_parse(zab, found->payload)) {
+        if (!members_payload_is_valid(zab, found->payload)) {
             refusal = "a record of members does not parse";
             continue;
         }
-        push(zab, found->zxid, blob_ref(found->payload));
+        append_record(zab, found->zxid, blob_ref(found->payload));
     }
     while (zab->records.count > 1 &&
            zab->records.items[1].zxid <= durable->zxid_checkpoint) {
-        drop(zab, 0);
+        remove_record(zab, 0);
         ZAB_MARK(zab, MEMBERS_AT_START);
     }
-    if (members_zxid(zab) != 0) {
-        zab->self = take_slot(zab, config->self_id, &changed);
+    if (members_record_zxid(zab) != 0) {
+        zab->self = find_or_allocate_slot(zab, config->self_id, &changed);
     }
-    count(zab, NULL);
+    rebuild_member_table(zab, NULL);
     zab->self = zab_member_index(zab, config->self_id);
     CHECK(zab->self != SIZE_MAX);
     zab->peers[zab->self].data = durable->data_id;
     zab->peers[zab->self].vote_data = durable->data_id;
-    count(zab, NULL);
+    rebuild_member_table(zab, NULL);
     return refusal;
 }
 
 void members_finish(struct zab *zab)
 {
     while (zab->records.count > 0) {
-        drop(zab, zab->records.count - 1);
+        remove_record(zab, zab->records.count - 1);
     }
     blob_unref(zab->records.configured);
     mem_free(zab->records.items);
@@ -261,7 +261,7 @@ void members_finish(struct zab *zab)
 
 /* Returns true if a membership change assigns a new data ID to an existing
  * voter. */
-static bool names_new_data(const struct lists *lists)
+static bool replaces_voter_data_id(const struct decoded_members *lists)
 {
     const struct member_list now = {lists->items + lists->old_count,
                                     lists->count - lists->old_count};
@@ -279,16 +279,16 @@ static bool names_new_data(const struct lists *lists)
 }
 
 /* Updates the coverage marks for the last membership record. */
-static void mark(struct zab *zab)
+static void update_coverage_marks(struct zab *zab)
 {
-    const struct lists *last = &zab->records.lists[zab->records.count - 1];
+    const struct decoded_members *last = &zab->records.lists[zab->records.count - 1];
 
     if (last->old_count == 0) {
         ZAB_MARK(zab, MEMBERS_FINAL);
     } else {
         ZAB_MARK(zab, MEMBERS_JOINT);
     }
-    if (names_new_data(last)) {
+    if (replaces_voter_data_id(last)) {
         ZAB_MARK(zab, MEMBERS_NEW_DATA);
     }
     if (!zab->quorum.now.plain) {
@@ -304,26 +304,26 @@ static void mark(struct zab *zab)
 void members_append(struct zab *zab, zxid_t zxid, struct blob *payload,
                     struct zab_effects *effects)
 {
-    CHECK(zxid > members_zxid(zab));
-    push(zab, zxid, blob_ref(payload));
-    count(zab, effects);
-    mark(zab);
+    CHECK(zxid > members_record_zxid(zab));
+    append_record(zab, zxid, blob_ref(payload));
+    rebuild_member_table(zab, effects);
+    update_coverage_marks(zab);
 }
 
 void members_truncate(struct zab *zab, zxid_t after,
                       struct zab_effects *effects)
 {
-    if (members_zxid(zab) <= after) {
+    if (members_record_zxid(zab) <= after) {
         return;
     }
-    while (zab->records.count > 1 && members_zxid(zab) > after) {
-        drop(zab, zab->records.count - 1);
+    while (zab->records.count > 1 && members_record_zxid(zab) > after) {
+        remove_record(zab, zab->records.count - 1);
         ZAB_MARK(zab, MEMBERS_CUT_OFF);
     }
-    count(zab, effects);
+    rebuild_member_table(zab, effects);
 }
 
-void members_forget_delivered(struct zab *zab, struct zab_effects *effects)
+void members_discard_superseded(struct zab *zab, struct zab_effects *effects)
 {
     if (zab->records.count == 1 ||
         zab->records.items[1].zxid > zab->delivered) {
@@ -331,24 +331,24 @@ void members_forget_delivered(struct zab *zab, struct zab_effects *effects)
     }
     while (zab->records.count > 1 &&
            zab->records.items[1].zxid <= zab->delivered) {
-        drop(zab, 0);
+        remove_record(zab, 0);
     }
-    count(zab, effects);
+    rebuild_member_table(zab, effects);
 }
 
 void members_replace(struct zab *zab, const struct store_members *found,
                      struct zab_effects *effects)
 {
     while (zab->records.count > 0) {
-        drop(zab, zab->records.count - 1);
+        remove_record(zab, zab->records.count - 1);
     }
     if (found->payload != NULL) {
-        push(zab, found->zxid, blob_ref(found->payload));
+        append_record(zab, found->zxid, blob_ref(found->payload));
         ZAB_MARK(zab, MEMBERS_BY_SNAP);
     } else {
-        push(zab, 0, blob_ref(zab->records.configured));
+        append_record(zab, 0, blob_ref(zab->records.configured));
     }
-    count(zab, effects);
+    rebuild_member_table(zab, effects);
 }
 
 void members_set_data_id(struct zab *zab, size_t peer, uint64_t data,
@@ -356,7 +356,7 @@ void members_set_data_id(struct zab *zab, size_t peer, uint64_t data,
 {
     if (zab->peers[peer].data != data) {
         zab->peers[peer].data = data;
-        count(zab, effects);
+        rebuild_member_table(zab, effects);
     }
 }
 
@@ -365,29 +365,29 @@ void members_set_vote_data_id(struct zab *zab, size_t peer, uint64_t data,
 {
     if (zab->peers[peer].vote_data != data) {
         zab->peers[peer].vote_data = data;
-        count(zab, effects);
+        rebuild_member_table(zab, effects);
     }
 }
 
-size_t members_admit(struct zab *zab, uint64_t id, struct zab_effects *effects)
+size_t members_assign_slot(struct zab *zab, uint64_t id, struct zab_effects *effects)
 {
     size_t index = zab_member_index(zab, id);
     uint64_t changed = 0;
 
     if (index == SIZE_MAX) {
-        index = take_slot(zab, id, &changed);
-        zab->guests |= changed;
+        index = find_or_allocate_slot(zab, id, &changed);
+        zab->non_members |= changed;
         ZAB_MARK(zab, MEMBERS_GUEST);
         emit_members(changed, effects);
     }
     return index;
 }
 
-void members_release(struct zab *zab, struct zab_effects *effects)
+void members_free_unused_slots(struct zab *zab, struct zab_effects *effects)
 {
     uint64_t changed = 0;
 
-    for (uint64_t left = zab->guests; left != 0; left &= left - 1) {
+    for (uint64_t left = zab->non_members; left != 0; left &= left - 1) {
         size_t i = (size_t)__builtin_ctzll(left);
         const struct zab_peer *peer = &zab->peers[i];
 
@@ -398,7 +398,7 @@ void members_release(struct zab *zab, struct zab_effects *effects)
         zab->peers[i] = (struct zab_peer){0};
         changed |= zab_bit(i);
     }
-    zab->guests &= ~changed;
+    zab->non_members &= ~changed;
     while (zab->peers[zab->peers_count - 1].id == 0) {
         zab->peers_count--;
     }
@@ -407,12 +407,12 @@ void members_release(struct zab *zab, struct zab_effects *effects)
 
 enum zab_role members_role(const struct zab *zab)
 {
-    if (zab_is_fed(zab)) {
+    if (zab_uses_observer_master(zab)) {
         /* An observer that uses an observer master need not be listed in any
          * record. */
         return ZAB_OBSERVING;
     }
-    if (!zab->peers[zab->self].named || members_joining(zab)) {
+    if (!zab->peers[zab->self].named || members_is_joining(zab)) {
         return ZAB_LOOKING;
     }
     return zab->peers[zab->self].voter ? ZAB_FOLLOWING : ZAB_OBSERVING;
@@ -421,7 +421,7 @@ enum zab_role members_role(const struct zab *zab)
 /* Our former followers may still have proposals that we withdrew. Until a later
  * epoch is current, those proposals must not make their histories appear longer
  * than ours (rule TakenBack in docs/zab.md). */
-zxid_t members_end_of_history(const struct zab *zab)
+zxid_t members_effective_last_zxid(const struct zab *zab)
 {
     return zab->withdrawn > zab->logged &&
                    zxid_epoch(zab->withdrawn) == zab->requested.current
@@ -434,22 +434,22 @@ zxid_t members_end_of_history(const struct zab *zab)
  * docs/zab.md). Otherwise, a lagging server would reject the new members, and
  * an available quorum could fail to elect a leader. The promises of the
  * discovery phase keep this safe. */
-bool members_differ(const struct zab *zab, size_t peer)
+bool members_peer_record_differs(const struct zab *zab, size_t peer)
 {
     return zab->peers[peer].known &&
-           (zab->peers[peer].vote.members != members_zxid(zab) ||
-            members_joining(zab));
+           (zab->peers[peer].vote.members != members_record_zxid(zab) ||
+            members_is_joining(zab));
 }
 
 bool members_accept_vote(const struct zab *zab, size_t peer)
 {
     return zab->peers[peer].known &&
-           (zab->peers[peer].voter || members_differ(zab, peer));
+           (zab->peers[peer].voter || members_peer_record_differs(zab, peer));
 }
 
 /* The other voter becomes required again once it has received everything that
  * was committed in its absence. */
-void members_ask_oracle(struct zab *zab)
+void members_apply_oracle(struct zab *zab)
 {
     const struct quorum_votes *now = &zab->quorum.now;
     uint64_t other = now->voters & ~zab_bit(zab->self);
@@ -494,24 +494,24 @@ uint64_t zab_member_id(const struct zab *zab, size_t index)
     return index < zab->peers_count ? zab->peers[index].id : 0;
 }
 
-bool zab_member_votes(const struct zab *zab, size_t index)
+bool zab_member_is_voter(const struct zab *zab, size_t index)
 {
     return index < zab->peers_count && zab->peers[index].voter;
 }
 
-bool zab_member_named(const struct zab *zab, size_t index)
+bool zab_member_is_listed(const struct zab *zab, size_t index)
 {
     return index < zab->peers_count && zab->peers[index].named;
 }
 
 bool zab_is_quorum(const struct zab *zab, uint64_t members)
 {
-    return quorum_holds(&zab->quorum, members);
+    return quorum_reached(&zab->quorum, members);
 }
 
 struct store_members zab_members(const struct zab *zab)
 {
-    if (members_zxid(zab) == 0) {
+    if (members_record_zxid(zab) == 0) {
         return (struct store_members){0};
     }
     return zab->records.items[zab->records.count - 1];
@@ -523,7 +523,7 @@ bool zab_can_change_members(const struct zab *zab)
            zab->quorum.old.voters == 0;
 }
 
-bool zab_must_end_change(const struct zab *zab)
+bool zab_must_finalize_members(const struct zab *zab)
 {
     return zab_can_propose(zab) && zab->records.count == 1 &&
            zab->quorum.old.voters != 0;
@@ -541,11 +541,11 @@ bool zab_can_commit_with(const struct zab *zab, const struct member_list *list)
     for (size_t i = 0; i < list->count; i++) {
         size_t slot = zab_member_index(zab, list->items[i].id);
 
-        quorum_add(&quorum.now, i, list->items[i].weight, group_of(list, i));
+        quorum_add(&quorum.now, i, list->items[i].weight, group_number(list, i));
         if (slot != SIZE_MAX && (synced & zab_bit(slot)) != 0 &&
-            is_meant(&list->items[i], zab->peers[slot].data)) {
+            data_id_matches(&list->items[i], zab->peers[slot].data)) {
             ready |= zab_bit(i);
         }
     }
-    return quorum_holds(&quorum, ready);
+    return quorum_reached(&quorum, ready);
 }

@@ -17,13 +17,13 @@ struct zab *zab_create_migrated(const struct zab_config *config,
     };
     struct zab *zab;
 
-    CHECK(before->tree == ZAB_TREE_WHOLE);
+    CHECK(before->tree == ZAB_TREE_LOADED);
     CHECK(before->delivered == before->logged);
     memcpy(durable.cluster_id, cluster_id, PEER_CLUSTER_ID_SIZE);
     zab = zab_create(config, &durable);
-    zab_copy_history(zab, before, before->delivered);
+    zab_copy_log_metadata(zab, before, before->delivered);
     zab->delivered = before->delivered;
-    zab->tree = ZAB_TREE_WHOLE;
+    zab->tree = ZAB_TREE_LOADED;
     zab_check_invariants(zab);
     return zab;
 }

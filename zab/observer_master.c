@@ -8,7 +8,7 @@
 
 /* Creates the state machine with the follower as its only member. Observers
  * connect to it as non-members. */
-static struct zab *create(const struct zab *zab, zxid_t delivered)
+static struct zab *create_single_member_zab(const struct zab *zab, zxid_t delivered)
 {
     struct zab_config config = zab->config;
     const struct member self = {.id = zab->config.self_id, .weight = 1};
@@ -26,60 +26,60 @@ static struct zab *create(const struct zab *zab, zxid_t delivered)
     return zab_create(&config, &durable);
 }
 
-static void set_last(struct zab *feed, zxid_t zxid)
+static void set_last_zxid(struct zab *master, zxid_t zxid)
 {
-    feed->logged = zxid;
-    feed->stored = zxid;
-    feed->committed = zxid;
-    feed->delivered = zxid;
-    feed->leader.acked[feed->self] = zxid;
+    master->logged = zxid;
+    master->stored = zxid;
+    master->committed = zxid;
+    master->delivered = zxid;
+    master->leader.acked[master->self] = zxid;
 }
 
-struct zab *zab_feed_create(const struct zab *zab, zxid_t delivered,
+struct zab *zab_observer_master_create(const struct zab *zab, zxid_t delivered,
                             uint64_t seq)
 {
-    struct zab *feed = create(zab, delivered);
+    struct zab *master = create_single_member_zab(zab, delivered);
 
     CHECK(zab->role == ZAB_FOLLOWING && delivered <= zab->delivered);
-    zab_copy_history(feed, zab, delivered);
-    feed->disk.seq = seq;
-    feed->phase = ZAB_PHASE_LEADING;
-    feed->role = ZAB_LEADING;
-    feed->leader_id = feed->config.self_id;
-    feed->tree = ZAB_TREE_WHOLE;
-    feed->epoch = feed->epochs.current;
-    feed->leader.initial = delivered;
-    feed->leader.announced = delivered;
-    feed->leader.epoch_acks = zab_bit(feed->self);
-    set_last(feed, delivered);
-    zab_check_invariants(feed);
-    return feed;
+    zab_copy_log_metadata(master, zab, delivered);
+    master->disk.seq = seq;
+    master->phase = ZAB_PHASE_LEADING;
+    master->role = ZAB_LEADING;
+    master->leader_id = master->config.self_id;
+    master->tree = ZAB_TREE_LOADED;
+    master->epoch = master->epochs.current;
+    master->leader.initial = delivered;
+    master->leader.announced = delivered;
+    master->leader.epoch_acks = zab_bit(master->self);
+    set_last_zxid(master, delivered);
+    zab_check_invariants(master);
+    return master;
 }
 
-bool zab_feed(struct zab *feed, zxid_t zxid, struct blob *payload,
+bool zab_observer_master_forward(struct zab *master, zxid_t zxid, struct blob *payload,
               struct zab_effects *effects)
 {
-    if (zxid_epoch(zxid) != feed->epoch) {
+    if (zxid_epoch(zxid) != master->epoch) {
         return false;
     }
-    arena_reset(feed->arena);
-    history_append(&feed->history, zxid, blob_ref(payload));
-    zab_record_epoch_end(feed, zxid);
-    set_last(feed, zxid);
-    leader_announce_committed(feed, zxid, effects);
-    history_trim(&feed->history, zxid, feed->config.history_bytes_max);
-    zab_check_invariants(feed);
+    arena_reset(master->arena);
+    proposal_cache_append(&master->proposal_cache, zxid, blob_ref(payload));
+    zab_record_epoch_end(master, zxid);
+    set_last_zxid(master, zxid);
+    leader_announce_committed(master, zxid, effects);
+    proposal_cache_trim(&master->proposal_cache, zxid, master->config.history_bytes_max);
+    zab_check_invariants(master);
     return true;
 }
 
-void zab_feed_end(struct zab *feed, const char *why,
+void zab_observer_master_stop(struct zab *master, const char *why,
                   struct zab_effects *effects)
 {
-    arena_reset(feed->arena);
-    leader_end(feed, why, effects);
+    arena_reset(master->arena);
+    leader_end(master, why, effects);
 }
 
-uint64_t zab_feed_seq(const struct zab *feed)
+uint64_t zab_observer_master_store_seq(const struct zab *master)
 {
-    return feed->disk.seq;
+    return master->disk.seq;
 }

@@ -6,43 +6,43 @@
 
 #define CAPACITY_MIN 64
 
-void history_init(struct history *history, zxid_t last)
+void proposal_cache_init(struct proposal_cache *cache, zxid_t last)
 {
-    *history = (struct history){.before = last, .last = last};
+    *cache = (struct proposal_cache){.before = last, .last = last};
 }
 
-static struct proposal *slot(const struct history *history, size_t index)
+static struct proposal *entry_at(const struct proposal_cache *cache, size_t index)
 {
-    return &history->items[(history->first + index) & (history->capacity - 1)];
+    return &cache->items[(cache->first + index) & (cache->capacity - 1)];
 }
 
-static void drop_first(struct history *history)
+static void evict_oldest(struct proposal_cache *cache)
 {
-    struct proposal *first = slot(history, 0);
+    struct proposal *first = entry_at(cache, 0);
 
-    history->before = first->zxid;
+    cache->before = first->zxid;
     blob_unref(first->payload);
-    history->first = (history->first + 1) & (history->capacity - 1);
-    history->count--;
+    cache->first = (cache->first + 1) & (cache->capacity - 1);
+    cache->count--;
 }
 
-void history_reset(struct history *history, zxid_t last)
+void proposal_cache_reset(struct proposal_cache *cache, zxid_t last)
 {
-    while (history->count > 0) {
-        drop_first(history);
+    while (cache->count > 0) {
+        evict_oldest(cache);
     }
-    history->before = last;
-    history->last = last;
+    cache->before = last;
+    cache->last = last;
 }
 
-void history_finish(struct history *history)
+void proposal_cache_finish(struct proposal_cache *cache)
 {
-    history_reset(history, 0);
-    mem_free(history->items);
-    *history = (struct history){0};
+    proposal_cache_reset(cache, 0);
+    mem_free(cache->items);
+    *cache = (struct proposal_cache){0};
 }
 
-bool history_follows(zxid_t before, zxid_t zxid)
+bool zxid_directly_follows(zxid_t before, zxid_t zxid)
 {
     if (zxid_epoch(before) == zxid_epoch(zxid)) {
         /* The counter cannot overflow, because the leader changes the epoch
@@ -52,93 +52,93 @@ bool history_follows(zxid_t before, zxid_t zxid)
     return zxid_epoch(zxid) > zxid_epoch(before) && zxid_counter(zxid) == 1;
 }
 
-static void grow(struct history *history)
+static void grow_ring(struct proposal_cache *cache)
 {
     size_t capacity =
-        history->capacity == 0 ? CAPACITY_MIN : history->capacity * 2;
+        cache->capacity == 0 ? CAPACITY_MIN : cache->capacity * 2;
     struct proposal *items = MEM_ARRAY(struct proposal, capacity);
 
-    for (size_t i = 0; i < history->count; i++) {
-        items[i] = *slot(history, i);
+    for (size_t i = 0; i < cache->count; i++) {
+        items[i] = *entry_at(cache, i);
     }
-    mem_free(history->items);
-    history->items = items;
-    history->capacity = capacity;
-    history->first = 0;
+    mem_free(cache->items);
+    cache->items = items;
+    cache->capacity = capacity;
+    cache->first = 0;
 }
 
-void history_append(struct history *history, zxid_t zxid, struct blob *payload)
+void proposal_cache_append(struct proposal_cache *cache, zxid_t zxid, struct blob *payload)
 {
     struct proposal *proposal;
 
     CHECK(payload != NULL);
-    CHECK(history_follows(history->last, zxid));
-    if (history->count == history->capacity) {
-        grow(history);
+    CHECK(zxid_directly_follows(cache->last, zxid));
+    if (cache->count == cache->capacity) {
+        grow_ring(cache);
     }
-    proposal = slot(history, history->count);
+    proposal = entry_at(cache, cache->count);
     *proposal = (struct proposal){
-        .zxid = zxid, .payload = payload, .bytes_before = history->bytes};
-    history->count++;
-    history->bytes += blob_bytes(payload).len;
-    history->last = zxid;
+        .zxid = zxid, .payload = payload, .bytes_before = cache->bytes};
+    cache->count++;
+    cache->bytes += blob_bytes(payload).len;
+    cache->last = zxid;
 }
 
-void history_await(struct history *history, uint64_t learners)
+void proposal_cache_set_waiters(struct proposal_cache *cache, uint64_t learners)
 {
-    slot(history, history->count - 1)->awaited = learners;
+    entry_at(cache, cache->count - 1)->awaited = learners;
 }
 
-void history_truncate(struct history *history, zxid_t after)
+void proposal_cache_truncate(struct proposal_cache *cache, zxid_t after)
 {
-    while (history->count > 0) {
-        struct proposal *last = slot(history, history->count - 1);
+    while (cache->count > 0) {
+        struct proposal *last = entry_at(cache, cache->count - 1);
 
         if (last->zxid <= after) {
             break;
         }
-        history->bytes = last->bytes_before;
+        cache->bytes = last->bytes_before;
         blob_unref(last->payload);
-        history->count--;
+        cache->count--;
     }
-    if (history->count == 0) {
-        history->before = after;
+    if (cache->count == 0) {
+        cache->before = after;
     }
-    history->last = after;
+    cache->last = after;
 }
 
-void history_trim(struct history *history, zxid_t delivered, size_t bytes_max)
+void proposal_cache_trim(struct proposal_cache *cache, zxid_t delivered, size_t bytes_max)
 {
-    while (history->count > 0) {
-        const struct proposal *first = slot(history, 0);
+    while (cache->count > 0) {
+        const struct proposal *first = entry_at(cache, 0);
 
         if (first->zxid > delivered ||
-            history->bytes - first->bytes_before <= bytes_max) {
+            cache->bytes - first->bytes_before <= bytes_max) {
             break;
         }
-        drop_first(history);
+        evict_oldest(cache);
     }
 }
 
 /* Returns the index of the first proposal with a higher zxid, or the number of
  * cached proposals if there is none. */
-static size_t first_behind(const struct history *history, zxid_t zxid)
+static size_t first_index_above(const struct proposal_cache *cache, zxid_t zxid)
 {
-    size_t low = 0, high = history->count;
+    size_t low = 0, high = cache->count;
 
     /* Try to compute the index directly, since zxids are consecutive within an
      * epoch. */
-    if (high > 0 && zxid >= slot(history, 0)->zxid) {
-        uint64_t distance = zxid - slot(history, 0)->zxid;
+    if (high > 0 && zxid >= entry_at(cache, 0)->zxid) {
+        uint64_t distance = zxid - entry_at(cache, 0)->zxid;
 
-        if (distance < high && slot(history, distance)->zxid == zxid) {
+        if (distance < high && entry_at(cache, distance)->zxid == zxid) {
             return distance + 1;
         }
     }
     while (low < high) {
         size_t middle = low + (high - low) / 2;
 
-        if (slot(history, middle)->zxid > zxid) {
+        if (entry_at(cache, middle)->zxid > zxid) {
             high = middle;
         } else {
             low = middle + 1;
@@ -147,57 +147,57 @@ static size_t first_behind(const struct history *history, zxid_t zxid)
     return low;
 }
 
-size_t history_after(const struct history *history, zxid_t zxid)
+size_t proposal_cache_index_after(const struct proposal_cache *cache, zxid_t zxid)
 {
-    size_t index = first_behind(history, zxid);
+    size_t index = first_index_above(cache, zxid);
     zxid_t before;
 
-    if (index == history->count) {
+    if (index == cache->count) {
         return SIZE_MAX;
     }
-    before = index == 0 ? history->before : slot(history, index - 1)->zxid;
+    before = index == 0 ? cache->before : entry_at(cache, index - 1)->zxid;
     return before == zxid ? index : SIZE_MAX;
 }
 
-const struct proposal *history_at(const struct history *history, size_t index)
+const struct proposal *proposal_cache_at(const struct proposal_cache *cache, size_t index)
 {
-    CHECK(index < history->count);
-    return slot(history, index);
+    CHECK(index < cache->count);
+    return entry_at(cache, index);
 }
 
 /* Returns the total size of all payloads ever appended before the given index,
  * which may be one past the last proposal. */
-static uint64_t bytes_to(const struct history *history, size_t index)
+static uint64_t bytes_before_index(const struct proposal_cache *cache, size_t index)
 {
-    return index == history->count ? history->bytes
-                                   : slot(history, index)->bytes_before;
+    return index == cache->count ? cache->bytes
+                                   : entry_at(cache, index)->bytes_before;
 }
 
-size_t history_bytes(const struct history *history, zxid_t from, zxid_t to)
+size_t proposal_cache_range_bytes(const struct proposal_cache *cache, zxid_t from, zxid_t to)
 {
     size_t index;
 
-    if (to <= from || from == history->last) {
+    if (to <= from || from == cache->last) {
         return 0;
     }
-    index = history_after(history, from);
+    index = proposal_cache_index_after(cache, from);
     if (index == SIZE_MAX) {
         return SIZE_MAX;
     }
-    return (size_t)(bytes_to(history, first_behind(history, to)) -
-                    bytes_to(history, index));
+    return (size_t)(bytes_before_index(cache, first_index_above(cache, to)) -
+                    bytes_before_index(cache, index));
 }
 
-uint64_t history_awaited(const struct history *history, zxid_t from, zxid_t to)
+uint64_t proposal_cache_waiters(const struct proposal_cache *cache, zxid_t from, zxid_t to)
 {
-    size_t index = history_after(history, from);
+    size_t index = proposal_cache_index_after(cache, from);
     uint64_t learners = 0;
 
     if (index == SIZE_MAX) {
         return UINT64_MAX;
     }
-    for (; index < history->count; index++) {
-        const struct proposal *next = slot(history, index);
+    for (; index < cache->count; index++) {
+        const struct proposal *next = entry_at(cache, index);
 
         if (next->zxid > to) {
             break;

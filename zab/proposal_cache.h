@@ -19,7 +19,7 @@ struct proposal {
     uint64_t awaited;
 };
 
-struct history {
+struct proposal_cache {
     struct proposal *items; /* Ring buffer whose capacity is a power of two. */
     size_t capacity, first, count;
     uint64_t bytes; /* Total size of all payloads ever appended. */
@@ -29,42 +29,42 @@ struct history {
     zxid_t last;
 };
 
-void history_init(struct history *history, zxid_t last);
+void proposal_cache_init(struct proposal_cache *cache, zxid_t last);
 /* Releases all cached payloads and frees the ring buffer. */
-void history_finish(struct history *history);
+void proposal_cache_finish(struct proposal_cache *cache);
 /* Empties the cache. The next proposal appended must directly follow `last`. */
-void history_reset(struct history *history, zxid_t last);
+void proposal_cache_reset(struct proposal_cache *cache, zxid_t last);
 
 /* Returns true if zxid directly follows `before`. Written as (epoch, counter),
  * the successor of (e, n) is either (e, n + 1) or the first zxid of a later
  * epoch, (e', 1). */
-bool history_follows(zxid_t before, zxid_t zxid);
+bool zxid_directly_follows(zxid_t before, zxid_t zxid);
 
 /* Appends a proposal and takes ownership of the payload reference. Aborts
  * unless zxid directly follows the newest proposal. */
-void history_append(struct history *history, zxid_t zxid, struct blob *payload);
+void proposal_cache_append(struct proposal_cache *cache, zxid_t zxid, struct blob *payload);
 /* Records which learners (a bitmask) have a client waiting for the newest
  * proposal. */
-void history_await(struct history *history, uint64_t learners);
+void proposal_cache_set_waiters(struct proposal_cache *cache, uint64_t learners);
 /* Returns the bitmask of learners that have a client waiting for a proposal in
  * the range (from, to]. Returns all bits set if the start of the range is not
  * cached. */
-uint64_t history_awaited(const struct history *history, zxid_t from, zxid_t to);
+uint64_t proposal_cache_waiters(const struct proposal_cache *cache, zxid_t from, zxid_t to);
 /* Removes all proposals with a zxid greater than `after`. */
-void history_truncate(struct history *history, zxid_t after);
+void proposal_cache_truncate(struct proposal_cache *cache, zxid_t after);
 /* Evicts the oldest proposals until at most bytes_max payload bytes are cached.
  * Never evicts a proposal newer than `delivered`. */
-void history_trim(struct history *history, zxid_t delivered, size_t bytes_max);
+void proposal_cache_trim(struct proposal_cache *cache, zxid_t delivered, size_t bytes_max);
 
 /* Returns the index of the proposal that directly follows zxid, or SIZE_MAX if
  * that proposal is not cached or does not exist. Takes logarithmic time. */
-size_t history_after(const struct history *history, zxid_t zxid);
+size_t proposal_cache_index_after(const struct proposal_cache *cache, zxid_t zxid);
 /* Returns the proposal at the given index, which must be less than the number
  * of cached proposals. The pointer is valid until the cache is modified. */
-const struct proposal *history_at(const struct history *history, size_t index);
+const struct proposal *proposal_cache_at(const struct proposal_cache *cache, size_t index);
 /* Returns the total payload size of the proposals in the range (from, to]. Each
  * bound must be a cached zxid or the zxid just before the cache. Returns
  * SIZE_MAX if the start of the range is not cached. */
-size_t history_bytes(const struct history *history, zxid_t from, zxid_t to);
+size_t proposal_cache_range_bytes(const struct proposal_cache *cache, zxid_t from, zxid_t to);
 
 #endif

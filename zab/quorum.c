@@ -23,7 +23,7 @@ void quorum_add(struct quorum_votes *votes, size_t index, uint32_t weight,
     }
 }
 
-void quorum_distrust(struct quorum_votes *votes, size_t index)
+void quorum_exclude_voter(struct quorum_votes *votes, size_t index)
 {
     votes->absent |= votes->voters & UINT64_C(1) << index;
 }
@@ -37,7 +37,7 @@ uint64_t quorum_voters(const struct quorum *quorum)
 /* Returns true if the members hold a majority of the weight in a majority of
  * the groups. As in ZooKeeper, groups with a total weight of zero are
  * ignored. */
-static bool groups_hold(const struct quorum_votes *votes, uint64_t members)
+static bool has_majority_of_groups(const struct quorum_votes *votes, uint64_t members)
 {
     uint64_t total[MEMBERS_MAX] = {0}, have[MEMBERS_MAX] = {0};
     int groups = 0, held = 0;
@@ -56,29 +56,29 @@ static bool groups_hold(const struct quorum_votes *votes, uint64_t members)
     return held * 2 > groups;
 }
 
-static bool votes_hold(const struct quorum_votes *votes, uint64_t members,
+static bool is_quorum_of_list(const struct quorum_votes *votes, uint64_t members,
                        bool one_of_two)
 {
     int count;
 
     members &= votes->voters & ~votes->absent;
     if (!votes->plain) {
-        return groups_hold(votes, members);
+        return has_majority_of_groups(votes, members);
     }
     count = __builtin_popcountll(members);
     return count * 2 + one_of_two > __builtin_popcountll(votes->voters);
 }
 
-bool quorum_holds(const struct quorum *quorum, uint64_t members)
+bool quorum_reached(const struct quorum *quorum, uint64_t members)
 {
-    return votes_hold(&quorum->now, members, quorum->one_of_two) &&
+    return is_quorum_of_list(&quorum->now, members, quorum->one_of_two) &&
            (quorum->old.voters == 0 ||
-            votes_hold(&quorum->old, members, false));
+            is_quorum_of_list(&quorum->old, members, false));
 }
 
 /* Uses a quadratic search, which is fast enough because there are few
  * voters. */
-zxid_t quorum_acked(const struct quorum *quorum, const zxid_t *acked)
+zxid_t quorum_highest_acked(const struct quorum *quorum, const zxid_t *acked)
 {
     uint64_t voters = quorum_voters(quorum);
     zxid_t best = 0;
@@ -95,7 +95,7 @@ zxid_t quorum_acked(const struct quorum *quorum, const zxid_t *acked)
                 have |= others & -others;
             }
         }
-        if (quorum_holds(quorum, have)) {
+        if (quorum_reached(quorum, have)) {
             best = zxid;
         }
     }

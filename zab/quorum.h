@@ -44,17 +44,17 @@ void quorum_add(struct quorum_votes *votes, size_t index, uint32_t weight,
                 uint32_t group);
 /* Ignores the vote of a member whose data ID differs from the one in the member
  * list. Its weight still counts towards the total. */
-void quorum_distrust(struct quorum_votes *votes, size_t index);
+void quorum_exclude_voter(struct quorum_votes *votes, size_t index);
 
 /* Returns the bitmask of the voters in the old or new member list, except for
- * voters excluded by quorum_distrust(). */
+ * voters excluded by quorum_exclude_voter(). */
 uint64_t quorum_voters(const struct quorum *quorum);
 /* Returns true if the given members (one bit per member index) form a
  * quorum. */
-bool quorum_holds(const struct quorum *quorum, uint64_t members);
+bool quorum_reached(const struct quorum *quorum, uint64_t members);
 /* Returns the highest zxid that a quorum has acknowledged, or 0 if there is
  * none. The acked array is indexed by member index, and the entries of
  * observers are ignored. */
-zxid_t quorum_acked(const struct quorum *quorum, const zxid_t *acked);
+zxid_t quorum_highest_acked(const struct quorum *quorum, const zxid_t *acked);
 
 #endif

@@ -78,17 +78,17 @@ zxid_t zab_committed(const struct zab *zab)
     return zab->committed;
 }
 
-bool zab_holds_commits(const struct zab *zab)
+bool zab_has_delayed_commits(const struct zab *zab)
 {
     return zab->leader.held != 0;
 }
 
-zxid_t zab_logged(const struct zab *zab)
+zxid_t zab_last_logged_zxid(const struct zab *zab)
 {
     return zab->logged;
 }
 
-bool zab_recovering(const struct zab *zab)
+bool zab_is_recovering(const struct zab *zab)
 {
     return zab->epochs.current == 0 || zab->requested.current == 0;
 }
@@ -96,16 +96,16 @@ bool zab_recovering(const struct zab *zab)
 bool zab_cluster_id(const struct zab *zab, uint8_t id[PEER_CLUSTER_ID_SIZE])
 {
     memcpy(id, zab->cluster_id, PEER_CLUSTER_ID_SIZE);
-    return !zab_recovering(zab) && zab->logged != 0;
+    return !zab_is_recovering(zab) && zab->logged != 0;
 }
 
 bool zab_has_tree(const struct zab *zab)
 {
-    return zab->tree == ZAB_TREE_WHOLE && zab->phase >= ZAB_PHASE_ELECTION &&
+    return zab->tree == ZAB_TREE_LOADED && zab->phase >= ZAB_PHASE_ELECTION &&
            zab->phase != ZAB_PHASE_DAMAGED;
 }
 
-bool zab_tree_is_sure(const struct zab *zab)
+bool zab_tree_is_committed(const struct zab *zab)
 {
     return zab->log.checkpoint == 0 || zab->log.base != zab->log.checkpoint ||
            zab->logged != zab->log.checkpoint;
@@ -151,10 +151,10 @@ uint64_t zab_synced_learners(const struct zab *zab)
 
 /* During a membership change, results must not be delayed, because the ACKs
  * already received may form a quorum. */
-bool zab_appends_may_wait(const struct zab *zab)
+bool zab_can_defer_append_results(const struct zab *zab)
 {
     if (zab->phase != ZAB_PHASE_LEADING || zab->records.count > 1 ||
-        quorum_holds(&zab->quorum, zab_bit(zab->self))) {
+        quorum_reached(&zab->quorum, zab_bit(zab->self))) {
         return false;
     }
     for (size_t i = 0; i < zab->peers_count; i++) {
@@ -165,7 +165,7 @@ bool zab_appends_may_wait(const struct zab *zab)
     return true;
 }
 
-bool zab_only_acks_appends(const struct zab *zab, struct peer_msg *ack)
+bool zab_append_needs_only_ack(const struct zab *zab, struct peer_msg *ack)
 {
     *ack = (struct peer_msg){.type = PEER_ACK, .epoch = zab->link.epoch};
     return zab->phase == ZAB_PHASE_FOLLOWING && zab->role != ZAB_LOOKING &&
@@ -188,7 +188,7 @@ bool zab_peer_synced(const struct zab *zab, uint64_t peer_id)
            zab->peers[peer].up[PEER_LINK_LEADER];
 }
 
-zxid_t zab_purge_max(const struct zab *zab)
+zxid_t zab_max_purgeable_zxid(const struct zab *zab)
 {
     zxid_t max = UINT64_MAX;
 
@@ -218,7 +218,7 @@ zxid_t zab_purge_max(const struct zab *zab)
     return max;
 }
 
-const uint64_t *zab_marks(const struct zab *zab)
+const uint64_t *zab_coverage_marks(const struct zab *zab)
 {
     return zab->marks;
 }

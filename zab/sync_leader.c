@@ -2,7 +2,7 @@
  * catch up with the broadcast.
  *
  * The broadcast skips a learner that is missing earlier proposals or whose send
- * window is full. Each ACK from such a learner makes sync_pump() send more
+ * window is full. Each ACK from such a learner makes sync_send_pending() send more
  * proposals, from the cache or from the log. */
 #include "base/check.h"
 #include "base/err.h"
@@ -11,12 +11,12 @@
 
 /* Maximum size of one message and of one log read. The send window holds two
  * such batches. */
-#define PIECE_BYTES (SYNC_WINDOW_BYTES / 2)
-#define PIECE_RECORDS 1024U
+#define BATCH_BYTES (SYNC_WINDOW_BYTES / 2)
+#define BATCH_RECORDS 1024U
 
 /* A batch of consecutive proposals from one epoch, to be sent as a single
  * PROPOSE or INFORM. */
-struct piece {
+struct proposal_batch {
     struct blob **payloads;
     uint32_t count;
     size_t bytes;
@@ -28,7 +28,7 @@ struct piece {
  * voter (rule BlankWaits in docs/zab.md). Such a learner must not be sent
  * NEW_LEADER until a PING round that started after it connected proves that a
  * quorum still follows us. */
-bool sync_awaits_round(const struct zab *zab, const struct zab_peer *learner)
+bool sync_needs_ping_round(const struct zab *zab, const struct zab_peer *learner)
 {
     return !learner->sync.voting &&
            (learner->voter ||
@@ -42,7 +42,7 @@ bool sync_awaits_round(const struct zab *zab, const struct zab_peer *learner)
 static bool may_send_new_leader(const struct zab *zab,
                                 const struct zab_peer *learner)
 {
-    if (sync_awaits_round(zab, learner) &&
+    if (sync_needs_ping_round(zab, learner) &&
         (zab->role != ZAB_LEADING ||
          zab->rounds.done < learner->sync.confirm_round)) {
         return false;
@@ -53,7 +53,7 @@ static bool may_send_new_leader(const struct zab *zab,
 /* Returns the highest zxid that may be sent to the learner. Observers are sent
  * only proposals that have been announced as committed, and none between
  * NEW_LEADER and UP_TO_DATE. */
-static zxid_t stream_end(const struct zab *zab, const struct zab_peer *learner)
+static zxid_t last_sendable_zxid(const struct zab *zab, const struct zab_peer *learner)
 {
     if (learner->voter) {
         return zab->logged;
@@ -70,39 +70,39 @@ bool sync_window_open(const struct zab *zab, size_t peer, size_t bytes)
     const struct zab_peer *learner = &zab->peers[peer];
     size_t limit = learner->sync.stage == LEARNER_SYNCED ? WINDOW_BYTES
                                                          : SYNC_WINDOW_BYTES;
-    size_t under_way;
+    size_t in_flight;
 
     if (learner->sync.acked >= learner->sync.sent) {
         return true; /* Always allow one message, whatever its size. */
     }
-    under_way =
-        history_bytes(&zab->history, learner->sync.acked, learner->sync.sent);
-    return under_way <= limit && bytes <= limit - under_way;
+    in_flight =
+        proposal_cache_range_bytes(&zab->proposal_cache, learner->sync.acked, learner->sync.sent);
+    return in_flight <= limit && bytes <= limit - in_flight;
 }
 
 /* Returns true if the proposal can join the batch. `bytes` is the size that the
  * batch would then have. */
-static bool piece_takes(const struct piece *piece, zxid_t zxid, size_t bytes)
+static bool batch_can_add(const struct proposal_batch *batch, zxid_t zxid, size_t bytes)
 {
-    return piece->count == 0 ||
-           (zxid == piece->last + 1 && piece->count < PIECE_RECORDS &&
-            bytes <= PIECE_BYTES);
+    return batch->count == 0 ||
+           (zxid == batch->last + 1 && batch->count < BATCH_RECORDS &&
+            bytes <= BATCH_BYTES);
 }
 
 /* Adds a proposal to the batch and takes ownership of the payload reference. */
-static void piece_put(struct zab *zab, struct piece *piece, zxid_t zxid,
+static void batch_add(struct zab *zab, struct proposal_batch *batch, zxid_t zxid,
                       struct blob *payload)
 {
-    if (piece->count == 0) {
-        piece->payloads = zab_payloads(zab, PIECE_RECORDS);
+    if (batch->count == 0) {
+        batch->payloads = zab_alloc_payloads(zab, BATCH_RECORDS);
     }
-    piece->payloads[piece->count] = payload;
-    piece->count++;
-    piece->bytes += blob_bytes(payload).len;
-    piece->last = zxid;
+    batch->payloads[batch->count] = payload;
+    batch->count++;
+    batch->bytes += blob_bytes(payload).len;
+    batch->last = zxid;
 }
 
-static void piece_send(struct zab *zab, uint64_t peers, struct piece *piece,
+static void batch_send(struct zab *zab, uint64_t peers, struct proposal_batch *batch,
                        struct zab_effects *effects)
 {
     const struct zab_peer *first = &zab->peers[__builtin_ctzll(peers)];
@@ -112,18 +112,18 @@ static void piece_send(struct zab *zab, uint64_t peers, struct piece *piece,
                  inform ? PEER_INFORM : PEER_PROPOSE, effects);
 
     msg->epoch = zab->epoch;
-    msg->zxid = piece->last - (piece->count - 1);
-    msg->payloads = piece->payloads;
-    msg->payloads_count = piece->count;
+    msg->zxid = batch->last - (batch->count - 1);
+    msg->payloads = batch->payloads;
+    msg->payloads_count = batch->count;
     for (size_t i = 0; i < zab->peers_count; i++) {
         if ((peers & zab_bit(i)) != 0) {
-            zab->peers[i].sync.sent = piece->last;
+            zab->peers[i].sync.sent = batch->last;
             if (inform) {
-                zab->peers[i].sync.committed_sent = piece->last;
+                zab->peers[i].sync.committed_sent = batch->last;
             }
         }
     }
-    *piece = (struct piece){0};
+    *batch = (struct proposal_batch){0};
 }
 
 static void read_log(struct zab *zab, size_t peer, struct zab_effects *effects)
@@ -132,12 +132,12 @@ static void read_log(struct zab *zab, size_t peer, struct zab_effects *effects)
     struct store_op *op;
 
     if (learner->sync.read_seq != 0 ||
-        learner->sync.acked < learner->sync.piece) {
+        learner->sync.acked < learner->sync.batch_start) {
         return;
     }
-    op = zab_store(zab, STORE_READ_LOG, effects);
+    op = zab_emit_store_op(zab, STORE_READ_LOG, effects);
     op->reader_id = learner->id;
-    op->size_max = PIECE_BYTES;
+    op->size_max = BATCH_BYTES;
     op->zxid = learner->sync.sent;
     learner->sync.read_seq = op->seq;
 }
@@ -145,31 +145,31 @@ static void read_log(struct zab *zab, size_t peer, struct zab_effects *effects)
 /* Sends one batch of cached proposals to learners that are all at the same
  * zxid, using the first learner's send window. Returns false if the window is
  * full or the proposals must first be read from the log. */
-static bool send_piece(struct zab *zab, uint64_t peers, zxid_t end,
+static bool send_cached_batch(struct zab *zab, uint64_t peers, zxid_t end,
                        struct zab_effects *effects)
 {
-    struct piece piece = {0};
+    struct proposal_batch batch = {0};
     size_t peer = (size_t)__builtin_ctzll(peers);
-    size_t index = history_after(&zab->history, zab->peers[peer].sync.sent);
+    size_t index = proposal_cache_index_after(&zab->proposal_cache, zab->peers[peer].sync.sent);
 
     if (index == SIZE_MAX) {
         read_log(zab, peer, effects);
         return false;
     }
-    for (; index < zab->history.count; index++) {
-        const struct proposal *next = history_at(&zab->history, index);
-        size_t bytes = piece.bytes + blob_bytes(next->payload).len;
+    for (; index < zab->proposal_cache.count; index++) {
+        const struct proposal *next = proposal_cache_at(&zab->proposal_cache, index);
+        size_t bytes = batch.bytes + blob_bytes(next->payload).len;
 
-        if (next->zxid > end || !piece_takes(&piece, next->zxid, bytes) ||
+        if (next->zxid > end || !batch_can_add(&batch, next->zxid, bytes) ||
             !sync_window_open(zab, peer, bytes)) {
             break;
         }
-        piece_put(zab, &piece, next->zxid, blob_ref(next->payload));
+        batch_add(zab, &batch, next->zxid, blob_ref(next->payload));
     }
-    if (piece.count == 0) {
+    if (batch.count == 0) {
         return false;
     }
-    piece_send(zab, peers, &piece, effects);
+    batch_send(zab, peers, &batch, effects);
     return true;
 }
 
@@ -184,7 +184,7 @@ static void send_new_leader(struct zab *zab, size_t peer,
     msg->zxid = learner->sync.sent;
     learner->sync.stage = LEARNER_NEW_LEADER;
     learner->sync.progressed = zab->ticks;
-    learner->sync.older = zab->logged;
+    learner->sync.last_at_new_leader = zab->logged;
     /* No separate COMMIT is needed for these proposals, because UP_TO_DATE will
      * cover them. */
     learner->sync.committed_sent = zab->leader.announced;
@@ -213,27 +213,27 @@ static void send_commit(struct zab *zab, size_t peer,
     learner->sync.committed_sent = zxid;
 }
 
-void sync_pump(struct zab *zab, size_t peer, struct zab_effects *effects)
+void sync_send_pending(struct zab *zab, size_t peer, struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
-    bool held = (zab->leader.held & zab_bit(peer)) != 0;
+    bool delayed = (zab->leader.held & zab_bit(peer)) != 0;
     zxid_t end, before = learner->sync.sent;
 
-    if (learner->sync.stage < LEARNER_STREAM || (held && !learner->voter)) {
+    if (learner->sync.stage < LEARNER_STREAM || (delayed && !learner->voter)) {
         return;
     }
-    end = stream_end(zab, learner);
+    end = last_sendable_zxid(zab, learner);
     while (learner->sync.sent < end &&
-           send_piece(zab, zab_bit(peer), end, effects)) {
+           send_cached_batch(zab, zab_bit(peer), end, effects)) {
     }
     if (learner->sync.sent >= end && learner->sync.stage == LEARNER_STREAM &&
         may_send_new_leader(zab, learner)) {
-        if (!learner->voter && sync_awaits_round(zab, learner)) {
+        if (!learner->voter && sync_needs_ping_round(zab, learner)) {
             ZAB_MARK(zab, MEMBERS_BLANK_WAITED);
         }
         send_new_leader(zab, peer, effects);
     }
-    if (!held || learner->sync.sent != before) {
+    if (!delayed || learner->sync.sent != before) {
         zab->leader.held &= ~zab_bit(peer);
         send_commit(zab, peer, effects);
     }
@@ -242,7 +242,7 @@ void sync_pump(struct zab *zab, size_t peer, struct zab_effects *effects)
 /* Returns the subset of `peers` that should be sent a COMMIT, and records the
  * COMMIT as sent. These learners have already been sent all committed
  * proposals. They can include an observer that was a voter until now. */
-static uint64_t choose_for_commit(struct zab *zab, uint64_t peers)
+static uint64_t select_commit_recipients(struct zab *zab, uint64_t peers)
 {
     zxid_t zxid = zab->leader.announced;
     uint64_t found = 0;
@@ -262,7 +262,7 @@ static uint64_t choose_for_commit(struct zab *zab, uint64_t peers)
 /* Returns a subset of `peers` that can share one INFORM. It consists of the
  * observers that are the least far behind and are missing the same
  * proposals. */
-static uint64_t choose_for_inform(const struct zab *zab, uint64_t peers)
+static uint64_t select_inform_recipients(const struct zab *zab, uint64_t peers)
 {
     zxid_t zxid = zab->leader.announced, from = 0;
     uint64_t found = 0;
@@ -280,7 +280,7 @@ static uint64_t choose_for_inform(const struct zab *zab, uint64_t peers)
             from = sent;
             found = 0;
         }
-        bytes = history_bytes(&zab->history, sent, zxid);
+        bytes = proposal_cache_range_bytes(&zab->proposal_cache, sent, zxid);
         if (bytes != SIZE_MAX && sync_window_open(zab, i, bytes)) {
             found |= zab_bit(i);
         }
@@ -288,12 +288,12 @@ static uint64_t choose_for_inform(const struct zab *zab, uint64_t peers)
     return found;
 }
 
-void sync_announced(struct zab *zab, uint64_t peers,
+void sync_send_commits(struct zab *zab, uint64_t peers,
                     struct zab_effects *effects)
 {
     zxid_t zxid = zab->leader.announced;
-    uint64_t voters = choose_for_commit(zab, peers);
-    uint64_t observers = choose_for_inform(zab, peers);
+    uint64_t voters = select_commit_recipients(zab, peers);
+    uint64_t observers = select_inform_recipients(zab, peers);
 
     if (voters != 0) {
         struct peer_msg *msg =
@@ -304,39 +304,39 @@ void sync_announced(struct zab *zab, uint64_t peers,
     }
     while (observers != 0 &&
            zab->peers[__builtin_ctzll(observers)].sync.sent < zxid &&
-           send_piece(zab, observers, zxid, effects)) {
+           send_cached_batch(zab, observers, zxid, effects)) {
     }
     for (size_t i = 0; i < zab->peers_count; i++) {
         if ((peers >> i & 1) != 0) {
-            sync_pump(zab, i, effects);
+            sync_send_pending(zab, i, effects);
         }
     }
 }
 
-void sync_release(struct zab *zab, uint64_t peers, struct zab_effects *effects)
+void sync_flush_delayed_commits(struct zab *zab, uint64_t peers, struct zab_effects *effects)
 {
-    uint64_t held = zab->leader.held & peers;
+    uint64_t delayed = zab->leader.held & peers;
 
-    if (held != 0) {
-        zab->leader.held &= ~held;
-        sync_announced(zab, held, effects);
+    if (delayed != 0) {
+        zab->leader.held &= ~delayed;
+        sync_send_commits(zab, delayed, effects);
     }
 }
 
 /* Updates the coverage marks for whether a DIFF is empty, cached or read from
  * the log. */
-static void mark_source(struct zab *zab, const struct zab_peer *learner)
+static void mark_diff_coverage(struct zab *zab, const struct zab_peer *learner)
 {
-    if (learner->sync.sent >= stream_end(zab, learner)) {
+    if (learner->sync.sent >= last_sendable_zxid(zab, learner)) {
         ZAB_MARK(zab, SYNC_DIFF_EMPTY);
-    } else if (history_after(&zab->history, learner->sync.sent) != SIZE_MAX) {
+    } else if (proposal_cache_index_after(&zab->proposal_cache, learner->sync.sent) != SIZE_MAX) {
         ZAB_MARK(zab, SYNC_DIFF_MEMORY);
     } else {
         ZAB_MARK(zab, SYNC_DIFF_LOG);
     }
 }
 
-static void start_history(struct zab *zab, size_t peer,
+static void send_diff_or_trunc(struct zab *zab, size_t peer,
                           struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
@@ -354,7 +354,7 @@ static void start_history(struct zab *zab, size_t peer,
     } else {
         zab->counts.diffs++;
     }
-    mark_source(zab, learner);
+    mark_diff_coverage(zab, learner);
 }
 
 void sync_start(struct zab *zab, size_t peer, struct zab_effects *effects)
@@ -366,11 +366,11 @@ void sync_start(struct zab *zab, size_t peer, struct zab_effects *effects)
         learner->sync.stage = LEARNER_STREAM;
     } else if (learner->snap.needed) {
         learner->sync.stage = LEARNER_SNAP;
-        snap_read(zab, peer, effects);
+        snap_read_next_chunk(zab, peer, effects);
     } else {
-        start_history(zab, peer, effects);
+        send_diff_or_trunc(zab, peer, effects);
     }
-    sync_pump(zab, peer, effects);
+    sync_send_pending(zab, peer, effects);
 }
 
 /* Returns the last zxid that the leader's and the learner's histories have in
@@ -378,7 +378,7 @@ void sync_start(struct zab *zab, size_t peer, struct zab_effects *effects)
  * contain, or the learner's checkpoint if they share no epoch. If our history
  * has no record from the epoch of the log's base, that epoch is treated as
  * ending at the base. */
-static zxid_t common_point(const struct zab *zab, const struct peer_msg *msg)
+static zxid_t last_common_zxid(const struct zab *zab, const struct peer_msg *msg)
 {
     for (uint32_t i = msg->ack_epoch.epoch_ends_count; i > 0; i--) {
         zxid_t theirs = msg->ack_epoch.epoch_ends[i - 1];
@@ -396,10 +396,10 @@ static zxid_t common_point(const struct zab *zab, const struct peer_msg *msg)
 
 /* Returns true if our history contains the zxid and every later proposal is
  * still available. */
-static bool has_rest(const struct zab *zab, zxid_t common)
+static bool has_history_since(const struct zab *zab, zxid_t common)
 {
     if (common < zab->log.base) {
-        return history_after(&zab->history, common) != SIZE_MAX;
+        return proposal_cache_index_after(&zab->proposal_cache, common) != SIZE_MAX;
     }
     return zab_history_has(zab, common);
 }
@@ -408,35 +408,35 @@ static bool has_rest(const struct zab *zab, zxid_t common)
  * This happens when a few znodes change often, so that the log is long and the
  * checkpoint is small. The estimate counts only the missing transactions of the
  * checkpoint's epoch, because the counts of earlier epochs are unknown. */
-static bool snap_is_shorter(const struct zab *zab, zxid_t common)
+static bool snapshot_is_cheaper(const struct zab *zab, zxid_t common)
 {
-    uint64_t missing = zxid_counter(zab->log.copy_zxid);
+    uint64_t missing = zxid_counter(zab->log.latest_checkpoint_zxid);
 
-    if (zab->config.snap_missing_min == 0 || common >= zab->log.copy_zxid) {
+    if (zab->config.snap_missing_min == 0 || common >= zab->log.latest_checkpoint_zxid) {
         return false;
     }
-    if (zxid_epoch(common) == zxid_epoch(zab->log.copy_zxid)) {
+    if (zxid_epoch(common) == zxid_epoch(zab->log.latest_checkpoint_zxid)) {
         missing -= zxid_counter(common);
     }
     return missing >= zab->config.snap_missing_min &&
-           missing >= zab->log.copy_records * zab->config.snap_record_cost;
+           missing >= zab->log.latest_checkpoint_records * zab->config.snap_record_cost;
 }
 
 /* After an in-place epoch change, a learner that was already synchronized
  * simply continues from the last proposal sent to it. */
-void sync_begin(struct zab *zab, size_t peer, const struct peer_msg *ack_epoch,
+void sync_choose_method(struct zab *zab, size_t peer, const struct peer_msg *ack_epoch,
                 struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
 
     if (!learner->sync.in_place) {
-        zxid_t common = common_point(zab, ack_epoch);
+        zxid_t common = last_common_zxid(zab, ack_epoch);
 
         learner->sync.last = ack_epoch->zxid;
         learner->snap.needed = !ack_epoch->ack_epoch.whole ||
                                common < ack_epoch->ack_epoch.checkpoint ||
-                               !has_rest(zab, common);
-        if (!learner->snap.needed && snap_is_shorter(zab, common)) {
+                               !has_history_since(zab, common);
+        if (!learner->snap.needed && snapshot_is_cheaper(zab, common)) {
             ZAB_MARK(zab, SNAP_SHORTER);
             learner->snap.needed = true;
         }
@@ -445,7 +445,7 @@ void sync_begin(struct zab *zab, size_t peer, const struct peer_msg *ack_epoch,
         learner->sync.sent =
             learner->snap.needed ? zab->log.checkpoint : common;
         learner->sync.acked = learner->sync.sent;
-        learner->sync.piece = learner->sync.sent;
+        learner->sync.batch_start = learner->sync.sent;
     }
     /* Wait for discovery to finish, because no learner's log may be truncated
      * before a quorum has promised our epoch. */
@@ -456,7 +456,7 @@ void sync_begin(struct zab *zab, size_t peer, const struct peer_msg *ack_epoch,
 
 /* Returns true if zxid directly follows `before` in our history, including the
  * part that has been purged from the log. */
-static bool is_next(const struct zab *zab, zxid_t before, zxid_t zxid)
+static bool is_next_in_history(const struct zab *zab, zxid_t before, zxid_t zxid)
 {
     return zxid == zab_history_next(zab, before);
 }
@@ -469,21 +469,21 @@ static const char *send_records(struct zab *zab, size_t peer,
                                 struct zab_effects *effects)
 {
     zxid_t zxid, sent = zab->peers[peer].sync.sent, before = sent;
-    zxid_t end = stream_end(zab, &zab->peers[peer]);
-    struct piece piece = {0};
+    zxid_t end = last_sendable_zxid(zab, &zab->peers[peer]);
+    struct proposal_batch batch = {0};
     struct slice payload;
     int err;
 
     while ((err = record_next_log(&records, &zxid, &payload)) == 0 &&
-           zxid <= end && is_next(zab, before, zxid)) {
-        if (!piece_takes(&piece, zxid, piece.bytes + payload.len)) {
-            piece_send(zab, zab_bit(peer), &piece, effects);
+           zxid <= end && is_next_in_history(zab, before, zxid)) {
+        if (!batch_can_add(&batch, zxid, batch.bytes + payload.len)) {
+            batch_send(zab, zab_bit(peer), &batch, effects);
         }
-        piece_put(zab, &piece, zxid, blob_copy(payload));
+        batch_add(zab, &batch, zxid, blob_copy(payload));
         before = zxid;
     }
-    if (piece.count > 0) {
-        piece_send(zab, zab_bit(peer), &piece, effects);
+    if (batch.count > 0) {
+        batch_send(zab, zab_bit(peer), &batch, effects);
     }
     if (err != 0) {
         return err == ERR_NOT_FOUND
@@ -499,7 +499,7 @@ static const char *send_records(struct zab *zab, size_t peer,
  * when it reconnects. Advances the log's base only to the missing record,
  * because the actual start of the log is unknown. Other learners stay
  * connected, since they may be ahead of our checkpoint. */
-static void fell_behind(struct zab *zab, size_t peer,
+static void drop_learner_behind_log(struct zab *zab, size_t peer,
                         struct zab_effects *effects)
 {
     zxid_t next = zab_history_next(zab, zab->peers[peer].sync.sent);
@@ -511,7 +511,7 @@ static void fell_behind(struct zab *zab, size_t peer,
                   effects);
 }
 
-static void on_log(struct zab *zab, size_t peer,
+static void on_log_read(struct zab *zab, size_t peer,
                    const struct store_result *read, struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
@@ -520,7 +520,7 @@ static void on_log(struct zab *zab, size_t peer,
     const char *damage;
 
     if (read->err == ERR_NOT_FOUND) {
-        fell_behind(zab, peer, effects);
+        drop_learner_behind_log(zab, peer, effects);
         return;
     }
     if (read->err != 0) {
@@ -532,16 +532,16 @@ static void on_log(struct zab *zab, size_t peer,
     }
     damage = send_records(zab, peer, records, effects);
     if (damage != NULL) {
-        zab_damaged(zab, damage, effects);
+        zab_fatal_corruption(zab, damage, effects);
         return;
     }
     if (learner->sync.sent > sent) {
-        learner->sync.piece = sent;
-    } else if (history_after(&zab->history, sent) == SIZE_MAX) {
-        fell_behind(zab, peer, effects);
+        learner->sync.batch_start = sent;
+    } else if (proposal_cache_index_after(&zab->proposal_cache, sent) == SIZE_MAX) {
+        drop_learner_behind_log(zab, peer, effects);
         return;
     }
-    sync_pump(zab, peer, effects);
+    sync_send_pending(zab, peer, effects);
 }
 
 void sync_on_read(struct zab *zab, size_t peer, const struct store_result *read,
@@ -554,11 +554,11 @@ void sync_on_read(struct zab *zab, size_t peer, const struct store_result *read,
     if (read->type == STORE_READ_SNAP) {
         snap_on_read(zab, peer, read, effects);
     } else {
-        on_log(zab, peer, read, effects);
+        on_log_read(zab, peer, read, effects);
     }
 }
 
-void sync_up_to_date(struct zab *zab, uint64_t peers,
+void sync_send_up_to_date(struct zab *zab, uint64_t peers,
                      struct zab_effects *effects)
 {
     uint64_t same = 0;
@@ -592,14 +592,14 @@ void sync_up_to_date(struct zab *zab, uint64_t peers,
     }
     for (size_t i = 0; i < zab->peers_count; i++) {
         if ((peers & zab_bit(i)) != 0) {
-            sync_pump(zab, i, effects);
+            sync_send_pending(zab, i, effects);
         }
     }
 }
 
 /* Validates an ACK_NEW_LEADER. Returns NULL if it is valid, or a description of
  * the protocol violation. */
-static const char *broken_ack(const struct zab *zab, size_t peer,
+static const char *validate_ack_new_leader(const struct zab *zab, size_t peer,
                               const struct peer_msg *msg)
 {
     const struct zab_peer *learner = &zab->peers[peer];
@@ -623,10 +623,10 @@ void sync_on_ack_new_leader(struct zab *zab, size_t peer,
                             struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
-    const char *broken = broken_ack(zab, peer, msg);
+    const char *violation = validate_ack_new_leader(zab, peer, msg);
 
-    if (broken != NULL) {
-        zab_drop_peer(zab, PEER_LINK_LEARNER, peer, broken, effects);
+    if (violation != NULL) {
+        zab_drop_peer(zab, PEER_LINK_LEARNER, peer, violation, effects);
         return;
     }
     learner->sync.stage = LEARNER_ACKED;
@@ -645,18 +645,18 @@ void sync_on_ack_new_leader(struct zab *zab, size_t peer,
      * vote. */
     learner->sync.voting = learner->voter;
     zab->leader.acked[peer] = learner->sync.voting ? msg->zxid : 0;
-    sync_up_to_date(zab, zab_bit(peer), effects);
+    sync_send_up_to_date(zab, zab_bit(peer), effects);
     leader_advance(zab, effects);
 }
 
-void sync_forget(struct zab *zab, size_t peer, struct zab_effects *effects)
+void sync_reset_learner(struct zab *zab, size_t peer, struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
 
     if (learner->sync.stage == LEARNER_SNAP) {
         ZAB_MARK(zab, SNAP_INTERRUPTED);
         if (!learner->snap.last) {
-            zab_store(zab, STORE_READ_CLOSE, effects)->reader_id = learner->id;
+            zab_emit_store_op(zab, STORE_READ_CLOSE, effects)->reader_id = learner->id;
         }
     }
     if (learner->voter && learner->data != 0) {

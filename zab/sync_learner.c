@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "zab/zab_internal.h"
 
-static void begin(struct zab *zab, zxid_t common)
+static void enter_syncing_phase(struct zab *zab, zxid_t common)
 {
     zab_set_phase(zab, ZAB_PHASE_SYNCING);
     /* The leader already knows that we have the common prefix, so it needs no
@@ -24,7 +24,7 @@ static const char *on_diff(struct zab *zab, zxid_t zxid)
     if (zxid != zab->logged) {
         return "the sync's start zxid is not our last one";
     }
-    begin(zab, zxid);
+    enter_syncing_phase(zab, zxid);
     return NULL;
 }
 
@@ -38,7 +38,7 @@ static const char *on_trunc(struct zab *zab, zxid_t zxid,
         return "the sync's start zxid is not in our log";
     }
     zab_truncate(zab, zxid, effects);
-    begin(zab, zxid);
+    enter_syncing_phase(zab, zxid);
     return NULL;
 }
 
@@ -50,15 +50,15 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
     /* Reject a snapshot that would roll back committed data. The exception is a
      * checkpoint with no log records after it, which may be a restored backup
      * that was never committed. */
-    if (!zab_recovering(zab) && zxid < zab->committed &&
+    if (!zab_is_recovering(zab) && zxid < zab->committed &&
         zab->logged != zab->log.checkpoint) {
         return "its snapshot is older than our tree";
     }
     if (zxid_epoch(zxid) > zab->link.epoch) {
         return "its snapshot is of a later epoch";
     }
-    begin(zab, zxid);
-    op = zab_store(zab, STORE_SNAP_BEGIN, effects);
+    enter_syncing_phase(zab, zxid);
+    op = zab_emit_store_op(zab, STORE_SNAP_BEGIN, effects);
     op->zxid = zxid;
     zab->snap.state = SNAP_RECEIVING;
     zab->snap.zxid = zxid;
@@ -68,12 +68,12 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
     /* There is no existing tree to preserve, so build the new one as the chunks
      * arrive. */
     if (zab->logged == 0) {
-        boot_receive(zab, effects);
+        boot_begin_streamed_tree(zab, effects);
     }
     return NULL;
 }
 
-static const char *on_chunk(struct zab *zab, const struct peer_msg *msg,
+static const char *on_snap_chunk(struct zab *zab, const struct peer_msg *msg,
                             struct zab_effects *effects)
 {
     struct store_op *op;
@@ -84,7 +84,7 @@ static const char *on_chunk(struct zab *zab, const struct peer_msg *msg,
         return "unexpected SNAP_CHUNK";
     }
     zab->snap.received++;
-    op = zab_store(zab, STORE_SNAP_CHUNK, effects);
+    op = zab_emit_store_op(zab, STORE_SNAP_CHUNK, effects);
     op->zxid = zab->snap.zxid;
     op->payload = msg->payloads_count == 1 ? blob_ref(msg->payloads[0])
                                            : blob_copy(SLICE_LITERAL(""));
@@ -93,10 +93,10 @@ static const char *on_chunk(struct zab *zab, const struct peer_msg *msg,
             blob_ref(op->payload);
     }
     if (msg->snap.last) {
-        op = zab_store(zab, STORE_SNAP_END, effects);
+        op = zab_emit_store_op(zab, STORE_SNAP_END, effects);
         op->zxid = zab->snap.zxid;
         zab->snap.state = SNAP_ENDING;
-        history_reset(&zab->snap.held, zab->snap.zxid);
+        proposal_cache_reset(&zab->snap.held, zab->snap.zxid);
     }
     return NULL;
 }
@@ -104,44 +104,44 @@ static const char *on_chunk(struct zab *zab, const struct peer_msg *msg,
 const char *sync_learner_on_message(struct zab *zab, const struct peer_msg *msg,
                                     struct zab_effects *effects)
 {
-    const char *broken;
+    const char *violation;
 
     if (msg->type == PEER_SNAP_CHUNK) {
-        return on_chunk(zab, msg, effects);
+        return on_snap_chunk(zab, msg, effects);
     }
     if (zab->phase != ZAB_PHASE_PROMISING) {
         return "unexpected synchronization";
     }
     switch (msg->type) {
         case PEER_SYNC_DIFF:
-            broken = on_diff(zab, msg->zxid);
+            violation = on_diff(zab, msg->zxid);
             break;
         case PEER_SYNC_TRUNC:
-            broken = on_trunc(zab, msg->zxid, effects);
+            violation = on_trunc(zab, msg->zxid, effects);
             break;
         default:
-            broken = on_snap(zab, msg->zxid, effects);
+            violation = on_snap(zab, msg->zxid, effects);
             break;
     }
-    return broken;
+    return violation;
 }
 
 /* Discards the data tree if it was partially built from snapshot chunks. */
-static void forget_tree(struct zab *zab, struct zab_effects *effects)
+static void discard_partial_tree(struct zab *zab, struct zab_effects *effects)
 {
     if (zab->tree == ZAB_TREE_LOADING) {
-        boot_receive_failed(zab, effects);
+        boot_abort_streamed_tree(zab, effects);
     }
 }
 
-void sync_learner_forget(struct zab *zab, struct zab_effects *effects)
+void sync_learner_abort_snapshot(struct zab *zab, struct zab_effects *effects)
 {
     if (zab->snap.state == SNAP_RECEIVING) {
         ZAB_MARK(zab, SNAP_INTERRUPTED);
         zab->snap.state = SNAP_NONE;
-        forget_tree(zab, effects);
+        discard_partial_tree(zab, effects);
     }
-    history_reset(&zab->snap.held, 0);
+    proposal_cache_reset(&zab->snap.held, 0);
     zab->snap.new_leader = false;
 }
 
@@ -158,10 +158,10 @@ static void resume_phase(struct zab *zab, struct zab_effects *effects)
 
 /* Handles a snapshot that the store rejected as invalid. The existing data is
  * unchanged. I/O errors never get here, because they terminate the process. */
-static void on_failure(struct zab *zab, struct zab_effects *effects)
+static void on_snapshot_rejected(struct zab *zab, struct zab_effects *effects)
 {
     zab->snap.state = SNAP_NONE;
-    forget_tree(zab, effects);
+    discard_partial_tree(zab, effects);
     if (zab->phase == ZAB_PHASE_SYNCING) {
         zab_return_to_election(zab, "the snapshot is incomplete", effects);
     } else if (zab->phase == ZAB_PHASE_DRAINING) {
@@ -174,7 +174,7 @@ static void on_failure(struct zab *zab, struct zab_effects *effects)
 }
 
 /* Resets the log state to the snapshot that has just been installed. */
-static void install(struct zab *zab)
+static void reset_log_to_snapshot(struct zab *zab)
 {
     zxid_t zxid = zab->snap.zxid;
 
@@ -186,7 +186,7 @@ static void install(struct zab *zab)
     zab->committed = zxid;
     zab->delivered = zxid;
     zab->log.epoch_ends_count = 0;
-    history_reset(&zab->history, zxid);
+    proposal_cache_reset(&zab->proposal_cache, zxid);
     /* Pending appends belong to the replaced log, so they must not advance
      * `stored` beyond the snapshot. */
     for (size_t i = 0; i < zab->disk.log_ops.count; i++) {
@@ -200,19 +200,19 @@ static void install(struct zab *zab)
 
 /* Processes the proposals and any NEW_LEADER that arrived while the snapshot
  * was being installed. */
-static void after_install(struct zab *zab, struct zab_effects *effects)
+static void process_buffered_messages(struct zab *zab, struct zab_effects *effects)
 {
     bool new_leader = zab->snap.new_leader;
 
     for (size_t i = 0; i < zab->snap.held.count; i++) {
-        const struct proposal *held = history_at(&zab->snap.held, i);
+        const struct proposal *held = proposal_cache_at(&zab->snap.held, i);
 
         zab_append(zab, held->zxid, blob_ref(held->payload), effects);
     }
-    history_reset(&zab->snap.held, 0);
+    proposal_cache_reset(&zab->snap.held, 0);
     zab->snap.new_leader = false;
     if (new_leader) {
-        learner_store_current(zab, effects);
+        learner_store_current_epoch(zab, effects);
     }
     resume_phase(zab, effects);
 }
@@ -227,7 +227,7 @@ void sync_learner_on_result(struct zab *zab, const struct store_result *result,
     }
     zab->link.progressed = zab->ticks;
     if (result->err != 0) {
-        on_failure(zab, effects);
+        on_snapshot_rejected(zab, effects);
         return;
     }
     if (result->type == STORE_SNAP_CHUNK) {
@@ -240,23 +240,23 @@ void sync_learner_on_result(struct zab *zab, const struct store_result *result,
             msg->snap.number = zab->snap.durable;
         }
     } else if (result->type == STORE_SNAP_END) {
-        install(zab);
+        reset_log_to_snapshot(zab);
         /* The leader has installed a restored backup, which does not change the
          * membership. */
         if (zab->phase == ZAB_PHASE_DRAINING) {
-            replace_installed(zab, effects);
+            replace_tree_on_installed(zab, effects);
             boot_reload(zab, effects);
-            replace_advance(zab, effects);
+            replace_tree_advance(zab, effects);
             return;
         }
         members_replace(zab, &result->members, effects);
         if (zab->tree == ZAB_TREE_LOADING) {
             ZAB_MARK(zab, TREE_RECEIVED);
-            boot_received(zab, effects);
+            boot_finish_streamed_tree(zab, effects);
         } else {
             ZAB_MARK(zab, TREE_RELOADED);
             boot_reload(zab, effects);
         }
-        after_install(zab, effects);
+        process_buffered_messages(zab, effects);
     }
 }

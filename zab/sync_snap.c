@@ -4,19 +4,19 @@
 #include "base/err.h"
 #include "zab/zab_internal.h"
 
-void snap_read(struct zab *zab, size_t peer, struct zab_effects *effects)
+void snap_read_next_chunk(struct zab *zab, size_t peer, struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
     /* After a very large record, allow only one unacknowledged chunk, because
      * several such chunks could exhaust memory. */
-    uint32_t ahead = learner->snap.has_long ? 1 : SNAP_CHUNKS_AHEAD;
+    uint32_t ahead = learner->snap.has_large_record ? 1 : SNAP_CHUNKS_AHEAD;
     struct store_op *op;
 
     if (learner->sync.read_seq != 0 ||
         learner->snap.sent - learner->snap.acked >= ahead) {
         return;
     }
-    op = zab_store(zab, STORE_READ_SNAP, effects);
+    op = zab_emit_store_op(zab, STORE_READ_SNAP, effects);
     op->reader_id = learner->id;
     op->size_max = SNAP_CHUNK_SIZE;
     learner->sync.read_seq = op->seq;
@@ -39,10 +39,10 @@ void sync_on_snap_ack(struct zab *zab, size_t peer, const struct peer_msg *msg,
     learner->sync.progressed = zab->ticks;
     zab->leader.began = zab->ticks;
     if (!learner->snap.last) {
-        snap_read(zab, peer, effects);
+        snap_read_next_chunk(zab, peer, effects);
     } else if (learner->snap.acked == learner->snap.sent) {
         learner->sync.stage = LEARNER_STREAM;
-        sync_pump(zab, peer, effects);
+        sync_send_pending(zab, peer, effects);
     }
 }
 
@@ -59,11 +59,11 @@ static void send_chunk(struct zab *zab, size_t peer,
     msg->zxid = learner->snap.zxid;
     msg->snap.number = learner->snap.sent;
     msg->snap.last = learner->snap.last;
-    learner->snap.has_long = false;
+    learner->snap.has_large_record = false;
     if (read->payload != NULL) {
-        learner->snap.has_long = blob_bytes(read->payload).len >
+        learner->snap.has_large_record = blob_bytes(read->payload).len >
                                  (size_t)SNAP_CHUNK_SIZE * SNAP_CHUNKS_AHEAD;
-        msg->payloads = zab_payloads(zab, 1);
+        msg->payloads = zab_alloc_payloads(zab, 1);
         msg->payloads[0] = blob_ref(read->payload);
         msg->payloads_count = 1;
     }
@@ -91,7 +91,7 @@ void snap_on_read(struct zab *zab, size_t peer, const struct store_result *read,
         msg->epoch = zab->epoch;
         msg->zxid = zxid;
         learner->snap.zxid = zxid;
-        learner->sync.sent = learner->sync.acked = learner->sync.piece = zxid;
+        learner->sync.sent = learner->sync.acked = learner->sync.batch_start = zxid;
     } else if (zxid != learner->snap.zxid) {
         learner->snap.last = none || read->last;
         zab_drop_peer(zab, PEER_LINK_LEARNER, peer,
@@ -101,6 +101,6 @@ void snap_on_read(struct zab *zab, size_t peer, const struct store_result *read,
     learner->snap.last = none || read->last;
     send_chunk(zab, peer, read, effects);
     if (!learner->snap.last) {
-        snap_read(zab, peer, effects);
+        snap_read_next_chunk(zab, peer, effects);
     }
 }

@@ -9,7 +9,7 @@
 
 /* Returns true if the peer is an observer connected to one of our followers.
  * This is inferred from its VOTE, because it has no quorum link to us. */
-static bool is_fed_by_others(const struct zab *zab, const struct zab_peer *peer)
+static bool observes_through_follower(const struct zab *zab, const struct zab_peer *peer)
 {
     size_t feeder = zab_member_index(zab, peer->vote.candidate);
 
@@ -18,11 +18,11 @@ static bool is_fed_by_others(const struct zab *zab, const struct zab_peer *peer)
            (zab_synced_learners(zab) & zab_bit(feeder)) != 0;
 }
 
-bool zab_learner(const struct zab *zab, size_t index,
-                 struct zab_learner *learner)
+bool zab_get_learner_status(const struct zab *zab, size_t index,
+                 struct zab_learner_status *learner)
 {
     static const char *const stages[] = {
-        [LEARNER_NONE] = "away",           [LEARNER_ASKED] = "asked",
+        [LEARNER_NONE] = "away",           [LEARNER_INFO_RECEIVED] = "asked",
         [LEARNER_PROMISING] = "promising", [LEARNER_SNAP] = "snapshot",
         [LEARNER_STREAM] = "history",      [LEARNER_NEW_LEADER] = "taking-up",
         [LEARNER_ACKED] = "taken-up",      [LEARNER_SYNCED] = "synced",
@@ -34,13 +34,13 @@ bool zab_learner(const struct zab *zab, size_t index,
         return false;
     }
     peer = &zab->peers[index];
-    *learner = (struct zab_learner){
+    *learner = (struct zab_learner_status){
         .id = peer->id,
         .voter = peer->voter,
         .up = peer->up[PEER_LINK_LEARNER],
         .synced = (zab_synced_learners(zab) & zab_bit(index)) != 0,
-        .joining = peer->sync.joining && members_zxid(zab) == 0,
-        .fed = is_fed_by_others(zab, peer),
+        .joining = peer->sync.joining && members_record_zxid(zab) == 0,
+        .fed = observes_through_follower(zab, peer),
         .stage = stages[peer->sync.stage],
         .data = peer->data,
         /* After this timeout a quorum is evidently working without the old
@@ -62,13 +62,13 @@ const struct zab_counts *zab_counts(const struct zab *zab)
     return &zab->counts;
 }
 
-enum about { NO_LINK, NO_VOTE, EMPTIED, HAS_VOTE, HAS_DATA };
+enum voter_property { NO_LINK, NO_VOTE, EMPTIED, HAS_VOTE, HAS_DATA };
 
 /* Returns the bitmask of the other voters that have the given property,
  * according to their links and latest VOTEs. HAS_DATA also matches non-voters
  * that have a membership record, because a record that we lack may make them
  * voters. */
-static uint64_t voters_that(const struct zab *zab, enum about about)
+static uint64_t voters_with_property(const struct zab *zab, enum voter_property property)
 {
     uint64_t found = 0;
 
@@ -77,10 +77,10 @@ static uint64_t voters_that(const struct zab *zab, enum about about)
         bool is = false;
 
         if (i == zab->self ||
-            (!peer->voter && (about != HAS_DATA || peer->vote.members == 0))) {
+            (!peer->voter && (property != HAS_DATA || peer->vote.members == 0))) {
             continue;
         }
-        switch (about) {
+        switch (property) {
             case NO_LINK:
                 is = !peer->up[PEER_LINK_ELECTION];
                 break;
@@ -103,26 +103,26 @@ static uint64_t voters_that(const struct zab *zab, enum about about)
     return found;
 }
 
-bool zab_misses_voters(const struct zab *zab)
+bool zab_may_be_missing_voters(const struct zab *zab)
 {
     /* A voter that has lost its data does not know about voters that were added
      * later. */
-    bool may_be_more = zab->peers[zab->self].voter && zab_recovering(zab);
+    bool may_be_more = zab->peers[zab->self].voter && zab_is_recovering(zab);
 
     return zab->role == ZAB_LOOKING && zab->leader_id == 0 &&
-           (voters_that(zab, NO_LINK) != 0 || may_be_more);
+           (voters_with_property(zab, NO_LINK) != 0 || may_be_more);
 }
 
 /* Appends the label `what` and the numbers of the given servers to the line.
  * Appends nothing if the set is empty. */
-static void put_ids(const struct zab *zab, const char *what, uint64_t members,
+static void append_server_ids(const struct zab *zab, const char *what, uint64_t members,
                     struct line *line)
 {
     const char *before = what;
 
     for (size_t i = 0; i < zab->peers_count; i++) {
         if ((members & zab_bit(i)) != 0) {
-            line_put(line, "%s%" PRIu64, before,
+            line_printf(line, "%s%" PRIu64, before,
                      server_number(zab->peers[i].id));
             before = ", ";
         }
@@ -133,12 +133,12 @@ static void put_ids(const struct zab *zab, const char *what, uint64_t members,
  * voters together cannot form a quorum, and 0 otherwise. Also returns 0 in a
  * new ensemble, which has no data to lose, and on a server waiting to be added,
  * which does not know the voters. */
-static uint64_t lost_for_good(const struct zab *zab)
+static uint64_t voters_lost_beyond_quorum(const struct zab *zab)
 {
     bool votes = zab_may_vote(zab);
-    uint64_t lost = voters_that(zab, EMPTIED);
-    bool had_data = (votes && !zab_recovering(zab)) || zab->data_lost ||
-                    zab->logged != 0 || voters_that(zab, HAS_DATA) != 0;
+    uint64_t lost = voters_with_property(zab, EMPTIED);
+    bool had_data = (votes && !zab_is_recovering(zab)) || zab->data_lost ||
+                    zab->logged != 0 || voters_with_property(zab, HAS_DATA) != 0;
 
     if (zab->peers[zab->self].voter && !votes) {
         lost |= zab_bit(zab->self);
@@ -146,75 +146,75 @@ static uint64_t lost_for_good(const struct zab *zab)
     if (!votes && zab->config.members_of_record) {
         return 0;
     }
-    return had_data && !quorum_holds(&zab->quorum, ~lost) ? lost : 0;
+    return had_data && !quorum_reached(&zab->quorum, ~lost) ? lost : 0;
 }
 
 /* Explains why a joining server is waiting even though it has a copy of the
  * data. */
 static void explain_joining(const struct zab *zab, struct line *line)
 {
-    uint64_t no_link = voters_that(zab, NO_LINK);
+    uint64_t no_link = voters_with_property(zab, NO_LINK);
 
-    line_put(line, "no member yet: waiting for a leader%s",
-             no_link == 0 && voters_that(zab, HAS_VOTE) == 0
+    line_printf(line, "no member yet: waiting for a leader%s",
+             no_link == 0 && voters_with_property(zab, HAS_VOTE) == 0
                  ? ", but the others wait, too: take joinEnsemble out of the "
                    "zoo.cfg of those that were members, and name all members "
                    "there"
                  : "");
-    put_ids(zab, "; no link to: ", no_link, line);
+    append_server_ids(zab, "; no link to: ", no_link, line);
 }
 
 /* Explains why this server cannot vote even though it is configured as a
  * voter. */
 static void explain_no_vote(const struct zab *zab, struct line *line)
 {
-    uint64_t no_link = voters_that(zab, NO_LINK);
+    uint64_t no_link = voters_with_property(zab, NO_LINK);
 
     if (zab->data_lost || zab->logged != 0) {
-        line_put(line, "data lost, waiting for a leader to copy from");
-        put_ids(zab, "; also without a vote: ", voters_that(zab, NO_VOTE),
+        line_printf(line, "data lost, waiting for a leader to copy from");
+        append_server_ids(zab, "; also without a vote: ", voters_with_property(zab, NO_VOTE),
                 line);
-    } else if (voters_that(zab, HAS_DATA) != 0) {
-        line_put(line, "empty, waiting for a leader to copy from");
-        put_ids(zab, "; not empty: ", voters_that(zab, HAS_DATA), line);
+    } else if (voters_with_property(zab, HAS_DATA) != 0) {
+        line_printf(line, "empty, waiting for a leader to copy from");
+        append_server_ids(zab, "; not empty: ", voters_with_property(zab, HAS_DATA), line);
     } else if (!zab->config.members_of_record) {
-        line_put(line, "empty, waiting for all voters or for a leader");
+        line_printf(line, "empty, waiting for all voters or for a leader");
     } else if (!zab->config.joins) {
-        line_put(line, "empty, and the dynamicConfigFile is of an ensemble "
+        line_printf(line, "empty, and the dynamicConfigFile is of an ensemble "
                        "that has data: waiting for it (--bootstrap begins a "
                        "new one)");
     } else if (zab->peers_count == 1) {
-        line_put(line, "no member yet, and the zoo.cfg names no other server: "
+        line_printf(line, "no member yet, and the zoo.cfg names no other server: "
                        "name all members there");
     } else {
-        line_put(line, "no member yet: waiting to be added%s",
-                 no_link == 0 && voters_that(zab, NO_VOTE) != 0
+        line_printf(line, "no member yet: waiting to be added%s",
+                 no_link == 0 && voters_with_property(zab, NO_VOTE) != 0
                      ? ", but all others are empty, too"
                      : "");
     }
-    put_ids(zab, "; no link to: ", no_link, line);
+    append_server_ids(zab, "; no link to: ", no_link, line);
 }
 
 static void explain_no_leader(const struct zab *zab, struct line *line)
 {
-    uint64_t no_link = voters_that(zab, NO_LINK);
-    uint64_t no_vote = voters_that(zab, NO_VOTE);
+    uint64_t no_link = voters_with_property(zab, NO_LINK);
+    uint64_t no_vote = voters_with_property(zab, NO_VOTE);
 
-    if (zab_may_vote(zab) && zab_recovering(zab) && no_vote != 0 &&
-        voters_that(zab, HAS_DATA) == 0) {
-        line_put(line, "empty, as all others, but some wait to be added");
-    } else if (!quorum_holds(&zab->quorum, ~no_link)) {
-        line_put(line, "no quorum of the voters is connected");
-    } else if (!quorum_holds(&zab->quorum, ~no_link & ~no_vote)) {
-        line_put(line, "no quorum of the voters with data is connected");
+    if (zab_may_vote(zab) && zab_is_recovering(zab) && no_vote != 0 &&
+        voters_with_property(zab, HAS_DATA) == 0) {
+        line_printf(line, "empty, as all others, but some wait to be added");
+    } else if (!quorum_reached(&zab->quorum, ~no_link)) {
+        line_printf(line, "no quorum of the voters is connected");
+    } else if (!quorum_reached(&zab->quorum, ~no_link & ~no_vote)) {
+        line_printf(line, "no quorum of the voters with data is connected");
     } else {
-        line_put(line, "no leader is elected yet");
+        line_printf(line, "no leader is elected yet");
     }
-    put_ids(zab, "; without a vote: ", no_vote, line);
-    put_ids(zab, "; no link to: ", no_link, line);
+    append_server_ids(zab, "; without a vote: ", no_vote, line);
+    append_server_ids(zab, "; no link to: ", no_link, line);
 }
 
-void zab_waiting(const struct zab *zab, char *text, size_t size)
+void zab_describe_wait_reason(const struct zab *zab, char *text, size_t size)
 {
     bool is_voter = zab->peers[zab->self].voter;
     struct line line = {.size = size};
@@ -226,31 +226,31 @@ void zab_waiting(const struct zab *zab, char *text, size_t size)
         return;
     }
     if (zab->phase == ZAB_PHASE_DAMAGED) {
-        line_put(&line, "the data are damaged");
-    } else if (!zab->peers[zab->self].named && !zab_is_fed(zab)) {
-        line_put(&line, "no member: it was removed");
+        line_printf(&line, "the data are damaged");
+    } else if (!zab->peers[zab->self].named && !zab_uses_observer_master(zab)) {
+        line_printf(&line, "no member: it was removed");
     } else if (zab->leader_id == zab->config.self_id) {
-        line_put(&line, "elected, waiting for a quorum to follow (%s)",
+        line_printf(&line, "elected, waiting for a quorum to follow (%s)",
                  zab_phase_name(zab));
-    } else if (members_joining(zab) && zab->phase == ZAB_PHASE_FOLLOWING) {
-        line_put(&line,
+    } else if (members_is_joining(zab) && zab->phase == ZAB_PHASE_FOLLOWING) {
+        line_printf(&line,
                  "no member yet: it has its copy of server %" PRIu64
                  ", which waits to name it: corral member replace says why",
                  server_number(zab->leader_id));
     } else if (zab->leader_id != 0) {
-        line_put(&line, "copying from server %" PRIu64 " (%s)",
+        line_printf(&line, "copying from server %" PRIu64 " (%s)",
                  server_number(zab->leader_id), zab_phase_name(zab));
-    } else if (members_joining(zab) && zab->logged != 0) {
+    } else if (members_is_joining(zab) && zab->logged != 0) {
         explain_joining(zab, &line);
-    } else if (lost_for_good(zab) != 0) {
-        line_put(&line, "%s",
+    } else if (voters_lost_beyond_quorum(zab) != 0) {
+        line_printf(&line, "%s",
                  zab->alone
                      ? "only this server has data: corrald --new-ensemble "
                        "begins the ensemble with them"
                      : "too many voters have lost their data: corrald "
                        "--new-ensemble goes on with what one of them has");
-        put_ids(zab, "; without data: ", lost_for_good(zab), &line);
-        put_ids(zab, "; no link to: ", voters_that(zab, NO_LINK), &line);
+        append_server_ids(zab, "; without data: ", voters_lost_beyond_quorum(zab), &line);
+        append_server_ids(zab, "; no link to: ", voters_with_property(zab, NO_LINK), &line);
     } else if (is_voter && !zab_may_vote(zab)) {
         explain_no_vote(zab, &line);
     } else {

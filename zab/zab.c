@@ -9,7 +9,7 @@
 #define COUNTER_MAX (UINT32_MAX - (1U << 20) + 1)
 #define HISTORY_BYTES_MAX (4U * 1024 * 1024)
 
-static void take_log(struct zab *zab, const struct durable_state *durable)
+static void restore_log_state(struct zab *zab, const struct durable_state *durable)
 {
     zxid_t checkpoint = durable->zxid_checkpoint;
     zxid_t first = durable->zxid_first;
@@ -45,7 +45,7 @@ static void take_log(struct zab *zab, const struct durable_state *durable)
     zab->committed = committed < zab->logged ? committed : zab->logged;
 }
 
-static void take_durable(struct zab *zab, const struct durable_state *durable)
+static void restore_durable_state(struct zab *zab, const struct durable_state *durable)
 {
     bool voter = zab->peers[zab->self].voter;
 
@@ -61,13 +61,13 @@ static void take_durable(struct zab *zab, const struct durable_state *durable)
     zab->data_lost = durable->recovering;
     memcpy(zab->cluster_id, durable->cluster_id, sizeof(zab->cluster_id));
     zab->alone = durable->alone;
-    take_log(zab, durable);
+    restore_log_state(zab, durable);
     if (voter && zab->epochs.current != 0 &&
         zxid_epoch(zab->logged) > zab->epochs.accepted) {
         /* Refuse to start instead of quarantining the log, because it is
          * unknown which epochs this server has promised. */
         zab->refusal = "the log is of a later epoch than the state files";
-    } else if (durable->recovering && voter && members_one_votes(zab)) {
+    } else if (durable->recovering && voter && members_has_single_voter(zab)) {
         zab->refusal = "the data are incomplete and nobody has a copy";
     }
 }
@@ -90,9 +90,9 @@ struct zab *zab_create(const struct zab_config *config,
     prng_init(&zab->prng, config->seed);
     zab->arena = arena_create(4096);
     zab->refusal = members_init(zab, config, durable);
-    take_durable(zab, durable);
-    history_init(&zab->history, zab->logged);
-    history_init(&zab->snap.held, 0);
+    restore_durable_state(zab, durable);
+    proposal_cache_init(&zab->proposal_cache, zab->logged);
+    proposal_cache_init(&zab->snap.held, 0);
     ring_init(&zab->disk.log_ops, sizeof(struct zab_log_op));
     ring_init(&zab->barriers, sizeof(struct zab_barrier));
     zab_check_invariants(zab);
@@ -104,8 +104,8 @@ void zab_destroy(struct zab *zab)
     if (zab == NULL) {
         return;
     }
-    history_finish(&zab->history);
-    history_finish(&zab->snap.held);
+    proposal_cache_finish(&zab->proposal_cache);
+    proposal_cache_finish(&zab->snap.held);
     ring_finish(&zab->disk.log_ops);
     ring_finish(&zab->barriers);
     arena_destroy(zab->arena);
@@ -133,7 +133,7 @@ static void on_tick(struct zab *zab, struct zab_effects *effects)
     }
 }
 
-static void on_down(struct zab *zab, enum peer_link link, size_t peer,
+static void on_link_down(struct zab *zab, enum peer_link link, size_t peer,
                     struct zab_effects *effects)
 {
     bool was_up;
@@ -166,7 +166,7 @@ static void on_down(struct zab *zab, enum peer_link link, size_t peer,
 
 /* Handles a new connection. If the link was already up, first discards all
  * state of the previous connection. */
-static void on_up(struct zab *zab, enum peer_link link, size_t peer,
+static void on_link_up(struct zab *zab, enum peer_link link, size_t peer,
                   struct zab_effects *effects)
 {
     bool was_up;
@@ -177,7 +177,7 @@ static void on_up(struct zab *zab, enum peer_link link, size_t peer,
     }
     was_up = zab->peers[peer].up[link];
     if (was_up) {
-        on_down(zab, link, peer, effects);
+        on_link_down(zab, link, peer, effects);
     }
     switch (link) {
         case PEER_LINK_ELECTION:
@@ -249,7 +249,7 @@ static void on_message(struct zab *zab, const struct zab_input *input,
     const struct peer_msg *msg = input->message;
     const char *why = NULL;
 
-    CHECK(!peer_msg_is_replicas(msg->type));
+    CHECK(!peer_msg_is_for_replica(msg->type));
     if (peer == SIZE_MAX || !zab->peers[peer].up[input->link]) {
         return; /* Ignore messages from a closed link. */
     }
@@ -274,7 +274,7 @@ static void on_message(struct zab *zab, const struct zab_input *input,
     }
 }
 
-static void op_stored(struct zab *zab, const struct zab_log_op *op,
+static void on_log_op_durable(struct zab *zab, const struct zab_log_op *op,
                       struct zab_effects *effects)
 {
     if (op->type == STORE_APPEND && zab->stored < op->zxid) {
@@ -288,7 +288,7 @@ static void op_stored(struct zab *zab, const struct zab_log_op *op,
     if (zab_is_learner(zab)) {
         learner_on_stored(zab, op, effects);
     } else if (zab_is_leader(zab) && op->type == STORE_EPOCHS) {
-        discovery_on_epochs(zab, op, effects);
+        discovery_on_epochs_stored(zab, op, effects);
     }
     /* Count the leader's own durable records as acknowledged, but only after it
      * has made the epoch current. That step acknowledges the entire earlier
@@ -312,7 +312,7 @@ static void on_stored(struct zab *zab, uint64_t seq,
 
         ring_pop(&zab->disk.log_ops);
         zab->disk.moved = zab->ticks;
-        op_stored(zab, &op, effects);
+        on_log_op_durable(zab, &op, effects);
         if (zab->phase == ZAB_PHASE_DAMAGED) {
             return;
         }
@@ -365,7 +365,7 @@ static void on_result(struct zab *zab, const struct store_result *result,
     }
 }
 
-static void on_broken(struct zab *zab, const struct zab_input *input,
+static void on_protocol_error(struct zab *zab, const struct zab_input *input,
                       struct zab_effects *effects)
 {
     size_t peer = zab_member_index(zab, input->peer_id);
@@ -394,7 +394,7 @@ static void on_resign(struct zab *zab, struct zab_effects *effects)
     }
 }
 
-static void dispatch(struct zab *zab, const struct zab_input *input,
+static void dispatch_input(struct zab *zab, const struct zab_input *input,
                      struct zab_effects *effects)
 {
     switch (input->type) {
@@ -405,11 +405,11 @@ static void dispatch(struct zab *zab, const struct zab_input *input,
             on_message(zab, input, effects);
             break;
         case ZAB_IN_PEER_UP:
-            on_up(zab, input->link, members_admit(zab, input->peer_id, effects),
+            on_link_up(zab, input->link, members_assign_slot(zab, input->peer_id, effects),
                   effects);
             break;
         case ZAB_IN_PEER_DOWN:
-            on_down(zab, input->link, zab_member_index(zab, input->peer_id),
+            on_link_down(zab, input->link, zab_member_index(zab, input->peer_id),
                     effects);
             break;
         case ZAB_IN_PROPOSE:
@@ -428,15 +428,15 @@ static void dispatch(struct zab *zab, const struct zab_input *input,
             leader_on_barrier(zab, input->barrier,
                               zab_member_index(zab, input->peer_id), effects);
             break;
-        case ZAB_IN_LAZY:
+        case ZAB_IN_ALLOW_COMMIT_DELAY:
             if (zab_peer_synced(zab, input->peer_id)) {
-                leader_on_lazy(zab, zab_member_index(zab, input->peer_id),
+                leader_allow_commit_delay(zab, zab_member_index(zab, input->peer_id),
                                input->lazy, effects);
             }
             break;
-        case ZAB_IN_COMMITS:
+        case ZAB_IN_FLUSH_COMMITS:
             ZAB_MARK(zab, COMMIT_ALONE);
-            sync_release(zab, UINT64_MAX, effects);
+            sync_flush_delayed_commits(zab, UINT64_MAX, effects);
             break;
         case ZAB_IN_PURGED:
             if (zab->log.base < input->purged) {
@@ -444,35 +444,35 @@ static void dispatch(struct zab *zab, const struct zab_input *input,
             }
             break;
         case ZAB_IN_CHECKPOINT:
-            zab->log.copy_zxid = input->checkpoint.zxid;
-            zab->log.copy_records = input->checkpoint.records;
+            zab->log.latest_checkpoint_zxid = input->checkpoint.zxid;
+            zab->log.latest_checkpoint_records = input->checkpoint.records;
             break;
         case ZAB_IN_RESIGN:
             if (input->peer_id != 0) {
-                leader_on_hand_over(zab, input->peer_id, effects);
+                leader_transfer_leadership(zab, input->peer_id, effects);
             } else {
                 on_resign(zab, effects);
             }
             break;
         case ZAB_IN_REPLACE:
             CHECK(zab_can_propose(zab));
-            replace_on_request(zab, effects);
+            replace_tree_begin(zab, effects);
             break;
         case ZAB_IN_RAISE:
             CHECK(zab->role == ZAB_LEADING);
-            leader_on_raise(zab, input->epoch, effects);
+            leader_raise_epoch(zab, input->epoch, effects);
             break;
         case ZAB_IN_ORACLE:
             zab->oracle = input->oracle;
-            members_ask_oracle(zab);
+            members_apply_oracle(zab);
             break;
         case ZAB_IN_DIVERGED:
             if (zab_is_learner(zab)) {
                 learner_on_diverged(zab, effects);
             }
             break;
-        case ZAB_IN_BROKEN:
-            on_broken(zab, input, effects);
+        case ZAB_IN_PROTOCOL_ERROR:
+            on_protocol_error(zab, input, effects);
             break;
     }
 }
@@ -486,13 +486,13 @@ void zab_step(struct zab *zab, const struct zab_input *input,
     arena_reset(zab->arena);
     /* Free unused slots now instead of at the end of the previous step, whose
      * effects still referred to them. */
-    if (zab->guests != 0) {
-        members_release(zab, effects);
+    if (zab->non_members != 0) {
+        members_free_unused_slots(zab, effects);
     }
     if (zab->oracle) {
-        members_ask_oracle(zab);
+        members_apply_oracle(zab);
     }
-    dispatch(zab, input, effects);
+    dispatch_input(zab, input, effects);
     election_send_vote(zab, effects);
     zab_check_invariants(zab);
 }

@@ -104,8 +104,8 @@ enum zab_input_type {
     ZAB_IN_BARRIER,
     /* Leader only. Sets whether COMMITs to the learner peer_id may be
      * delayed. */
-    ZAB_IN_LAZY,
-    ZAB_IN_COMMITS, /* Leader only. Sends all delayed COMMITs now. */
+    ZAB_IN_ALLOW_COMMIT_DELAY,
+    ZAB_IN_FLUSH_COMMITS, /* Leader only. Sends all delayed COMMITs now. */
     /* Reports that the log has been purged up to and including the given
      * zxid. */
     ZAB_IN_PURGED,
@@ -131,7 +131,7 @@ enum zab_input_type {
     ZAB_IN_DIVERGED,
     /* Reports that replica/ received a message that violates the protocol. The
      * link is then closed. */
-    ZAB_IN_BROKEN,
+    ZAB_IN_PROTOCOL_ERROR,
 };
 
 struct zab_input {
@@ -157,7 +157,7 @@ struct zab_input {
         uint32_t epoch; /* ZAB_IN_RAISE: the epoch to exceed. */
         bool oracle;    /* ZAB_IN_ORACLE: the oracle's answer. */
         bool lazy;
-        const char *why; /* ZAB_IN_BROKEN: the reason, as a static string. */
+        const char *why; /* ZAB_IN_PROTOCOL_ERROR: the reason, as a static string. */
         /* ZAB_IN_TICK: the number of ticks by which this tick is late. The
          * delay does not count towards peer timeouts. */
         uint32_t ticks_late;
@@ -280,10 +280,10 @@ zxid_t zab_next_zxid(const struct zab *zab);
 zxid_t zab_committed(const struct zab *zab);
 /* Returns true if the leader is delaying a COMMIT or INFORM in order to send it
  * with the learner's next message. The caller must limit the delay by sending
- * ZAB_IN_COMMITS after a short time. */
-bool zab_holds_commits(const struct zab *zab);
+ * ZAB_IN_FLUSH_COMMITS after a short time. */
+bool zab_has_delayed_commits(const struct zab *zab);
 /* Returns the last zxid appended to the log, which may not be durable yet. */
-zxid_t zab_logged(const struct zab *zab);
+zxid_t zab_last_logged_zxid(const struct zab *zab);
 /* Copies the cluster ID to `id`. Returns false if this server does not belong
  * to a cluster yet because its log is empty or it is recovering. */
 bool zab_cluster_id(const struct zab *zab, uint8_t id[PEER_CLUSTER_ID_SIZE]);
@@ -293,17 +293,17 @@ bool zab_has_tree(const struct zab *zab);
 /* Returns true if the entire data tree is known to be committed. A tree
  * installed from a snapshot may be a restored backup that was never committed,
  * so the result is false until a transaction follows the snapshot. */
-bool zab_tree_is_sure(const struct zab *zab);
+bool zab_tree_is_committed(const struct zab *zab);
 /* Returns the name of the protocol phase for display. Unlike the role, the
  * phase is also informative while the server is LOOKING. */
 const char *zab_phase_name(const struct zab *zab);
 /* Writes a human-readable explanation of why this server is still LOOKING.
  * Writes an empty string if the server has another role. */
-void zab_waiting(const struct zab *zab, char *text, size_t size);
+void zab_describe_wait_reason(const struct zab *zab, char *text, size_t size);
 /* Returns true if this server knows no leader and might not be in contact with
  * all voters, either because a link is down or because it has no data that
  * lists the voters. */
-bool zab_misses_voters(const struct zab *zab);
+bool zab_may_be_missing_voters(const struct zab *zab);
 /* Returns true if replica/ may exchange messages with the peer. On the leader,
  * the peer must be a synchronized learner. On a learner, the peer must be the
  * leader, and the learner must be serving clients. */
@@ -313,11 +313,11 @@ uint64_t zab_synced_learners(const struct zab *zab);
 /* Returns true if the caller may delay reporting completed appends until the
  * next input. This is the case on a leader that cannot commit them anyway until
  * other servers acknowledge them. */
-bool zab_appends_may_wait(const struct zab *zab);
+bool zab_can_defer_append_results(const struct zab *zab);
 /* Returns true if this server is a learner on which a completed append has no
  * effect other than an ACK to the leader. Fills in *ack with that message,
  * except for the zxid, which the caller must set to the zxid of the append. */
-bool zab_only_acks_appends(const struct zab *zab, struct peer_msg *ack);
+bool zab_append_needs_only_ack(const struct zab *zab, struct peer_msg *ack);
 /* Returns true if `members`, a bitmask by member index, forms a quorum. */
 bool zab_is_quorum(const struct zab *zab, uint64_t members);
 
@@ -327,11 +327,11 @@ size_t zab_slots_count(const struct zab *zab);
 size_t zab_member_index(const struct zab *zab, uint64_t id);
 /* Returns the server ID at a member index, or 0 if the slot is free. */
 uint64_t zab_member_id(const struct zab *zab, size_t index);
-bool zab_member_votes(const struct zab *zab, size_t index);
+bool zab_member_is_voter(const struct zab *zab, size_t index);
 /* Returns true if an active membership record lists the server at this index.
  * The caller should maintain links to listed servers, whereas non-members
  * connect on their own initiative. */
-bool zab_member_named(const struct zab *zab, size_t index);
+bool zab_member_is_listed(const struct zab *zab, size_t index);
 
 /* Returns the last membership record in the log. This record determines the
  * quorum even if it is not committed yet. Its payload is borrowed until the
@@ -344,14 +344,14 @@ bool zab_can_change_members(const struct zab *zab);
 /* Returns true if the leader must complete a membership change by proposing the
  * FINAL record, because the JOINT record has been delivered. This also applies
  * to a new leader whose last membership record is a JOINT. */
-bool zab_must_end_change(const struct zab *zab);
+bool zab_must_finalize_members(const struct zab *zab);
 /* Returns true if the leader and its synchronized learners would form a quorum
  * of the given member list. */
 bool zab_can_commit_with(const struct zab *zab, const struct member_list *list);
 /* Returns the highest zxid up to which the log may be purged. Later records are
  * still needed by learners that are synchronizing, or that are lagging but
  * still making progress. */
-zxid_t zab_purge_max(const struct zab *zab);
+zxid_t zab_max_purgeable_zxid(const struct zab *zab);
 
 /* Creates an observer master, which is a second state machine that acts as the
  * leader for the observers connected to this follower. `delivered` is the last
@@ -361,23 +361,23 @@ zxid_t zab_purge_max(const struct zab *zab);
  * The observer master accepts ZAB_IN_TICK, ZAB_IN_PURGED, ZAB_IN_CHECKPOINT and
  * the inputs for the observers' links, which have the type PEER_LINK_LEARNER.
  * Its effects are ZAB_SEND, ZAB_DROP_PEER and store reads. */
-struct zab *zab_feed_create(const struct zab *zab, zxid_t delivered,
+struct zab *zab_observer_master_create(const struct zab *zab, zxid_t delivered,
                             uint64_t seq);
 /* Forwards a transaction that the follower has just delivered to its observers.
  * Returns false if the transaction belongs to a different epoch, in which case
  * the caller must stop the observer master. */
-bool zab_feed(struct zab *feed, zxid_t zxid, struct blob *payload,
+bool zab_observer_master_forward(struct zab *master, zxid_t zxid, struct blob *payload,
               struct zab_effects *effects);
 /* Closes all links to observers. The caller must then call zab_destroy(). */
-void zab_feed_end(struct zab *feed, const char *why,
+void zab_observer_master_stop(struct zab *master, const char *why,
                   struct zab_effects *effects);
 /* Returns the sequence number of the observer master's last store operation. */
-uint64_t zab_feed_seq(const struct zab *feed);
+uint64_t zab_observer_master_store_seq(const struct zab *master);
 /* Returns the coverage counters, indexed by enum zab_mark (see marks.h). */
-const uint64_t *zab_marks(const struct zab *zab);
+const uint64_t *zab_coverage_marks(const struct zab *zab);
 
 /* The leader's view of a learner, for status output and metrics. */
-struct zab_learner {
+struct zab_learner_status {
     uint64_t id;
     bool voter;
     bool up; /* True if the learner's quorum link to the leader is connected. */
@@ -401,8 +401,8 @@ struct zab_learner {
 /* Fills in *learner with the status of the server at the given member index.
  * Returns false if the slot is free or is this server's own, or if this server
  * is not the leader. */
-bool zab_learner(const struct zab *zab, size_t index,
-                 struct zab_learner *learner);
+bool zab_get_learner_status(const struct zab *zab, size_t index,
+                 struct zab_learner_status *learner);
 
 /* Statistics accumulated since the process started. */
 struct zab_counts {

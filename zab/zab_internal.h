@@ -15,7 +15,7 @@ void zab_set_phase(struct zab *zab, enum zab_phase next);
 bool zab_disk_stuck(const struct zab *zab);
 /* Returns true if the server has no valid data, which means that its current
  * epoch is 0 or is being set to 0. */
-bool zab_recovering(const struct zab *zab);
+bool zab_is_recovering(const struct zab *zab);
 /* Returns true if zxid is in the local history or directly precedes its first
  * record. */
 bool zab_history_has(const struct zab *zab, zxid_t zxid);
@@ -38,11 +38,11 @@ struct zab_effect *zab_emit(struct zab_effects *effects,
 struct peer_msg *zab_send(struct zab *zab, enum peer_link link, uint64_t peers,
                           enum peer_msg_type type, struct zab_effects *effects);
 /* Allocates the payload array of a message. It is valid until the next step. */
-struct blob **zab_payloads(struct zab *zab, size_t count);
+struct blob **zab_alloc_payloads(struct zab *zab, size_t count);
 /* Appends a ZAB_STORE effect with the next sequence number and returns its
  * operation for the caller to fill in. The pointer is valid until the next
  * effect is appended. */
-struct store_op *zab_store(struct zab *zab, enum store_op_type type,
+struct store_op *zab_emit_store_op(struct zab *zab, enum store_op_type type,
                            struct zab_effects *effects);
 
 /* ---- members.c */
@@ -55,7 +55,7 @@ const char *members_init(struct zab *zab, const struct zab_config *config,
 void members_finish(struct zab *zab);
 /* Returns false if the payload is a membership record that is invalid. Returns
  * true for all other payloads. */
-bool members_parse(struct zab *zab, struct blob *payload);
+bool members_payload_is_valid(struct zab *zab, struct blob *payload);
 /* Adds a membership record that was appended to the log. The record determines
  * the quorum from now on. */
 void members_append(struct zab *zab, zxid_t zxid, struct blob *payload,
@@ -65,7 +65,7 @@ void members_append(struct zab *zab, zxid_t zxid, struct blob *payload,
 void members_truncate(struct zab *zab, zxid_t after,
                       struct zab_effects *effects);
 /* Discards membership records that are superseded by a delivered record. */
-void members_forget_delivered(struct zab *zab, struct zab_effects *effects);
+void members_discard_superseded(struct zab *zab, struct zab_effects *effects);
 /* Replaces all membership records with the one from an installed snapshot, or
  * with the configured members if the snapshot has none. */
 void members_replace(struct zab *zab, const struct store_members *found,
@@ -79,32 +79,32 @@ void members_set_vote_data_id(struct zab *zab, size_t peer, uint64_t data,
                               struct zab_effects *effects);
 /* Returns the member index of a server, allocating a slot if it is an unknown
  * non-member. Returns SIZE_MAX if the table is full. */
-size_t members_admit(struct zab *zab, uint64_t id, struct zab_effects *effects);
+size_t members_assign_slot(struct zab *zab, uint64_t id, struct zab_effects *effects);
 /* Frees the slots of non-members that have disconnected. */
-void members_release(struct zab *zab, struct zab_effects *effects);
+void members_free_unused_slots(struct zab *zab, struct zab_effects *effects);
 /* Returns the role that the membership assigns to this server as a learner.
  * Returns ZAB_LOOKING if no record lists the server, which then must not serve
  * clients. */
 enum zab_role members_role(const struct zab *zab);
 /* Updates quorum.one_of_two, which lets one of two voters act as a quorum if
  * the oracle allows it and the other voter is unavailable. */
-void members_ask_oracle(struct zab *zab);
+void members_apply_oracle(struct zab *zab);
 /* Returns true if the peer's VOTE refers to a different membership record than
  * our last one, or if we are still joining. */
-bool members_differ(const struct zab *zab, size_t peer);
+bool members_peer_record_differs(const struct zab *zab, size_t peer);
 /* Returns true if we have a VOTE from the peer and should consider it in
  * elections. */
 bool members_accept_vote(const struct zab *zab, size_t peer);
 /* Returns true if the ensemble has only one voter, so that no other server can
  * have a copy of the data. */
-bool members_one_votes(const struct zab *zab);
+bool members_has_single_voter(const struct zab *zab);
 /* Returns true if joinEnsemble is set and this server has no membership record
  * yet. */
-bool members_joining(const struct zab *zab);
+bool members_is_joining(const struct zab *zab);
 /* Returns the zxid to use when comparing our history with that of other
  * servers. This is normally the last logged zxid. While other servers may still
  * have proposals that we withdrew, it is higher than those proposals. */
-zxid_t members_end_of_history(const struct zab *zab);
+zxid_t members_effective_last_zxid(const struct zab *zab);
 
 /* ---- common.c */
 
@@ -113,7 +113,7 @@ void zab_fatal(struct zab *zab, const char *why, struct zab_effects *effects);
 /* Like zab_fatal(), but reports that the data on disk is corrupt, so that a
  * copy from another server would help. Corruption that store/ detects while
  * reading is recorded by store/ itself. */
-void zab_damaged(struct zab *zab, const char *why, struct zab_effects *effects);
+void zab_fatal_corruption(struct zab *zab, const char *why, struct zab_effects *effects);
 /* Appends a proposal to the log and the proposal cache, and updates epoch_ends
  * and logged. All phases must append through this function. Aborts unless zxid
  * directly follows the last logged zxid. Takes ownership of the payload
@@ -153,17 +153,17 @@ void zab_drop_peer(struct zab *zab, enum peer_link link, size_t peer,
 bool zab_may_vote(const struct zab *zab);
 /* Returns true if the data tree is loaded and no snapshot is being installed.
  * Until then, the server must not vote, lead or follow. */
-bool zab_may_elect(const struct zab *zab);
+bool zab_ready_for_election(const struct zab *zab);
 /* Records zxid as the last zxid of its epoch, which must be the latest
  * epoch. */
 void zab_record_epoch_end(struct zab *zab, zxid_t zxid);
 /* Copies the log metadata up to the zxid `last` from another state machine.
  * `zab` must have just been created with `last` as its last zxid. */
-void zab_copy_history(struct zab *zab, const struct zab *from, zxid_t last);
+void zab_copy_log_metadata(struct zab *zab, const struct zab *from, zxid_t last);
 
 /* Returns the highest zxid that is both committed and durable on the local
  * disk. */
-zxid_t zab_deliverable(const struct zab *zab);
+zxid_t zab_deliverable_zxid(const struct zab *zab);
 
 /* ---- invariants.c */
 
@@ -178,13 +178,13 @@ void boot_reload(struct zab *zab, struct zab_effects *effects);
 /* Starts building the data tree directly from incoming snapshot chunks while
  * they are written to disk. Used only by a server that has no history to
  * lose. */
-void boot_receive(struct zab *zab, struct zab_effects *effects);
-/* Completes the tree started by boot_receive() once the snapshot is
+void boot_begin_streamed_tree(struct zab *zab, struct zab_effects *effects);
+/* Completes the tree started by boot_begin_streamed_tree() once the snapshot is
  * installed. */
-void boot_received(struct zab *zab, struct zab_effects *effects);
-/* Resets the tree started by boot_receive() to empty after the snapshot
+void boot_finish_streamed_tree(struct zab *zab, struct zab_effects *effects);
+/* Resets the tree started by boot_begin_streamed_tree() to empty after the snapshot
  * failed. */
-void boot_receive_failed(struct zab *zab, struct zab_effects *effects);
+void boot_abort_streamed_tree(struct zab *zab, struct zab_effects *effects);
 /* Handles the result of a checkpoint or log read that this server submitted for
  * its own use. The result is borrowed. */
 void boot_on_read(struct zab *zab, const struct store_result *read,
@@ -198,7 +198,7 @@ void boot_read_log(struct zab *zab, zxid_t after, struct zab_effects *effects);
 void election_begin(struct zab *zab, struct zab_effects *effects);
 /* Records that the current leader has failed, so that elections avoid it for a
  * backoff period. */
-void election_failed(struct zab *zab);
+void election_note_leader_failure(struct zab *zab);
 void election_on_tick(struct zab *zab, struct zab_effects *effects);
 /* Discards a peer's VOTE when its election link goes up or down. Called in
  * every phase. */
@@ -226,37 +226,37 @@ void discovery_on_ack_epoch(struct zab *zab, size_t peer,
 void discovery_advance(struct zab *zab, struct zab_effects *effects);
 void discovery_on_tick(struct zab *zab, struct zab_effects *effects);
 /* Counts the leader's own accepted or current epoch once it is durable. */
-void discovery_on_epochs(struct zab *zab, const struct zab_log_op *op,
+void discovery_on_epochs_stored(struct zab *zab, const struct zab_log_op *op,
                          struct zab_effects *effects);
 
 /* Returns true if the leader's epoch must exceed the epoch that this learner
  * has promised. */
-bool discovery_accepts(const struct zab *zab, const struct zab_peer *learner);
+bool discovery_must_exceed_promise(const struct zab *zab, const struct zab_peer *learner);
 
 /* Handles ZAB_IN_REPLACE by starting to drain outstanding proposals. */
-void replace_on_request(struct zab *zab, struct zab_effects *effects);
+void replace_tree_begin(struct zab *zab, struct zab_effects *effects);
 /* Tells the store to install the staged tree as the checkpoint. Called once all
  * proposals have been delivered. */
-void replace_drained(struct zab *zab, struct zab_effects *effects);
+void replace_tree_install(struct zab *zab, struct zab_effects *effects);
 /* Stops serving and tells the learners to reconnect. Called once the store has
  * installed the staged tree. */
-void replace_installed(struct zab *zab, struct zab_effects *effects);
+void replace_tree_on_installed(struct zab *zab, struct zab_effects *effects);
 /* Starts discovery for a new epoch once all learners have disconnected or
  * RESIGN_TICKS have passed. Called only in ZAB_PHASE_REPLACING. */
-void replace_advance(struct zab *zab, struct zab_effects *effects);
+void replace_tree_advance(struct zab *zab, struct zab_effects *effects);
 
 /* ---- sync_leader.c (leader) */
 
 /* Chooses DIFF, TRUNC or SNAP synchronization for a learner based on its
  * ACK_EPOCH. Starts the synchronization if a quorum has already promised the
  * epoch. */
-void sync_begin(struct zab *zab, size_t peer, const struct peer_msg *ack_epoch,
+void sync_choose_method(struct zab *zab, size_t peer, const struct peer_msg *ack_epoch,
                 struct zab_effects *effects);
-/* Starts the synchronization that sync_begin() chose for the learner. */
+/* Starts the synchronization that sync_choose_method() chose for the learner. */
 void sync_start(struct zab *zab, size_t peer, struct zab_effects *effects);
 /* Sends a learner the proposals that it is missing, as far as its send window
  * allows, followed by NEW_LEADER or COMMIT if one is due. */
-void sync_pump(struct zab *zab, size_t peer, struct zab_effects *effects);
+void sync_send_pending(struct zab *zab, size_t peer, struct zab_effects *effects);
 void sync_on_read(struct zab *zab, size_t peer, const struct store_result *read,
                   struct zab_effects *effects);
 void sync_on_ack_new_leader(struct zab *zab, size_t peer,
@@ -264,28 +264,28 @@ void sync_on_ack_new_leader(struct zab *zab, size_t peer,
                             struct zab_effects *effects);
 /* Returns true if the learner may be sent NEW_LEADER only after a PING round
  * has confirmed our leadership. */
-bool sync_awaits_round(const struct zab *zab, const struct zab_peer *learner);
+bool sync_needs_ping_round(const struct zab *zab, const struct zab_peer *learner);
 /* Returns true if the learner's send window has space for this many more
  * bytes. */
 bool sync_window_open(const struct zab *zab, size_t peer, size_t bytes);
 /* Notifies the given learners of all commits up to leader.announced. Voters are
  * sent COMMIT, and observers are sent INFORM. */
-void sync_announced(struct zab *zab, uint64_t peers,
+void sync_send_commits(struct zab *zab, uint64_t peers,
                     struct zab_effects *effects);
 /* Sends any delayed COMMIT or INFORM to the given learners now. */
-void sync_release(struct zab *zab, uint64_t peers, struct zab_effects *effects);
+void sync_flush_delayed_commits(struct zab *zab, uint64_t peers, struct zab_effects *effects);
 /* Sends UP_TO_DATE to each of the given learners that has acknowledged
  * NEW_LEADER. */
-void sync_up_to_date(struct zab *zab, uint64_t peers,
+void sync_send_up_to_date(struct zab *zab, uint64_t peers,
                      struct zab_effects *effects);
 /* Resets the leader's state for a learner whose link was closed or replaced. */
-void sync_forget(struct zab *zab, size_t peer, struct zab_effects *effects);
+void sync_reset_learner(struct zab *zab, size_t peer, struct zab_effects *effects);
 
 /* ---- sync_snap.c (leader) */
 
 /* Starts reading the next snapshot chunk for a learner, unless a read is
  * pending or too many chunks are unacknowledged. */
-void snap_read(struct zab *zab, size_t peer, struct zab_effects *effects);
+void snap_read_next_chunk(struct zab *zab, size_t peer, struct zab_effects *effects);
 /* Sends a snapshot chunk that has been read, preceded by SYNC_SNAP if it is the
  * first. */
 void snap_on_read(struct zab *zab, size_t peer, const struct store_result *read,
@@ -297,7 +297,7 @@ void sync_on_snap_ack(struct zab *zab, size_t peer, const struct peer_msg *msg,
 
 /* Returns the reason why the leader must step down, or NULL if it may
  * continue. */
-const char *contact_lost(struct zab *zab);
+const char *leader_step_down_reason(struct zab *zab);
 
 /* ---- leader.c */
 
@@ -314,13 +314,13 @@ void leader_on_pong(struct zab *zab, size_t peer, const struct peer_msg *msg,
                     struct zab_effects *effects);
 void leader_on_tick(struct zab *zab, struct zab_effects *effects);
 /* Starts transferring leadership to the server with the ID `successor`. */
-void leader_on_hand_over(struct zab *zab, uint64_t successor,
+void leader_transfer_leadership(struct zab *zab, uint64_t successor,
                          struct zab_effects *effects);
 /* Starts an in-place change to an epoch higher than the given one. */
-void leader_on_raise(struct zab *zab, uint32_t epoch,
+void leader_raise_epoch(struct zab *zab, uint32_t epoch,
                      struct zab_effects *effects);
 /* Sets whether COMMITs to a learner may be delayed. */
-void leader_on_lazy(struct zab *zab, size_t peer, bool lazy,
+void leader_allow_commit_delay(struct zab *zab, size_t peer, bool lazy,
                     struct zab_effects *effects);
 /* Continues a resignation or restore that is waiting for learners to
  * disconnect. */
@@ -333,7 +333,7 @@ void leader_advance(struct zab *zab, struct zab_effects *effects);
 void leader_announce_committed(struct zab *zab, zxid_t zxid,
                                struct zab_effects *effects);
 /* Returns true if the learner counts towards quorums in the current epoch. */
-bool leader_counts(const struct zab_peer *learner);
+bool learner_counts_in_quorum(const struct zab_peer *learner);
 /* Ends leadership: closes all learner links and discards pending barriers. */
 void leader_end(struct zab *zab, const char *why, struct zab_effects *effects);
 
@@ -345,14 +345,14 @@ void leader_on_barrier(struct zab *zab, uint64_t number, size_t learner,
                        struct zab_effects *effects);
 /* Emits ZAB_BARRIER_DONE for the confirmed barriers at or before the given
  * zxid. */
-void leader_end_barriers(struct zab *zab, zxid_t place,
+void leader_complete_barriers(struct zab *zab, zxid_t zxid,
                          struct zab_effects *effects);
 /* Continues the current PING round, or starts a new one if a barrier needs
  * it. */
-void barrier_run_rounds(struct zab *zab, struct zab_effects *effects);
+void barrier_run_ping_rounds(struct zab *zab, struct zab_effects *effects);
 /* Sends a PING with the given round number to a set of peers, which may be
  * empty. Round number 0 denotes a plain heartbeat. */
-void barrier_ping(struct zab *zab, uint64_t peers, uint32_t epoch,
+void barrier_send_ping(struct zab *zab, uint64_t peers, uint32_t epoch,
                   uint64_t number, struct zab_effects *effects);
 
 /* ---- learner.c */
@@ -381,7 +381,7 @@ void learner_advance(struct zab *zab, struct zab_effects *effects);
 void learner_ack_epoch(struct zab *zab, struct zab_effects *effects);
 /* Persists the leader's epoch as the current epoch. ACK_NEW_LEADER is sent once
  * the write is durable. */
-void learner_store_current(struct zab *zab, struct zab_effects *effects);
+void learner_store_current_epoch(struct zab *zab, struct zab_effects *effects);
 
 /* ---- sync_learner.c (learner) */
 
@@ -391,7 +391,7 @@ const char *sync_learner_on_message(struct zab *zab, const struct peer_msg *msg,
                                     struct zab_effects *effects);
 /* Abandons a partially received snapshot after the link to the leader was
  * closed. */
-void sync_learner_forget(struct zab *zab, struct zab_effects *effects);
+void sync_learner_abort_snapshot(struct zab *zab, struct zab_effects *effects);
 /* Handles the result of STORE_SNAP_BEGIN, STORE_SNAP_CHUNK or
  * STORE_SNAP_END. */
 void sync_learner_on_result(struct zab *zab, const struct store_result *result,
@@ -410,6 +410,6 @@ const char *follower_on_commit(struct zab *zab, zxid_t zxid,
                                struct zab_effects *effects);
 /* Sends the leader an ACK if more proposals have become durable since the last
  * one. */
-void follower_ack(struct zab *zab, struct zab_effects *effects);
+void follower_send_ack(struct zab *zab, struct zab_effects *effects);
 
 #endif

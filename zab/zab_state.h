@@ -56,7 +56,7 @@ enum zab_phase {
  * ordered, so they can be compared with < and >. */
 enum learner_stage {
     LEARNER_NONE,       /* Not connected, or no FOLLOWER_INFO received yet. */
-    LEARNER_ASKED,      /* FOLLOWER_INFO has been received. */
+    LEARNER_INFO_RECEIVED,      /* FOLLOWER_INFO has been received. */
     LEARNER_PROMISING,  /* NEW_EPOCH has been sent. */
     LEARNER_SNAP,       /* Snapshot chunks are being sent. */
     LEARNER_STREAM,     /* Missing transactions are being sent. */
@@ -114,10 +114,10 @@ struct learner_sync {
     zxid_t acked; /* Last zxid that the learner acknowledged. */
     /* The zxid of the last COMMIT or INFORM sent to the learner. */
     zxid_t committed_sent;
-    zxid_t older; /* The leader's last zxid at the time it sent NEW_LEADER. */
+    zxid_t last_at_new_leader; /* The leader's last zxid at the time it sent NEW_LEADER. */
     /* The value of `sent` before the last batch was read from the log. The next
      * read waits until the learner has acknowledged this zxid. */
-    zxid_t piece;
+    zxid_t batch_start;
     /* Sequence number of the pending log or snapshot read for this learner, or
      * 0. */
     uint64_t read_seq;
@@ -125,10 +125,10 @@ struct learner_sync {
 
 /* The state of a snapshot transfer to a learner. */
 struct learner_snap {
-    bool needed; /* True if sync_begin() chose SNAP synchronization. */
+    bool needed; /* True if sync_choose_method() chose SNAP synchronization. */
     bool last;   /* True if the final chunk has been sent. */
     /* True if the most recently sent chunk contained a very large record. */
-    bool has_long;
+    bool has_large_record;
     uint32_t sent, acked; /* Numbers of chunks sent and acknowledged. */
     zxid_t zxid;
 };
@@ -157,12 +157,12 @@ struct zab_peer {
     bool has_vote; /* True if our latest VOTE has been sent to the server. */
     /* Until this tick we neither follow nor vote for the server, because it
      * recently failed as our leader. */
-    uint64_t shunned_until;
+    uint64_t backoff_until;
     /* Number of consecutive times that the server failed as our leader. */
     uint32_t failures;
 
     /* The remaining fields are the leader's state for the learner on
-     * PEER_LINK_LEARNER. sync_forget() clears ping, sync and snap when that
+     * PEER_LINK_LEARNER. sync_reset_learner() clears ping, sync and snap when that
      * link goes down. */
     /* Tick at which the learner's last message arrived. */
     uint64_t received_tick;
@@ -188,7 +188,7 @@ struct zab_log_op {
  * or by acknowledging a later zxid. */
 struct zab_barrier {
     uint64_t number;
-    zxid_t place;
+    zxid_t zxid;
     uint64_t round;
     /* Bitmask of the learners that will be sent a reply when the barrier
      * completes. */
@@ -196,7 +196,7 @@ struct zab_barrier {
 };
 
 /* The loading state of the data tree in replica/. */
-enum zab_tree { ZAB_TREE_NONE, ZAB_TREE_LOADING, ZAB_TREE_WHOLE };
+enum zab_tree { ZAB_TREE_NONE, ZAB_TREE_LOADING, ZAB_TREE_LOADED };
 
 /* The active membership records: the latest record that can no longer be
  * truncated, followed by all later records in the log. The last record
@@ -204,7 +204,7 @@ enum zab_tree { ZAB_TREE_NONE, ZAB_TREE_LOADING, ZAB_TREE_WHOLE };
 struct zab_records {
     struct store_members *items;
     /* The decoded member lists of each record (see members.c). */
-    struct lists *lists;
+    struct decoded_members *lists;
     size_t count, capacity, lists_capacity;
     /* The configured members, encoded as a record with zxid 0. */
     struct blob *configured;
@@ -224,8 +224,8 @@ struct zab_log {
     zxid_t base;
     /* The zxid and record count of the latest checkpoint on disk, used to
      * choose between DIFF and SNAP. */
-    zxid_t copy_zxid;
-    uint64_t copy_records;
+    zxid_t latest_checkpoint_zxid;
+    uint64_t latest_checkpoint_records;
     /* The last zxid of each epoch in the local history, in ascending order. */
     zxid_t *epoch_ends;
     size_t epoch_ends_count, epoch_ends_capacity;
@@ -322,7 +322,7 @@ struct zab_link {
     uint32_t epoch;      /* The leader's epoch, or 0 until NEW_EPOCH arrives. */
     /* True if we are connected to an observer master instead of the real
      * leader. */
-    bool from_feeder;
+    bool via_observer_master;
     /* True if ACK_EPOCH has yet to be sent. An ACK_EPOCH that counts towards
      * the quorum must wait until the accepted epoch is durable. */
     bool ack_epoch_due;
@@ -351,7 +351,7 @@ struct zab_snap {
     uint64_t begin_seq;
     /* Numbers of chunks received and written to disk. */
     uint32_t received, durable;
-    struct history held;
+    struct proposal_cache held;
     /* True if NEW_LEADER arrived after the buffered proposals and is still
      * unprocessed. */
     bool new_leader;
@@ -382,7 +382,7 @@ struct zab {
     size_t peers_count, peers_capacity, self;
     /* Bitmask of the slots held by non-members, which no membership record
      * lists. */
-    uint64_t guests;
+    uint64_t non_members;
     /* The quorum rules, which cover all voters, including recovering ones. */
     struct quorum quorum;
     /* True if the quorum oracle allows one of two voters to continue alone. */
@@ -410,7 +410,7 @@ struct zab {
     struct zab_epochs requested;
     uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];
     /* True if the data was written by a standalone server. Used only by
-     * zab_waiting(). */
+     * zab_describe_wait_reason(). */
     bool alone;
     /* The last zxid delivered to replica/, and the last zxid known to be
      * committed. `delivered` never exceeds `committed` or `stored`. */
@@ -419,7 +419,7 @@ struct zab {
      * `committed` exceeds `logged`. */
     zxid_t stored, logged;
     struct zab_log log;
-    struct history history; /* In-memory cache of the most recent proposals. */
+    struct proposal_cache proposal_cache; /* In-memory cache of the most recent proposals. */
     struct zab_disk disk;
     enum zab_tree tree;
 
@@ -478,7 +478,7 @@ static inline bool zab_is_learner(const struct zab *zab)
 
 /* Returns true if this server should connect to an observer master instead of
  * the leader. Voters always connect to the leader. */
-static inline bool zab_is_fed(const struct zab *zab)
+static inline bool zab_uses_observer_master(const struct zab *zab)
 {
     const struct zab_peer *self = &zab->peers[zab->self];
 
@@ -488,14 +488,14 @@ static inline bool zab_is_fed(const struct zab *zab)
 
 /* Returns the number of transactions in the range (from, to], counting only
  * those in the epoch of `to`. Used for metrics. */
-static inline uint64_t zab_count_between(zxid_t from, zxid_t to)
+static inline uint64_t zab_count_txns_between(zxid_t from, zxid_t to)
 {
     return zxid_epoch(from) == zxid_epoch(to) ? to - from : zxid_counter(to);
 }
 
 /* Returns the zxid of the last membership record in the log, or 0 if there is
  * none. */
-static inline zxid_t members_zxid(const struct zab *zab)
+static inline zxid_t members_record_zxid(const struct zab *zab)
 {
     return zab->records.items[zab->records.count - 1].zxid;
 }

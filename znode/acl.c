@@ -50,7 +50,7 @@ bool acl_id_is_world(const struct zk_id *id)
     return is_scheme(id->scheme, "world") && is_scheme(id->id, "anyone");
 }
 
-static bool grants(const struct zk_id *id, const struct zk_auth *auth,
+static bool id_matches_auth(const struct zk_id *id, const struct zk_auth *auth,
                    size_t auth_count)
 {
     if (acl_id_is_world(id)) {
@@ -78,7 +78,7 @@ bool acl_is_super(const struct zk_auth *auth, size_t auth_count)
     return false;
 }
 
-bool acl_is_named(struct slice names, const struct zk_auth *auth,
+bool acl_auth_is_listed(struct slice names, const struct zk_auth *auth,
                   size_t auth_count)
 {
     while (names.len > 0) {
@@ -89,7 +89,7 @@ bool acl_is_named(struct slice names, const struct zk_auth *auth,
         CHECK(colon != NULL && end != NULL && colon < end);
         id.scheme = slice_make(names.ptr, (size_t)(colon - names.ptr));
         id.id = slice_make(colon + 1, (size_t)(end - colon) - 1);
-        if (grants(&id, auth, auth_count)) {
+        if (id_matches_auth(&id, auth, auth_count)) {
             return true;
         }
         names = slice_after(names, (size_t)(end - names.ptr) + 1);
@@ -100,14 +100,14 @@ bool acl_is_named(struct slice names, const struct zk_auth *auth,
 bool acl_allows(const struct zk_acl *acl, size_t count, enum zk_perm perm,
                 const struct zk_auth *auth, size_t auth_count)
 {
-    uint32_t asked = (uint32_t)perm;
+    uint32_t required = (uint32_t)perm;
 
     if (count == 0) {
         return true;
     }
     for (size_t i = 0; i < count; i++) {
-        if (((uint32_t)acl[i].perms & asked) == asked &&
-            grants(&acl[i].id, auth, auth_count)) {
+        if (((uint32_t)acl[i].perms & required) == required &&
+            id_matches_auth(&acl[i].id, auth, auth_count)) {
             return true;
         }
     }
@@ -204,7 +204,7 @@ static bool acl_equal(const struct zk_acl *a, const struct zk_acl *b)
  * returns the number of entries copied. A client may send many entries, so
  * duplicates are found with an open-addressing hash table that is at most half
  * full. */
-static size_t without_duplicates(const struct zk_acl *acl, size_t count,
+static size_t copy_without_duplicates(const struct zk_acl *acl, size_t count,
                                  struct zk_acl *to, struct arena *arena)
 {
     size_t slots = 4, made = 0;
@@ -242,7 +242,7 @@ static size_t without_duplicates(const struct zk_acl *acl, size_t count,
  * Returns the number of entries written, or 0 if there are no such IDs or they
  * do not fit. */
 static size_t expand_auth(int32_t perms, const struct zk_auth *auth,
-                          size_t auth_count, struct zk_acl *to, size_t room)
+                          size_t auth_count, struct zk_acl *to, size_t capacity)
 {
     size_t made = 0;
     bool certified = false;
@@ -255,7 +255,7 @@ static size_t expand_auth(int32_t perms, const struct zk_auth *auth,
             continue;
         }
         certified |= certificate;
-        if (made == room) {
+        if (made == capacity) {
             return 0;
         }
         to[made].perms = perms;
@@ -265,13 +265,13 @@ static size_t expand_auth(int32_t perms, const struct zk_auth *auth,
     return made;
 }
 
-enum zk_code acl_fix(const struct zk_acl *acl, size_t count,
+enum zk_code acl_fixup(const struct zk_acl *acl, size_t count,
                      const struct acl_author *author, struct arena *arena,
                      const struct zk_acl **fixed, size_t *fixed_count)
 {
     size_t auth_count = author->auth_count;
     struct zk_acl *unique, *list;
-    size_t made = 0, unique_count, room;
+    size_t made = 0, unique_count, capacity;
 
     if (count == 0 || count > ENTRIES_MAX) {
         return ZK_INVALID_ACL;
@@ -283,17 +283,17 @@ enum zk_code acl_fix(const struct zk_acl *acl, size_t count,
         return ZK_OK;
     }
     unique = ARENA_NEW(arena, struct zk_acl, count);
-    unique_count = without_duplicates(acl, count, unique, arena);
-    room = unique_count * max_size(auth_count, 1);
-    room = min_size(room, ENTRIES_MAX);
-    list = ARENA_NEW(arena, struct zk_acl, room);
+    unique_count = copy_without_duplicates(acl, count, unique, arena);
+    capacity = unique_count * max_size(auth_count, 1);
+    capacity = min_size(capacity, ENTRIES_MAX);
+    list = ARENA_NEW(arena, struct zk_acl, capacity);
     for (size_t i = 0; i < unique_count; i++) {
         size_t added = 1;
 
         if (is_scheme(unique[i].id.scheme, "auth")) {
             added = expand_auth(unique[i].perms, author->auth, auth_count,
-                                list + made, room - made);
-        } else if (made < room && id_is_valid(&unique[i].id, author->schemes)) {
+                                list + made, capacity - made);
+        } else if (made < capacity && id_is_valid(&unique[i].id, author->schemes)) {
             list[made] = unique[i];
         } else {
             added = 0;

@@ -30,7 +30,7 @@ bool acl_is_super(const struct zk_auth *auth, size_t auth_count);
 /* Returns true if the client is the superuser or matches one of the IDs in
  * `names`, which contains one line "scheme:id\n" per ID. Each line is matched
  * like an ACL entry. */
-bool acl_is_named(struct slice names, const struct zk_auth *auth,
+bool acl_auth_is_listed(struct slice names, const struct zk_auth *auth,
                   size_t auth_count);
 
 /* Optional schemes, which an ACL may use only if the server is configured for
@@ -57,7 +57,7 @@ struct acl_author {
  * On success, returns ZK_OK and sets *fixed to acl itself or to a list in the
  * arena. Returns ZK_INVALID_ACL if the ACL is invalid, or if it has more than
  * 1,000 entries before or after the expansion. */
-enum zk_code acl_fix(const struct zk_acl *acl, size_t count,
+enum zk_code acl_fixup(const struct zk_acl *acl, size_t count,
                      const struct acl_author *author, struct arena *arena,
                      const struct zk_acl **fixed, size_t *fixed_count);
 

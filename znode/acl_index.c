@@ -37,7 +37,7 @@ struct acl_index {
     struct named_grant names[]; /* sorted, without duplicates */
 };
 
-static grant_set grants_of(int32_t perms)
+static grant_set grant_set_from_perms(int32_t perms)
 {
     grant_set grants = 0;
 
@@ -51,7 +51,7 @@ static grant_set grants_of(int32_t perms)
 
 /* Returns the last bytes of an ID. Digest IDs end with a hash, so these bytes
  * decide most comparisons. */
-static uint64_t suffix_of(struct slice id)
+static uint64_t id_suffix(struct slice id)
 {
     uint64_t suffix = 0;
     size_t len = min_size(id.len, sizeof(suffix));
@@ -90,7 +90,7 @@ static void sort_names(struct acl_index *index)
     index->names_count = kept;
 }
 
-static bool is_address(struct slice scheme)
+static bool is_ip_scheme(struct slice scheme)
 {
     return slice_equal(scheme, SLICE_LITERAL("ip"));
 }
@@ -98,14 +98,14 @@ static bool is_address(struct slice scheme)
 static void add_entry(struct acl_index *index, const struct zk_acl *entry)
 {
     const struct zk_id *id = &entry->id;
-    grant_set grants = grants_of(entry->perms);
+    grant_set grants = grant_set_from_perms(entry->perms);
     struct address_prefix prefix;
 
     if (acl_id_is_world(id)) {
         index->anyone |= grants;
-    } else if (!is_address(id->scheme)) {
+    } else if (!is_ip_scheme(id->scheme)) {
         index->names[index->names_count++] =
-            (struct named_grant){suffix_of(id->id), id, grants};
+            (struct named_grant){id_suffix(id->id), id, grants};
         if (slice_equal(id->scheme, SLICE_LITERAL("sasl"))) {
             index->any_sasl |= grants;
         }
@@ -121,7 +121,7 @@ struct acl_index *acl_index_create(const struct zk_acl *acl, size_t count)
     size_t addresses = 0;
 
     for (size_t i = 0; i < count; i++) {
-        addresses += is_address(acl[i].id.scheme);
+        addresses += is_ip_scheme(acl[i].id.scheme);
     }
     index = mem_zalloc(sizeof(*index) +
                        (count - addresses) * sizeof(struct named_grant) +
@@ -134,7 +134,7 @@ struct acl_index *acl_index_create(const struct zk_acl *acl, size_t count)
     return index;
 }
 
-static grant_set find_address(const struct acl_index *index, struct slice text,
+static grant_set grants_for_address(const struct acl_index *index, struct slice text,
                               struct budget *budget)
 {
     struct address_prefix address;
@@ -152,11 +152,11 @@ static grant_set find_address(const struct acl_index *index, struct slice text,
     return grants;
 }
 
-static grant_set find_name(const struct acl_index *index,
+static grant_set grants_for_name(const struct acl_index *index,
                            const struct zk_auth *auth, struct budget *budget)
 {
     struct zk_id id = {auth->scheme, auth->id};
-    struct named_grant key = {suffix_of(id.id), &id, 0};
+    struct named_grant key = {id_suffix(id.id), &id, 0};
     const struct named_grant *found = bsearch(
         &key, index->names, index->names_count, sizeof(key), compare_names);
 
@@ -176,9 +176,9 @@ bool acl_index_allows(const struct acl_index *index, enum zk_perm perm,
     }
     budget_charge(budget, auth_count / 4);
     for (size_t i = 0; i < auth_count; i++) {
-        grant_set grants = is_address(auth[i].scheme)
-                               ? find_address(index, auth[i].id, budget)
-                               : find_name(index, &auth[i], budget);
+        grant_set grants = is_ip_scheme(auth[i].scheme)
+                               ? grants_for_address(index, auth[i].id, budget)
+                               : grants_for_name(index, &auth[i], budget);
 
         if ((grants & wanted) != 0 || auth[i].super) {
             return true;

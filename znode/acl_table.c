@@ -49,7 +49,7 @@ void acl_table_finish(struct acl_table *table)
     *table = (struct acl_table){0};
 }
 
-static bool same_list(const struct acl_entry *entry, const struct zk_acl *acl,
+static bool entry_equals_acl(const struct acl_entry *entry, const struct zk_acl *acl,
                       size_t count)
 {
     if (entry->count != count) {
@@ -75,7 +75,7 @@ static void encode_text(struct buf *key, struct slice text)
     buf_append(key, text);
 }
 
-static void encode(struct buf *key, const struct zk_acl *acl, size_t count)
+static void encode_acl_key(struct buf *key, const struct zk_acl *acl, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         buf_append(key, slice_make(&acl[i].perms, sizeof(acl[i].perms)));
@@ -84,7 +84,7 @@ static void encode(struct buf *key, const struct zk_acl *acl, size_t count)
     }
 }
 
-static uint32_t id_take(struct acl_table *table)
+static uint32_t allocate_id(struct acl_table *table)
 {
     if (table->free_count > 0) {
         return table->free_ids[--table->free_count];
@@ -108,7 +108,7 @@ static struct acl_entry *entry_create(struct acl_table *table,
     memcpy(at, key.ptr, key.len);
     entry->digest = hash_bytes(DIGEST_SEED ^ count, key);
     entry->count = count;
-    entry->id = id_take(table);
+    entry->id = allocate_id(table);
     table->entries[entry->id] = entry;
     map_add_bytes(&table->by_list, &entry->link, slice_make(at, key.len));
     for (size_t i = 0; i < count; i++) {
@@ -133,11 +133,11 @@ uint32_t acl_table_ref(struct acl_table *table, const struct zk_acl *acl,
 {
     struct acl_entry *entry = table->recent;
 
-    if (entry == NULL || !same_list(entry, acl, count)) {
+    if (entry == NULL || !entry_equals_acl(entry, acl, count)) {
         struct map_link *link;
 
         buf_clear(&table->key);
-        encode(&table->key, acl, count);
+        encode_acl_key(&table->key, acl, count);
         link = map_find_bytes(&table->by_list, buf_bytes(&table->key));
         entry = link == NULL ? entry_create(table, acl, count)
                              : MAP_ENTRY(link, struct acl_entry, link);
@@ -148,7 +148,7 @@ uint32_t acl_table_ref(struct acl_table *table, const struct zk_acl *acl,
     return entry->id;
 }
 
-static void push(uint32_t **ids, size_t *count, size_t *capacity, uint32_t id)
+static void append_id(uint32_t **ids, size_t *count, size_t *capacity, uint32_t id)
 {
     *ids = mem_grow(*ids, capacity, *count + 1, sizeof(uint32_t));
     (*ids)[(*count)++] = id;
@@ -156,10 +156,10 @@ static void push(uint32_t **ids, size_t *count, size_t *capacity, uint32_t id)
 
 void acl_table_drop(struct acl_table *table, uint32_t id)
 {
-    push(&table->dropped, &table->dropped_count, &table->dropped_capacity, id);
+    append_id(&table->dropped, &table->dropped_count, &table->dropped_capacity, id);
 }
 
-static void release(struct acl_table *table, uint32_t id)
+static void release_reference(struct acl_table *table, uint32_t id)
 {
     struct acl_entry *entry = table->entries[id];
 
@@ -174,13 +174,13 @@ static void release(struct acl_table *table, uint32_t id)
     map_remove(&table->by_list, &entry->link);
     table->entries[id] = NULL;
     entry_destroy(entry);
-    push(&table->free_ids, &table->free_count, &table->free_capacity, id);
+    append_id(&table->free_ids, &table->free_count, &table->free_capacity, id);
 }
 
 void acl_table_flush(struct acl_table *table)
 {
     for (size_t i = 0; i < table->dropped_count; i++) {
-        release(table, table->dropped[i]);
+        release_reference(table, table->dropped[i]);
     }
     table->dropped_count = 0;
 }

@@ -16,15 +16,15 @@
 /* While a session's ephemeral znodes are being deleted, prefetch this many
  * znodes ahead. Each deletion otherwise costs one cache miss for the znode and
  * one for its hash bucket. */
-#define EXPECTED_AHEAD 4
+#define PREFETCH_DISTANCE 4
 
-struct applying {
+struct apply_context {
     struct tree *tree;
     struct arena *arena;
     int64_t time_ms;
 };
 
-static void begin(struct tree *tree, zxid_t zxid, const struct txn *txn,
+static void begin_apply(struct tree *tree, zxid_t zxid, const struct txn *txn,
                   struct arena *arena)
 {
     struct apply_work *work = &tree->work;
@@ -48,7 +48,7 @@ static void begin(struct tree *tree, zxid_t zxid, const struct txn *txn,
     work->events = ARENA_NEW(arena, struct tree_event, work->events_max);
 }
 
-static bool is_done(const struct apply_work *work, const struct tree *tree)
+static bool apply_is_complete(const struct apply_work *work, const struct tree *tree)
 {
     const struct txn *txn = work->txn;
 
@@ -61,9 +61,9 @@ static bool is_done(const struct apply_work *work, const struct tree *tree)
     return work->next == (txn->op == ZK_OP_MULTI ? txn->multi.count : 1);
 }
 
-static void expect_next(const struct tree *tree, const struct znode *node)
+static void prefetch_ephemerals(const struct tree *tree, const struct znode *node)
 {
-    for (int i = 0; i < EXPECTED_AHEAD && node != NULL; i++) {
+    for (int i = 0; i < PREFETCH_DISTANCE && node != NULL; i++) {
         node = node->ephemeral_next;
     }
     if (node != NULL) {
@@ -72,12 +72,12 @@ static void expect_next(const struct tree *tree, const struct znode *node)
     }
 }
 
-static void parent_gains(struct tree *tree, struct znode *parent,
+static void update_parent_after_create(struct tree *tree, struct znode *parent,
                          struct slice path, uint64_t sequence)
 {
-    tree_raise(tree, parent, path, sequence, tree->work.zxid);
+    tree_advance_child_counters(tree, parent, path, sequence, tree->work.zxid);
     if (parent->children_count == 1) {
-        collect_update(&tree->collect, parent);
+        container_gc_update(&tree->collect, parent);
     }
 }
 
@@ -91,41 +91,41 @@ static void add_event(struct tree *tree, enum zk_event_type type,
         (struct tree_event){type, path, acl_id};
 }
 
-static void use_quotas(struct tree *tree, struct slice path,
+static void update_quota_usage(struct tree *tree, struct slice path,
                        int64_t count_change, int64_t bytes_change)
 {
-    size_t accounts = quota_use(tree, path, count_change, bytes_change);
+    size_t accounts = quota_update_usage(tree, path, count_change, bytes_change);
 
     budget_charge(tree->budget, accounts / ACCOUNTS_PER_UNIT);
 }
 
-static void apply_create(struct applying *applying, const struct txn *op,
+static void apply_create(struct apply_context *context, const struct txn *op,
                          struct apply_result *result)
 {
-    struct tree *tree = applying->tree;
+    struct tree *tree = context->tree;
     struct slice path = op->create.path;
     struct slice parent_path = path_parent(path);
-    struct znode *parent = tree_find_own(tree, parent_path);
+    struct znode *parent = tree_find_mutable(tree, parent_path);
     struct znode *node;
 
     CHECK(parent != NULL);
-    CHECK(tree_find_own(tree, path) == NULL);
+    CHECK(tree_find_mutable(tree, path) == NULL);
     node = node_create(tree->pool, path_name(path), op->create.data,
                        op->create.ephemeral_owner);
     node->flags |= (uint16_t)(ZNODE_FRESH | quota_flags(path));
     node->czxid = tree->work.zxid;
     node->mzxid = tree->work.zxid;
     node->pzxid = tree->work.zxid;
-    node->ctime_ms = applying->time_ms;
-    node->mtime_ms = applying->time_ms;
+    node->ctime_ms = context->time_ms;
+    node->mtime_ms = context->time_ms;
     node->acl_id =
         acl_table_ref(&tree->acls, op->create.acl, op->create.acl_count);
     tree_insert(tree, parent, node, path);
-    parent_gains(tree, parent, parent_path, op->create.parent_sequence);
+    update_parent_after_create(tree, parent, parent_path, op->create.parent_sequence);
     if (node_is_ephemeral(node)) {
         ephemerals_add(&tree->ephemerals, node, path.len);
     }
-    collect_update(&tree->collect, node);
+    container_gc_update(&tree->collect, node);
     dirty_mark(tree, node, path.len);
     result->path = path;
     znode_stat(node, &result->stat);
@@ -135,23 +135,23 @@ static void apply_create(struct applying *applying, const struct txn *op,
     if ((node->flags & (ZNODE_LIMITS | ZNODE_USAGE)) != 0) {
         quota_node_added(tree, node, path);
     } else {
-        use_quotas(tree, path, 1, node->data_len);
+        update_quota_usage(tree, path, 1, node->data_len);
     }
 }
 
-static void parent_loses(struct tree *tree, struct znode *parent,
+static void update_parent_after_delete(struct tree *tree, struct znode *parent,
                          struct slice path)
 {
-    tree_raise(tree, parent, path, 0, tree->work.zxid);
+    tree_advance_child_counters(tree, parent, path, 0, tree->work.zxid);
     if (parent->children_count == 0) {
-        collect_update(&tree->collect, parent);
+        container_gc_update(&tree->collect, parent);
     }
 }
 
-static void apply_delete(struct applying *applying, struct znode *node,
+static void apply_delete(struct apply_context *context, struct znode *node,
                          struct slice path)
 {
-    struct tree *tree = applying->tree;
+    struct tree *tree = context->tree;
     struct znode *parent = node->parent;
     int64_t bytes = node->data_len;
 
@@ -168,25 +168,25 @@ static void apply_delete(struct applying *applying, struct znode *node,
     if (node_is_ephemeral(node)) {
         ephemerals_remove(&tree->ephemerals, node, path.len);
     }
-    collect_remove(&tree->collect, node);
+    container_gc_remove(&tree->collect, node);
     if ((node->flags & (ZNODE_LIMITS | ZNODE_USAGE)) != 0) {
         quota_node_removed(tree, node);
     } else {
-        use_quotas(tree, path, -1, -bytes);
+        update_quota_usage(tree, path, -1, -bytes);
     }
-    dirty_deleted(&tree->dirty, node, path);
+    dirty_record_deletion(&tree->dirty, node, path);
     acl_table_drop(&tree->acls, node->acl_id);
     budget_charge_bytes(tree->budget, (size_t)bytes);
     tree_remove(tree, node, path);
-    parent_loses(tree, parent, path_parent(path));
+    update_parent_after_delete(tree, parent, path_parent(path));
 }
 
-static void apply_set_data(struct applying *applying, const struct txn *op,
+static void apply_set_data(struct apply_context *context, const struct txn *op,
                            struct apply_result *result)
 {
-    struct tree *tree = applying->tree;
+    struct tree *tree = context->tree;
     struct slice path = op->set_data.path;
-    struct znode *node = tree_find_own(tree, path);
+    struct znode *node = tree_find_mutable(tree, path);
     uint64_t path_digest = digest_path(path);
     int64_t bytes;
 
@@ -198,18 +198,18 @@ static void apply_set_data(struct applying *applying, const struct txn *op,
     node_set_data(node, op->set_data.data);
     node->version = op->set_data.version;
     node->mzxid = tree->work.zxid;
-    node->mtime_ms = applying->time_ms;
+    node->mtime_ms = context->time_ms;
     tree->digest += digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
     tree->data_size += (uint64_t)bytes;
-    collect_update(&tree->collect, node);
+    container_gc_update(&tree->collect, node);
     dirty_mark(tree, node, path.len);
     znode_stat(node, &result->stat);
     add_event(tree, ZK_EVENT_DATA_CHANGED, path, node->acl_id);
     if ((node->flags & (ZNODE_LIMITS | ZNODE_USAGE)) != 0) {
         quota_node_changed(tree, node);
     } else {
-        use_quotas(tree, path, 0, bytes);
+        update_quota_usage(tree, path, 0, bytes);
     }
 }
 
@@ -217,7 +217,7 @@ static void apply_set_acl(struct tree *tree, const struct txn *op,
                           struct apply_result *result)
 {
     struct slice path = op->set_acl.path;
-    struct znode *node = tree_find_own(tree, path);
+    struct znode *node = tree_find_mutable(tree, path);
     uint64_t path_digest = digest_path(path);
 
     CHECK(node != NULL);
@@ -231,23 +231,23 @@ static void apply_set_acl(struct tree *tree, const struct txn *op,
     znode_stat(node, &result->stat);
 }
 
-static void apply_op(struct applying *applying, const struct txn *op,
+static void apply_op(struct apply_context *context, const struct txn *op,
                      struct apply_result *result)
 {
-    struct tree *tree = applying->tree;
+    struct tree *tree = context->tree;
     struct znode *node;
 
     switch ((int)op->op) {
         case ZK_OP_CREATE:
-            apply_create(applying, op, result);
+            apply_create(context, op, result);
             return;
         case ZK_OP_DELETE:
-            node = tree_find_own(tree, op->remove.path);
+            node = tree_find_mutable(tree, op->remove.path);
             CHECK(node != NULL);
-            apply_delete(applying, node, op->remove.path);
+            apply_delete(context, node, op->remove.path);
             return;
         case ZK_OP_SET_DATA:
-            apply_set_data(applying, op, result);
+            apply_set_data(context, op, result);
             return;
         case ZK_OP_SET_ACL:
             apply_set_acl(tree, op, result);
@@ -265,9 +265,9 @@ static void apply_op(struct applying *applying, const struct txn *op,
 
 /* Applies the next change of the current transaction: one operation, or the
  * deletion of one ephemeral znode of a closed session. */
-static void step(struct applying *applying, struct apply_result *result)
+static void apply_next_change(struct apply_context *context, struct apply_result *result)
 {
-    struct tree *tree = applying->tree;
+    struct tree *tree = context->tree;
     struct apply_work *work = &tree->work;
     const struct txn *txn = work->txn;
 
@@ -276,8 +276,8 @@ static void step(struct applying *applying, struct apply_result *result)
         struct znode *node =
             ephemerals_first(&tree->ephemerals, txn->session_id);
 
-        expect_next(tree, node);
-        apply_delete(applying, node, tree_path(tree, node, applying->arena));
+        prefetch_ephemerals(tree, node);
+        apply_delete(context, node, tree_path(tree, node, context->arena));
         return;
     }
     if (txn->op == ZK_OP_MULTI) {
@@ -286,14 +286,14 @@ static void step(struct applying *applying, struct apply_result *result)
         CHECK(work->parts != NULL);
         result = &work->parts[work->next];
         *result = (struct apply_result){.op = op->request_op};
-        apply_op(applying, op, result);
+        apply_op(context, op, result);
     } else {
-        apply_op(applying, txn, result);
+        apply_op(context, txn, result);
     }
     work->next++;
 }
 
-static void finish(struct tree *tree, struct apply_result *result)
+static void finish_apply(struct tree *tree, struct apply_result *result)
 {
     struct apply_work *work = &tree->work;
 
@@ -310,26 +310,26 @@ bool tree_apply(struct tree *tree, zxid_t zxid, const struct txn *txn,
                 struct arena *arena, struct apply_result *result)
 {
     struct apply_work *work = &tree->work;
-    struct applying applying = {tree, arena, txn->time_ms};
+    struct apply_context context = {tree, arena, txn->time_ms};
     uint64_t slice_end = budget_spent(tree->budget) + UNITS_PER_SLICE;
 
     if (work->txn == NULL) {
-        begin(tree, zxid, txn, arena);
+        begin_apply(tree, zxid, txn, arena);
         *result = (struct apply_result){.op = txn->request_op};
     }
     CHECK(work->txn == txn);
     CHECK(work->zxid == zxid);
-    while (!is_done(work, tree)) {
+    while (!apply_is_complete(work, tree)) {
         if (budget_spent(tree->budget) >= slice_end) {
             return false;
         }
         if (quota_is_counting(&tree->quotas)) {
-            quota_count_some(tree, COUNTED_PER_CHANGE);
+            quota_count_continue(tree, COUNTED_PER_CHANGE);
             budget_charge(tree->budget, COST_CHANGE);
         } else {
-            step(&applying, result);
+            apply_next_change(&context, result);
         }
     }
-    finish(tree, result);
+    finish_apply(tree, result);
     return true;
 }

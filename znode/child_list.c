@@ -26,7 +26,7 @@ void child_lists_init(struct child_lists *child_lists, uint64_t hash_seed)
     child_lists->long_count = 0;
 }
 
-static void drop(struct child_lists *child_lists, struct child_list *child_list)
+static void destroy_child_list(struct child_lists *child_lists, struct child_list *child_list)
 {
     if (child_list->is_long) {
         child_lists->long_count--;
@@ -42,14 +42,14 @@ void child_lists_finish(struct child_lists *child_lists)
     struct map_link *link;
 
     while ((link = map_first(&child_lists->by_parent)) != NULL) {
-        drop(child_lists, MAP_ENTRY(link, struct child_list, link));
+        destroy_child_list(child_lists, MAP_ENTRY(link, struct child_list, link));
     }
     map_finish(&child_lists->by_parent);
 }
 
 /* Returns the tracked list of a parent. Checks the most recently changed list
  * first, because consecutive changes often have the same parent. */
-static struct child_list *find(const struct child_lists *child_lists,
+static struct child_list *find_child_list(const struct child_lists *child_lists,
                                const struct znode *parent)
 {
     if (child_lists->last != NULL && child_lists->last->parent == parent) {
@@ -60,7 +60,7 @@ static struct child_list *find(const struct child_lists *child_lists,
         struct child_list, link);
 }
 
-static size_t sum(const struct znode *parent)
+static size_t compute_list_bytes(const struct znode *parent)
 {
     size_t bytes = 0;
 
@@ -73,7 +73,7 @@ static size_t sum(const struct znode *parent)
 
 /* Updates whether the list counts as long. A long list must shrink to 3/4 of
  * the threshold before it can be reported again. */
-static void update_long(struct child_lists *child_lists,
+static void update_long_list_state(struct child_lists *child_lists,
                         struct child_list *child_list)
 {
     if (child_lists->long_bytes == 0) {
@@ -97,13 +97,13 @@ void child_lists_add(struct child_lists *child_lists, struct znode *parent,
     struct child_list *child_list;
 
     if ((parent->flags & ZNODE_LIST_COUNTED) != 0) {
-        child_list = find(child_lists, parent);
+        child_list = find_child_list(child_lists, parent);
         child_list->bytes += LENGTH_SIZE + child->link.len;
     } else if (parent->children_count >= CHILDREN_MIN ||
                child->link.len >= NAME_MIN) {
         child_list = MEM_NEW(struct child_list);
         child_list->parent = parent;
-        child_list->bytes = sum(parent);
+        child_list->bytes = compute_list_bytes(parent);
         list_init(&child_list->newly_long);
         map_add_number(&child_lists->by_parent, &child_list->link,
                        (uint64_t)(uintptr_t)parent);
@@ -112,7 +112,7 @@ void child_lists_add(struct child_lists *child_lists, struct znode *parent,
         return;
     }
     child_lists->last = child_list;
-    update_long(child_lists, child_list);
+    update_long_list_state(child_lists, child_list);
 }
 
 void child_lists_remove(struct child_lists *child_lists, struct znode *parent,
@@ -123,14 +123,14 @@ void child_lists_remove(struct child_lists *child_lists, struct znode *parent,
     if ((parent->flags & ZNODE_LIST_COUNTED) == 0) {
         return;
     }
-    child_list = find(child_lists, parent);
+    child_list = find_child_list(child_lists, parent);
     child_list->bytes -= LENGTH_SIZE + child->link.len;
     child_lists->last = child_list;
-    update_long(child_lists, child_list);
+    update_long_list_state(child_lists, child_list);
     /* Stop tracking the list when its last child is removed. */
     if (parent->children_count == 1) {
         parent->flags &= (uint16_t)~ZNODE_LIST_COUNTED;
-        drop(child_lists, child_list);
+        destroy_child_list(child_lists, child_list);
     }
 }
 
@@ -138,8 +138,8 @@ size_t child_lists_bytes(const struct child_lists *child_lists,
                          const struct znode *parent)
 {
     return (parent->flags & ZNODE_LIST_COUNTED) != 0
-               ? find(child_lists, parent)->bytes
-               : sum(parent);
+               ? find_child_list(child_lists, parent)->bytes
+               : compute_list_bytes(parent);
 }
 
 const struct znode *child_lists_next_long(struct child_lists *child_lists)

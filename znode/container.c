@@ -9,38 +9,38 @@
  * stops. This limits the time and memory of one search. */
 #define PATH_BYTES_MAX ((size_t)1024 * 1024)
 
-void collect_finish(struct collect *collect)
+void container_gc_finish(struct container_gc *collect)
 {
     mem_free(collect->due.items);
     mem_free(collect->unused.items);
-    *collect = (struct collect){0};
+    *collect = (struct container_gc){0};
 }
 
-static void put(struct collect *collect, struct collect_heap *heap, size_t at,
-                struct collect_item item)
+static void heap_store_item(struct container_gc *collect, struct expiry_heap *heap, size_t at,
+                struct expiry_item item)
 {
     uint32_t which = heap == &collect->unused ? 1 : 0;
 
     heap->items[at] = item;
-    node_set_place(item.node, 1 + ((uint32_t)at << 1 | which));
+    node_set_heap_position(item.node, 1 + ((uint32_t)at << 1 | which));
 }
 
-static void sift_up(struct collect *collect, struct collect_heap *heap,
+static void sift_up(struct container_gc *collect, struct expiry_heap *heap,
                     size_t at)
 {
-    struct collect_item item = heap->items[at];
+    struct expiry_item item = heap->items[at];
 
     while (at > 0 && item.time_ms < heap->items[(at - 1) / 2].time_ms) {
-        put(collect, heap, at, heap->items[(at - 1) / 2]);
+        heap_store_item(collect, heap, at, heap->items[(at - 1) / 2]);
         at = (at - 1) / 2;
     }
-    put(collect, heap, at, item);
+    heap_store_item(collect, heap, at, item);
 }
 
-static void sift_down(struct collect *collect, struct collect_heap *heap,
+static void sift_down(struct container_gc *collect, struct expiry_heap *heap,
                       size_t at)
 {
-    struct collect_item item = heap->items[at];
+    struct expiry_item item = heap->items[at];
 
     for (;;) {
         size_t child = 2 * at + 1;
@@ -53,19 +53,19 @@ static void sift_down(struct collect *collect, struct collect_heap *heap,
             item.time_ms <= heap->items[child].time_ms) {
             break;
         }
-        put(collect, heap, at, heap->items[child]);
+        heap_store_item(collect, heap, at, heap->items[child]);
         at = child;
     }
-    put(collect, heap, at, item);
+    heap_store_item(collect, heap, at, item);
 }
 
-static void heap_remove(struct collect *collect, struct collect_heap *heap,
+static void heap_remove(struct container_gc *collect, struct expiry_heap *heap,
                         size_t at)
 {
     CHECK(at < heap->count);
     heap->count--;
     if (at < heap->count) {
-        put(collect, heap, at, heap->items[heap->count]);
+        heap_store_item(collect, heap, at, heap->items[heap->count]);
         sift_up(collect, heap, at);
         sift_down(collect, heap, at);
     }
@@ -74,24 +74,24 @@ static void heap_remove(struct collect *collect, struct collect_heap *heap,
 /* Removes the znode from its heap, if it is in one. The znode stores its
  * position as 2 * index + 1 in the heap `due`, and as 2 * index + 2 in the heap
  * `unused`. */
-void collect_remove(struct collect *collect, struct znode *node)
+void container_gc_remove(struct container_gc *collect, struct znode *node)
 {
-    uint32_t place;
+    uint32_t position;
 
-    if ((node->flags & ZNODE_COLLECT) == 0) {
+    if ((node->flags & ZNODE_EXPIRABLE) == 0) {
         return;
     }
-    place = node_place(node);
-    if (place == 0) {
+    position = node_heap_position(node);
+    if (position == 0) {
         return;
     }
-    place--;
-    heap_remove(collect, (place & 1) != 0 ? &collect->unused : &collect->due,
-                place >> 1);
-    node_set_place(node, 0);
+    position--;
+    heap_remove(collect, (position & 1) != 0 ? &collect->unused : &collect->due,
+                position >> 1);
+    node_set_heap_position(node, 0);
 }
 
-static int64_t due_time(const struct znode *node)
+static int64_t expiry_time_ms(const struct znode *node)
 {
     int64_t due_ms;
 
@@ -105,52 +105,52 @@ static int64_t due_time(const struct znode *node)
     return due_ms;
 }
 
-static void heap_add(struct collect *collect, struct collect_heap *heap,
-                     struct collect_item item)
+static void heap_add(struct container_gc *collect, struct expiry_heap *heap,
+                     struct expiry_item item)
 {
     CHECK(heap->count < UINT32_MAX / 2);
     heap->items = mem_grow(heap->items, &heap->capacity, heap->count + 1,
-                           sizeof(struct collect_item));
-    put(collect, heap, heap->count++, item);
+                           sizeof(struct expiry_item));
+    heap_store_item(collect, heap, heap->count++, item);
     sift_up(collect, heap, heap->count - 1);
 }
 
-void collect_update(struct collect *collect, struct znode *node)
+void container_gc_update(struct container_gc *collect, struct znode *node)
 {
-    if ((node->flags & ZNODE_COLLECT) == 0) {
+    if ((node->flags & ZNODE_EXPIRABLE) == 0) {
         return;
     }
-    collect_remove(collect, node);
+    container_gc_remove(collect, node);
     if (node->children_count > 0) {
         return;
     }
     if (zk_owner_kind(node->owner) == ZK_NODE_CONTAINER &&
         node->sequence == 0) {
         heap_add(collect, &collect->unused,
-                 (struct collect_item){node->mtime_ms, node});
+                 (struct expiry_item){node->mtime_ms, node});
     } else {
         heap_add(collect, &collect->due,
-                 (struct collect_item){due_time(node), node});
+                 (struct expiry_item){expiry_time_ms(node), node});
     }
 }
 
-static void frontier_add(const struct collect_heap *heap, size_t *frontier,
-                         size_t count, size_t place)
+static void frontier_push(const struct expiry_heap *heap, size_t *frontier,
+                         size_t count, size_t position)
 {
     size_t at = count;
 
-    while (at > 0 && heap->items[place].time_ms <
+    while (at > 0 && heap->items[position].time_ms <
                          heap->items[frontier[(at - 1) / 2]].time_ms) {
         frontier[at] = frontier[(at - 1) / 2];
         at = (at - 1) / 2;
     }
-    frontier[at] = place;
+    frontier[at] = position;
 }
 
-static size_t frontier_take(const struct collect_heap *heap, size_t *frontier,
+static size_t frontier_pop(const struct expiry_heap *heap, size_t *frontier,
                             size_t count)
 {
-    const struct collect_item *items = heap->items;
+    const struct expiry_item *items = heap->items;
     size_t top = frontier[0];
     size_t moved = frontier[count - 1];
     size_t at = 0;
@@ -177,7 +177,7 @@ static size_t frontier_take(const struct collect_heap *heap, size_t *frontier,
  * earliest first, and returns their number. To leave the heap unchanged, the
  * search uses a small auxiliary heap, the frontier, which holds the heap
  * children of the items visited so far. */
-static size_t find_due(const struct collect_heap *heap, int64_t before_ms,
+static size_t find_expired_paths(const struct expiry_heap *heap, int64_t before_ms,
                        size_t max, struct arena *arena, struct slice *paths)
 {
     size_t *frontier = ARENA_NEW(arena, size_t, max + 2);
@@ -188,7 +188,7 @@ static size_t find_due(const struct collect_heap *heap, int64_t before_ms,
         frontier[waiting++] = 0;
     }
     while (waiting > 0 && count < max && path_bytes < PATH_BYTES_MAX) {
-        size_t at = frontier_take(heap, frontier, waiting--);
+        size_t at = frontier_pop(heap, frontier, waiting--);
 
         if (heap->items[at].time_ms >= before_ms &&
             heap->items[at].time_ms != INT64_MIN) {
@@ -198,7 +198,7 @@ static size_t find_due(const struct collect_heap *heap, int64_t before_ms,
         path_bytes += paths[count++].len;
         for (size_t child = 2 * at + 1; child <= 2 * at + 2; child++) {
             if (child < heap->count) {
-                frontier_add(heap, frontier, waiting++, child);
+                frontier_push(heap, frontier, waiting++, child);
             }
         }
     }
@@ -209,7 +209,7 @@ size_t tree_container_candidates(const struct tree *tree, int64_t wall_ms,
                                  int64_t never_used_ms, size_t max,
                                  struct arena *arena, struct slice **paths)
 {
-    const struct collect *collect = &tree->collect;
+    const struct container_gc *collect = &tree->collect;
     size_t all = collect->due.count + collect->unused.count;
     size_t count;
 
@@ -217,14 +217,14 @@ size_t tree_container_candidates(const struct tree *tree, int64_t wall_ms,
         max = all;
     }
     *paths = ARENA_NEW(arena, struct slice, max);
-    count = find_due(&collect->due, wall_ms, max, arena, *paths);
+    count = find_expired_paths(&collect->due, wall_ms, max, arena, *paths);
     if (never_used_ms > 0) {
         int64_t before_ms;
 
         if (__builtin_sub_overflow(wall_ms, never_used_ms, &before_ms)) {
             before_ms = INT64_MIN;
         }
-        count += find_due(&collect->unused, before_ms, max - count, arena,
+        count += find_expired_paths(&collect->unused, before_ms, max - count, arena,
                           *paths + count);
     }
     return count;

@@ -10,30 +10,30 @@
 
 struct znode;
 
-struct collect_item {
+struct expiry_item {
     int64_t time_ms;
     struct znode *node;
 };
 
-struct collect_heap {
-    struct collect_item *items; /* a min-heap ordered by time_ms */
+struct expiry_heap {
+    struct expiry_item *items; /* a min-heap ordered by time_ms */
     size_t count, capacity;
 };
 
-struct collect {
+struct container_gc {
     /* The heap `due` holds TTL znodes, ordered by expiry time, and containers
      * that have had children, which can be deleted immediately. The heap
      * `unused` holds containers that have never had a child, ordered by
      * mtime. */
-    struct collect_heap due, unused;
+    struct expiry_heap due, unused;
 };
 
 /* Frees the heaps and leaves them empty. collect may be zero-initialized. */
-void collect_finish(struct collect *collect);
+void container_gc_finish(struct container_gc *collect);
 /* Updates the heap position of a container or TTL znode, and ignores other
  * znodes. Call this after creating a znode and after changing its mtime,
  * children or sequence counter. */
-void collect_update(struct collect *collect, struct znode *node);
-void collect_remove(struct collect *collect, struct znode *node);
+void container_gc_update(struct container_gc *collect, struct znode *node);
+void container_gc_remove(struct container_gc *collect, struct znode *node);
 
 #endif

@@ -15,7 +15,7 @@ void tree_cursor_close(struct tree_cursor *cursor)
     list_remove(&cursor->link);
 }
 
-void tree_cursor_move(struct tree_cursor *cursor, bool below)
+void tree_cursor_advance(struct tree_cursor *cursor, bool below)
 {
     const struct znode *at = cursor->next;
 
@@ -31,28 +31,28 @@ void tree_cursor_move(struct tree_cursor *cursor, bool below)
     cursor->next = at == cursor->root ? NULL : at->next;
 }
 
-void tree_cursor_leave(struct tree_cursor *cursor, const struct znode *node)
+void tree_cursor_skip_subtree(struct tree_cursor *cursor, const struct znode *node)
 {
     while (cursor->next != node) {
         cursor->next = cursor->next->parent;
         cursor->depth--;
     }
-    tree_cursor_move(cursor, false);
+    tree_cursor_advance(cursor, false);
 }
 
-void cursors_leave(struct tree *tree, const struct znode *node)
+void cursors_skip_deleted_znode(struct tree *tree, const struct znode *node)
 {
     LIST_EACH (&tree->cursors, at, after) {
         struct tree_cursor *cursor = LIST_ENTRY(at, struct tree_cursor, link);
 
         /* A deleted znode has no children to descend into. */
         if (cursor->next == node) {
-            tree_cursor_move(cursor, false);
+            tree_cursor_advance(cursor, false);
         }
     }
 }
 
-void cursors_end(struct tree *tree)
+void cursors_invalidate_all(struct tree *tree)
 {
     LIST_EACH (&tree->cursors, at, after) {
         struct tree_cursor *cursor = LIST_ENTRY(at, struct tree_cursor, link);

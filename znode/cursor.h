@@ -26,10 +26,10 @@ void tree_cursor_open(struct tree *tree, struct tree_cursor *cursor,
 void tree_cursor_close(struct tree_cursor *cursor);
 /* Advances the cursor past cursor->next. Descends into that znode's children if
  * `below` is true, and skips them otherwise. */
-void tree_cursor_move(struct tree_cursor *cursor, bool below);
+void tree_cursor_advance(struct tree_cursor *cursor, bool below);
 /* Advances the cursor past the rest of node's subtree. node must be
  * cursor->next or one of its ancestors, but not an ancestor of the cursor's
  * root. */
-void tree_cursor_leave(struct tree_cursor *cursor, const struct znode *node);
+void tree_cursor_skip_subtree(struct tree_cursor *cursor, const struct znode *node);
 
 #endif

@@ -7,7 +7,7 @@
 #include "proto/record.h"
 #include "znode/tree_internal.h"
 
-/* Limits the work of one call of tree_dirty_take(), measured in bytes of znode
+/* Limits the work of one call of tree_encode_dirty(), measured in bytes of znode
  * data. A byte of a path costs several times as much, because the path must be
  * assembled from the names of the znode's ancestors. */
 #define TAKE_BYTES_MAX ((size_t)1024 * 1024)
@@ -28,7 +28,7 @@ void dirty_finish(struct dirty *dirty)
     *dirty = (struct dirty){0};
 }
 
-static struct dirty_entry *push(struct dirty *dirty)
+static struct dirty_entry *append_entry(struct dirty *dirty)
 {
     struct dirty_entry *entry;
 
@@ -47,7 +47,7 @@ void dirty_mark(struct tree *tree, struct znode *node, size_t path_len)
     struct dirty_entry *entry;
 
     if (node->dirty == 0) {
-        entry = push(dirty);
+        entry = append_entry(dirty);
         entry->node = node;
         node->dirty = (uint32_t)dirty->count;
         dirty->live++;
@@ -77,7 +77,7 @@ void dirty_unmark(struct dirty *dirty, struct znode *node)
 
 /* A znode that was never written to disk needs no delete record. If an earlier
  * znode with the same path was deleted, that deletion is still in the list. */
-void dirty_deleted(struct dirty *dirty, struct znode *node, struct slice path)
+void dirty_record_deletion(struct dirty *dirty, struct znode *node, struct slice path)
 {
     struct dirty_entry *entry;
 
@@ -87,7 +87,7 @@ void dirty_deleted(struct dirty *dirty, struct znode *node, struct slice path)
     }
     CHECK(path.len > 0);
     CHECK(path.len <= UINT32_MAX - RECORD_FIXED);
-    entry = push(dirty);
+    entry = append_entry(dirty);
     entry->deleted_path_len = (uint32_t)path.len;
     entry->bytes = RECORD_FIXED + (uint32_t)path.len;
     buf_append(&dirty->paths, path);
@@ -95,7 +95,7 @@ void dirty_deleted(struct dirty *dirty, struct znode *node, struct slice path)
     dirty->bytes += entry->bytes;
 }
 
-static size_t put_node(struct tree *tree, struct znode *node, struct buf *list)
+static size_t encode_znode_record(struct tree *tree, struct znode *node, struct buf *list)
 {
     struct znode_record record;
 
@@ -107,14 +107,14 @@ static size_t put_node(struct tree *tree, struct znode *node, struct buf *list)
 
 /* Appends the entry's checkpoint record to list and marks the entry as clean.
  * Returns the cost of the work, in the units of TAKE_BYTES_MAX. */
-static size_t take_entry(struct tree *tree, struct dirty_entry *entry,
+static size_t encode_dirty_entry(struct tree *tree, struct dirty_entry *entry,
                          struct buf *list)
 {
     struct dirty *dirty = &tree->dirty;
     size_t cost;
 
     if (entry->node != NULL) {
-        cost = put_node(tree, entry->node, list);
+        cost = encode_znode_record(tree, entry->node, list);
         entry->node->flags &= (uint16_t)~ZNODE_FRESH;
         entry->node->dirty = 0;
     } else if (entry->deleted_path_len > 0) {
@@ -131,7 +131,7 @@ static size_t take_entry(struct tree *tree, struct dirty_entry *entry,
     return cost;
 }
 
-static void reset(struct dirty *dirty)
+static void reset_dirty_list(struct dirty *dirty)
 {
     dirty->count = 0;
     dirty->taken = 0;
@@ -143,14 +143,14 @@ static void reset(struct dirty *dirty)
     }
 }
 
-bool tree_dirty_take(struct tree *tree, size_t max, struct buf *list)
+bool tree_encode_dirty(struct tree *tree, size_t max, struct buf *list)
 {
     struct dirty *dirty = &tree->dirty;
     size_t cost = 0;
 
     for (size_t i = 0;
          i < max && dirty->taken < dirty->count && cost < TAKE_BYTES_MAX; i++) {
-        cost += take_entry(tree, &dirty->entries[dirty->taken++], list);
+        cost += encode_dirty_entry(tree, &dirty->entries[dirty->taken++], list);
     }
     if (dirty->taken < dirty->count) {
         return false;
@@ -158,7 +158,7 @@ bool tree_dirty_take(struct tree *tree, size_t max, struct buf *list)
     CHECK(dirty->live == 0);
     CHECK(dirty->bytes == 0);
     CHECK(dirty->paths_taken == dirty->paths.len);
-    reset(dirty);
+    reset_dirty_list(dirty);
     return true;
 }
 

@@ -20,7 +20,7 @@ struct dirty_entry {
 struct dirty {
     struct dirty_entry *entries;
     size_t count, capacity;
-    /* The number of entries that tree_dirty_take() has consumed so far. */
+    /* The number of entries that tree_encode_dirty() has consumed so far. */
     size_t taken;
     size_t live;      /* the number of entries that are not empty */
     size_t bytes;     /* the approximate total size of their records */
@@ -36,6 +36,6 @@ void dirty_mark(struct tree *tree, struct znode *node, size_t path_len);
 /* Removes the znode from the list because its record on disk is up to date. */
 void dirty_unmark(struct dirty *dirty, struct znode *node);
 /* Records the deletion of a znode. Call this before the znode is destroyed. */
-void dirty_deleted(struct dirty *dirty, struct znode *node, struct slice path);
+void dirty_record_deletion(struct dirty *dirty, struct znode *node, struct slice path);
 
 #endif

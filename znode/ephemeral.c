@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "znode/tree_internal.h"
 
-struct owner {
+struct ephemeral_owner {
     struct map_link link; /* key: session id */
     struct znode *first, *last;
     size_t count;
@@ -16,7 +16,7 @@ struct owner {
 
 struct sort_item {
     zxid_t czxid;
-    size_t place;
+    size_t index;
     struct znode *node;
 };
 
@@ -33,23 +33,23 @@ void ephemerals_finish(struct ephemerals *ephemerals)
     while (link != NULL) {
         struct map_link *next = map_next(&ephemerals->by_session, link);
 
-        mem_free(MAP_ENTRY(link, struct owner, link));
+        mem_free(MAP_ENTRY(link, struct ephemeral_owner, link));
         link = next;
     }
     map_finish(&ephemerals->by_session);
     ephemerals->count = 0;
 }
 
-static struct owner *find(const struct ephemerals *ephemerals,
+static struct ephemeral_owner *find_owner(const struct ephemerals *ephemerals,
                           uint64_t session_id)
 {
     struct map_link *link =
         map_find_number(&ephemerals->by_session, session_id);
 
-    return link == NULL ? NULL : MAP_ENTRY(link, struct owner, link);
+    return link == NULL ? NULL : MAP_ENTRY(link, struct ephemeral_owner, link);
 }
 
-static void append(struct owner *owner, struct znode *node)
+static void append_ephemeral(struct ephemeral_owner *owner, struct znode *node)
 {
     node->ephemeral_next = NULL;
     node->ephemeral_prev = owner->last;
@@ -64,13 +64,13 @@ static void append(struct owner *owner, struct znode *node)
 void ephemerals_add(struct ephemerals *ephemerals, struct znode *node,
                     size_t path_len)
 {
-    struct owner *owner = find(ephemerals, node->owner);
+    struct ephemeral_owner *owner = find_owner(ephemerals, node->owner);
 
     if (owner == NULL) {
-        owner = MEM_NEW(struct owner);
+        owner = MEM_NEW(struct ephemeral_owner);
         map_add_number(&ephemerals->by_session, &owner->link, node->owner);
     }
-    append(owner, node);
+    append_ephemeral(owner, node);
     owner->count++;
     owner->path_bytes += path_len;
     ephemerals->count++;
@@ -79,7 +79,7 @@ void ephemerals_add(struct ephemerals *ephemerals, struct znode *node,
 void ephemerals_remove(struct ephemerals *ephemerals, struct znode *node,
                        size_t path_len)
 {
-    struct owner *owner = find(ephemerals, node->owner);
+    struct ephemeral_owner *owner = find_owner(ephemerals, node->owner);
 
     CHECK(owner != NULL);
     if (node->ephemeral_prev == NULL) {
@@ -103,12 +103,12 @@ void ephemerals_remove(struct ephemerals *ephemerals, struct znode *node,
 struct znode *ephemerals_first(const struct ephemerals *ephemerals,
                                uint64_t session_id)
 {
-    struct owner *owner = find(ephemerals, session_id);
+    struct ephemeral_owner *owner = find_owner(ephemerals, session_id);
 
     return owner == NULL ? NULL : owner->first;
 }
 
-static int by_age(const void *left, const void *right)
+static int compare_by_czxid(const void *left, const void *right)
 {
     const struct sort_item *a = left;
     const struct sort_item *b = right;
@@ -116,12 +116,12 @@ static int by_age(const void *left, const void *right)
     if (a->czxid != b->czxid) {
         return a->czxid < b->czxid ? -1 : 1;
     }
-    return a->place < b->place ? -1 : a->place > b->place;
+    return a->index < b->index ? -1 : a->index > b->index;
 }
 
 /* Sorts a session's ephemeral znodes by czxid. The sort is stable, so znodes
  * created by the same multi remain in path order. */
-static void sort_owner(struct owner *owner)
+static void sort_owner_ephemerals(struct ephemeral_owner *owner)
 {
     struct sort_item *items = MEM_ARRAY(struct sort_item, owner->count);
     size_t count = 0;
@@ -132,11 +132,11 @@ static void sort_owner(struct owner *owner)
         count++;
     }
     CHECK(count == owner->count);
-    qsort(items, count, sizeof(*items), by_age);
+    qsort(items, count, sizeof(*items), compare_by_czxid);
     owner->first = NULL;
     owner->last = NULL;
     for (size_t i = 0; i < count; i++) {
-        append(owner, items[i].node);
+        append_ephemeral(owner, items[i].node);
     }
     mem_free(items);
 }
@@ -145,7 +145,7 @@ void ephemerals_sort(struct ephemerals *ephemerals)
 {
     for (struct map_link *link = map_first(&ephemerals->by_session);
          link != NULL; link = map_next(&ephemerals->by_session, link)) {
-        sort_owner(MAP_ENTRY(link, struct owner, link));
+        sort_owner_ephemerals(MAP_ENTRY(link, struct ephemeral_owner, link));
     }
 }
 
@@ -164,14 +164,14 @@ const struct znode *tree_ephemeral_next(const struct tree *tree,
 
 size_t tree_ephemeral_count(const struct tree *tree, uint64_t session_id)
 {
-    struct owner *owner = find(&tree->ephemerals, session_id);
+    struct ephemeral_owner *owner = find_owner(&tree->ephemerals, session_id);
 
     return owner == NULL ? 0 : owner->count;
 }
 
 size_t tree_ephemeral_bytes(const struct tree *tree, uint64_t session_id)
 {
-    struct owner *owner = find(&tree->ephemerals, session_id);
+    struct ephemeral_owner *owner = find_owner(&tree->ephemerals, session_id);
 
     return owner == NULL ? 0 : owner->path_bytes;
 }

@@ -17,12 +17,12 @@ void fences_init(struct fences *fences, uint64_t hash_seed)
     map_init(&fences->by_path, hash_seed);
 }
 
-static struct fence *fence_of(struct map_link *link)
+static struct fence *fence_from_link(struct map_link *link)
 {
     return link == NULL ? NULL : MAP_ENTRY(link, struct fence, link);
 }
 
-static void destroy(struct fences *fences, struct fence *fence)
+static void destroy_fence(struct fences *fences, struct fence *fence)
 {
     map_remove(&fences->by_path, &fence->link);
     mem_free(fence);
@@ -37,7 +37,7 @@ void fences_clear(struct fences *fences)
     struct map_link *link;
 
     while ((link = map_first(&fences->by_path)) != NULL) {
-        destroy(fences, fence_of(link));
+        destroy_fence(fences, fence_from_link(link));
     }
     fences->enforced = 0;
     fences->changes++;
@@ -52,13 +52,13 @@ void fences_finish(struct fences *fences)
 
 /* Returns the path whose fences control access to path. For a quota znode this
  * is the path that the quota limits, and otherwise it is path itself. */
-static struct slice subject_of(struct slice path)
+static struct slice governing_path(struct slice path)
 {
     return path_is_within(path, QUOTA_ROOT) ? slice_after(path, QUOTA_ROOT.len)
                                             : path;
 }
 
-static struct fence *next_over(const struct fences *fences, struct slice path,
+static struct fence *next_covering_fence(const struct fences *fences, struct slice path,
                                size_t *at)
 {
     while (*at < fences->lengths_count && fences->lengths[*at] <= path.len) {
@@ -69,14 +69,14 @@ static struct fence *next_over(const struct fences *fences, struct slice path,
             (len == 0 || fences->endings[path.ptr[len - 1]])) {
             link = map_find_bytes(&fences->by_path, slice_make(path.ptr, len));
             if (link != NULL) {
-                return fence_of(link);
+                return fence_from_link(link);
             }
         }
     }
     return NULL;
 }
 
-static void add_length(struct fences *fences, size_t len)
+static void add_path_length(struct fences *fences, size_t len)
 {
     size_t at = 0;
 
@@ -92,7 +92,7 @@ static void add_length(struct fences *fences, size_t len)
 
 /* Sets ZNODE_FENCED on the protected znode and on its counterpart below
  * /zookeeper/quota, if they exist. */
-static void mark_nodes(struct tree *tree, struct slice key)
+static void flag_fenced_znodes(struct tree *tree, struct slice key)
 {
     uint8_t text[FENCE_PATH_MAX + 32];
     struct slice paths[] = {key, slice_make(text, QUOTA_ROOT.len + key.len)};
@@ -101,7 +101,7 @@ static void mark_nodes(struct tree *tree, struct slice key)
     memcpy(text + QUOTA_ROOT.len, key.ptr, key.len);
     for (size_t i = 0; i < 2; i++) {
         struct znode *node =
-            paths[i].len == 0 ? tree->root : tree_find_own(tree, paths[i]);
+            paths[i].len == 0 ? tree->root : tree_find_mutable(tree, paths[i]);
 
         if (node != NULL) {
             node->flags |= ZNODE_FENCED;
@@ -109,7 +109,7 @@ static void mark_nodes(struct tree *tree, struct slice key)
     }
 }
 
-static struct fence *create(struct tree *tree, struct slice key)
+static struct fence *create_fence(struct tree *tree, struct slice key)
 {
     struct fences *fences = &tree->fences;
     struct fence *fence = mem_zalloc(sizeof(*fence) + key.len);
@@ -117,7 +117,7 @@ static struct fence *create(struct tree *tree, struct slice key)
     for (struct map_link *link = map_first(&fences->by_path); link != NULL;
          link = map_next(&fences->by_path, link)) {
         fence->nests |= path_is_within(link->key.bytes, key);
-        fence_of(link)->nests |= path_is_within(key, link->key.bytes);
+        fence_from_link(link)->nests |= path_is_within(key, link->key.bytes);
     }
     /* Treat a fence on the root as having nested fences, because paths in
      * /zookeeper have separate rules. */
@@ -125,17 +125,17 @@ static struct fence *create(struct tree *tree, struct slice key)
     memcpy(fence->path, key.ptr, key.len);
     map_add_bytes(&fences->by_path, &fence->link,
                   slice_make(fence->path, key.len));
-    add_length(fences, key.len);
+    add_path_length(fences, key.len);
     if (key.len > 0) {
         fences->endings[key.ptr[key.len - 1]] = true;
     }
-    mark_nodes(tree, key);
+    flag_fenced_znodes(tree, key);
     return fence;
 }
 
 /* Parses the name of a fence's znode into the index key and the kind. Returns
  * false if the name is invalid, which can happen only with a corrupt backup. */
-static bool read_name(struct fences *fences, const struct znode *node,
+static bool parse_fence_name(struct fences *fences, const struct znode *node,
                       struct slice *key, enum fence_kind *kind)
 {
     arena_reset(fences->arena);
@@ -146,19 +146,19 @@ static bool read_name(struct fences *fences, const struct znode *node,
     return true;
 }
 
-static void add(struct tree *tree, const struct znode *node)
+static void index_fence_znode(struct tree *tree, const struct znode *node)
 {
     struct fences *fences = &tree->fences;
     struct fence *fence;
     enum fence_kind kind;
     struct slice key;
 
-    if (!read_name(fences, node, &key, &kind)) {
+    if (!parse_fence_name(fences, node, &key, &kind)) {
         return;
     }
-    fence = fence_of(map_find_bytes(&fences->by_path, key));
+    fence = fence_from_link(map_find_bytes(&fences->by_path, key));
     if (fence == NULL) {
-        fence = create(tree, key);
+        fence = create_fence(tree, key);
     }
     fence->nodes[kind] = node;
     fences->enforced += kind == FENCE_ENFORCED;
@@ -171,7 +171,7 @@ void fences_node_added(struct tree *tree, struct znode *node, struct slice path)
     size_t count;
 
     if ((node->parent->flags & ZNODE_FENCES) != 0) {
-        add(tree, node);
+        index_fence_znode(tree, node);
     } else if (slice_equal(path, FENCES)) {
         acl = tree_acl(tree, node->acl_id, &count);
         node->flags |= ZNODE_FENCED;
@@ -179,7 +179,7 @@ void fences_node_added(struct tree *tree, struct znode *node, struct slice path)
             node->flags |= ZNODE_FENCES;
         }
     } else if (fences_exist(&tree->fences) &&
-               map_find_bytes(&tree->fences.by_path, subject_of(path)) !=
+               map_find_bytes(&tree->fences.by_path, governing_path(path)) !=
                    NULL) {
         node->flags |= ZNODE_FENCED;
     }
@@ -192,17 +192,17 @@ void fences_node_removed(struct tree *tree, const struct znode *node)
     enum fence_kind kind;
     struct slice key;
 
-    if (!read_name(fences, node, &key, &kind)) {
+    if (!parse_fence_name(fences, node, &key, &kind)) {
         return;
     }
-    fence = fence_of(map_find_bytes(&fences->by_path, key));
+    fence = fence_from_link(map_find_bytes(&fences->by_path, key));
     CHECK(fence != NULL);
     fence->nodes[kind] = NULL;
     fences->enforced -= kind == FENCE_ENFORCED;
     fences->changes++;
     if (fence->nodes[FENCE_ENFORCED] == NULL &&
         fence->nodes[FENCE_TRIAL] == NULL) {
-        destroy(fences, fence);
+        destroy_fence(fences, fence);
     }
 }
 
@@ -211,7 +211,7 @@ const struct fences *tree_fences(const struct tree *tree)
     return &tree->fences;
 }
 
-const struct fence *fences_next_over(const struct fences *fences,
+const struct fence *fences_next_covering(const struct fences *fences,
                                      struct slice path, size_t *at)
 {
     /* Exempt /zookeeper/config, because clients read it to discover the
@@ -219,7 +219,7 @@ const struct fence *fences_next_over(const struct fences *fences,
     if (slice_equal(path, CONFIG)) {
         return NULL;
     }
-    return next_over(fences, subject_of(path), at);
+    return next_covering_fence(fences, governing_path(path), at);
 }
 
 bool fence_allows(const struct tree *tree, const struct fence *fence,
@@ -241,7 +241,7 @@ bool fence_allows(const struct tree *tree, const struct fence *fence,
                            request->auth_count);
 }
 
-static enum fence_verdict check(const struct tree *tree,
+static enum fence_verdict check_request(const struct tree *tree,
                                 const struct fence_request *request,
                                 const struct fence **innermost)
 {
@@ -256,7 +256,7 @@ static enum fence_verdict check(const struct tree *tree,
         return acl_is_super(request->auth, request->auth_count) ? FENCE_PASSES
                                                                 : FENCE_REFUSES;
     }
-    while ((fence = fences_next_over(&tree->fences, request->path, &at)) !=
+    while ((fence = fences_next_covering(&tree->fences, request->path, &at)) !=
            NULL) {
         if (!fence_allows(tree, fence, FENCE_ENFORCED, request)) {
             return FENCE_REFUSES;
@@ -274,7 +274,7 @@ enum fence_verdict fences_check(const struct tree *tree,
 {
     const struct fence *innermost;
 
-    return check(tree, request, &innermost);
+    return check_request(tree, request, &innermost);
 }
 
 bool fences_all_readable(const struct tree *tree, const struct zk_auth *auth,
@@ -286,7 +286,7 @@ bool fences_all_readable(const struct tree *tree, const struct zk_auth *auth,
 
     for (struct map_link *link = map_first(map); link != NULL;
          link = map_next(map, link)) {
-        if (!fence_allows(tree, fence_of(link), FENCE_ENFORCED, &request)) {
+        if (!fence_allows(tree, fence_from_link(link), FENCE_ENFORCED, &request)) {
             return false;
         }
     }
@@ -298,7 +298,7 @@ enum fence_verdict fences_check_read(const struct tree *tree,
                                      struct fence_pass *pass)
 {
     const struct fence *innermost = NULL;
-    enum fence_verdict verdict = check(tree, request, &innermost);
+    enum fence_verdict verdict = check_request(tree, request, &innermost);
 
     if (verdict == FENCE_PASSES && innermost != NULL && !innermost->nests) {
         *pass = (struct fence_pass){innermost, tree->fences.changes};

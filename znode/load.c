@@ -8,7 +8,7 @@
  * znode count may be wrong. */
 #define EXPECTED_MAX ((size_t)1 << 24)
 /* The number of znodes of a replaced tree that are freed for each loaded
- * record, and in each call of tree_load_free(). */
+ * record, and in each call of tree_free_old_znodes(). */
 #define FREED_PER_RECORD 4
 #define FREED_PER_SLICE 1024
 
@@ -17,7 +17,7 @@ void tree_load_begin(struct tree *tree)
     struct retired_nodes *retired = MEM_NEW(struct retired_nodes);
 
     CHECK(tree->work.txn == NULL);
-    cursors_end(tree);
+    cursors_invalidate_all(tree);
     retired->nodes = tree->nodes;
     retired->next = tree->retired;
     tree->retired = retired;
@@ -29,7 +29,7 @@ void tree_load_begin(struct tree *tree)
     quotas_finish(&tree->quotas);
     quotas_init(&tree->quotas, tree->hash_seed);
     fences_clear(&tree->fences);
-    collect_finish(&tree->collect);
+    container_gc_finish(&tree->collect);
     child_lists_finish(&tree->child_lists);
     child_lists_init(&tree->child_lists, tree->hash_seed);
     dirty_finish(&tree->dirty);
@@ -41,13 +41,13 @@ void tree_load_begin(struct tree *tree)
     tree->loading = true;
 }
 
-void tree_load_expect(struct tree *tree, uint64_t count)
+void tree_load_reserve(struct tree *tree, uint64_t count)
 {
     hash_table_reserve(&tree->nodes,
                        count < EXPECTED_MAX ? (size_t)count : EXPECTED_MAX);
 }
 
-static void set_fields(struct tree *tree, struct znode *node,
+static void copy_record_fields(struct tree *tree, struct znode *node,
                        const struct znode_record *record)
 {
     node->czxid = record->czxid;
@@ -77,7 +77,7 @@ static int load_builtin(struct tree *tree, struct znode *node,
     tree->digest -= digest_of_data(path_digest, node) +
                     tree_stat_digest(tree, node, path_digest);
     tree->data_size -= node->data_len;
-    set_fields(tree, node, record);
+    copy_record_fields(tree, node, record);
     acl_table_drop(&tree->acls, acl_id);
     node_set_data(node, record->data);
     tree->digest += digest_of_data(path_digest, node) +
@@ -91,17 +91,17 @@ static int load_builtin(struct tree *tree, struct znode *node,
 /* Returns true if a znode with this path already exists. If the path sorts
  * after all paths loaded so far, only a built-in znode can match, so the lookup
  * is usually skipped. Lookups would otherwise dominate the load time. */
-static bool is_known(struct tree *tree, struct slice path)
+static bool path_already_loaded(struct tree *tree, struct slice path)
 {
     const struct slice builtin = SLICE_LITERAL("/zookeeper");
-    bool behind = slice_compare(path, buf_bytes(&tree->load_last)) > 0;
+    bool sorts_last = slice_compare(path, buf_bytes(&tree->load_last)) > 0;
 
-    if (behind) {
+    if (sorts_last) {
         buf_clear(&tree->load_last);
         buf_append(&tree->load_last, path);
     }
-    return (!behind || slice_starts_with(path, builtin)) &&
-           tree_find_own(tree, path) != NULL;
+    return (!sorts_last || slice_starts_with(path, builtin)) &&
+           tree_find_mutable(tree, path) != NULL;
 }
 
 /* Returns the parent znode, or NULL if it does not exist. parent_path includes
@@ -120,7 +120,7 @@ static struct znode *find_parent(struct tree *tree, struct slice parent_path)
         return NULL;
     }
     plain.len -= plain.len > 1;
-    tree->load_parent = tree_find_own(tree, plain);
+    tree->load_parent = tree_find_mutable(tree, plain);
     buf_clear(&tree->load_parent_path);
     buf_append(&tree->load_parent_path, parent_path);
     return tree->load_parent;
@@ -128,14 +128,14 @@ static struct znode *find_parent(struct tree *tree, struct slice parent_path)
 
 /* Adds a loaded znode to the secondary indexes. If the parent is a container,
  * it is no longer eligible for deletion. */
-static void link_new(struct tree *tree, struct znode *node, struct slice path)
+static void index_loaded_znode(struct tree *tree, struct znode *node, struct slice path)
 {
     if (node_is_ephemeral(node)) {
         ephemerals_add(&tree->ephemerals, node, path.len);
     }
-    collect_update(&tree->collect, node);
+    container_gc_update(&tree->collect, node);
     if (node->parent->children_count == 1) {
-        collect_update(&tree->collect, node->parent);
+        container_gc_update(&tree->collect, node->parent);
     }
     if ((node->flags & (ZNODE_LIMITS | ZNODE_USAGE)) != 0) {
         quota_node_added(tree, node, path);
@@ -160,8 +160,8 @@ int tree_load(struct tree *tree, const struct znode_record *record)
 
         return root ? load_builtin(tree, tree->root, record) : ERR_CORRUPT;
     }
-    if (is_known(tree, path)) {
-        return load_builtin(tree, tree_find_own(tree, path), record);
+    if (path_already_loaded(tree, path)) {
+        return load_builtin(tree, tree_find_mutable(tree, path), record);
     }
     parent =
         slash == 0 ? NULL : find_parent(tree, (struct slice){path.ptr, slash});
@@ -174,10 +174,10 @@ int tree_load(struct tree *tree, const struct znode_record *record)
         node_destroy(tree->pool, node);
         return ERR_CORRUPT;
     }
-    set_fields(tree, node, record);
+    copy_record_fields(tree, node, record);
     node->flags |= quota_flags(path);
     tree_insert(tree, parent, node, path);
-    link_new(tree, node, path);
+    index_loaded_znode(tree, node, path);
     return 0;
 }
 
@@ -191,7 +191,7 @@ void tree_load_end(struct tree *tree)
     quota_count_all(tree);
 }
 
-bool tree_load_free(struct tree *tree)
+bool tree_free_old_znodes(struct tree *tree)
 {
     return tree_free_retired(tree, FREED_PER_SLICE);
 }

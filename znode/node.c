@@ -9,22 +9,22 @@
 /* The inline data area must be able to hold an aligned pointer. This takes 4
  * bytes of padding, because the tail begins at an offset of 4 modulo 8. */
 #define CAPACITY_MIN ((size_t)12)
-#define PLACE_SIZE sizeof(uint32_t)
+#define HEAP_POSITION_SIZE sizeof(uint32_t)
 
 _Static_assert(offsetof(struct znode, tail) == 132, "memory per znode");
 
-static uint8_t *room(const struct znode *node)
+static uint8_t *inline_data(const struct znode *node)
 {
-    size_t place = (node->flags & ZNODE_COLLECT) != 0 ? PLACE_SIZE : 0;
+    size_t position_size = (node->flags & ZNODE_EXPIRABLE) != 0 ? HEAP_POSITION_SIZE : 0;
 
-    return (uint8_t *)(uintptr_t)node->tail + place;
+    return (uint8_t *)(uintptr_t)node->tail + position_size;
 }
 
 /* Returns the address of the pointer to separately allocated data. The pointer
  * is aligned so that leak checkers can find it. It lies at the start of the
  * inline data area if the znode stores a heap position, and 4 bytes into that
  * area otherwise. */
-static uint8_t **apart(const struct znode *node)
+static uint8_t **external_data_slot(const struct znode *node)
 {
     return (uint8_t **)(void *)((uint8_t *)(uintptr_t)node->tail + 4);
 }
@@ -35,11 +35,11 @@ void node_set_data(struct znode *node, struct slice data)
     if ((node->flags & ZNODE_DATA_OUTSIDE) != 0 && data.len == node->data_len) {
         /* Reuse the allocation, because the new data often has the same
          * length. */
-        memcpy(*apart(node), data.ptr, data.len);
+        memcpy(*external_data_slot(node), data.ptr, data.len);
         return;
     }
     if ((node->flags & ZNODE_DATA_OUTSIDE) != 0) {
-        mem_free(*apart(node));
+        mem_free(*external_data_slot(node));
     }
     node->flags &= (uint16_t) ~(ZNODE_DATA_OUTSIDE | ZNODE_NULL);
     node->data_len = (uint32_t)data.len;
@@ -47,16 +47,16 @@ void node_set_data(struct znode *node, struct slice data)
         node->flags |= ZNODE_NULL;
     } else if (data.len > node->capacity) {
         node->flags |= ZNODE_DATA_OUTSIDE;
-        *apart(node) = mem_alloc(data.len);
-        memcpy(*apart(node), data.ptr, data.len);
+        *external_data_slot(node) = mem_alloc(data.len);
+        memcpy(*external_data_slot(node), data.ptr, data.len);
     } else {
-        memcpy(room(node), data.ptr, data.len);
+        memcpy(inline_data(node), data.ptr, data.len);
     }
 }
 
-static size_t size_of(bool collect, size_t name_len, size_t capacity)
+static size_t allocation_size(bool collect, size_t name_len, size_t capacity)
 {
-    return offsetof(struct znode, tail) + (collect ? PLACE_SIZE : 0) +
+    return offsetof(struct znode, tail) + (collect ? HEAP_POSITION_SIZE : 0) +
            name_len + capacity;
 }
 
@@ -65,7 +65,7 @@ struct znode *node_create(struct pool *pool, struct slice name,
 {
     enum zk_node_kind kind = zk_owner_kind(owner);
     bool collect = kind == ZK_NODE_CONTAINER || kind == ZK_NODE_TTL;
-    size_t fixed = size_of(collect, name.len, 0);
+    size_t fixed = allocation_size(collect, name.len, 0);
     size_t capacity = data.len <= DATA_INLINE_MAX ? data.len : 0;
     struct znode *node;
 
@@ -80,12 +80,12 @@ struct znode *node_create(struct pool *pool, struct slice name,
     node = pool_alloc(pool, fixed + capacity);
     *node = (struct znode){.owner = owner,
                            .capacity = (uint16_t)capacity,
-                           .flags = collect ? ZNODE_COLLECT : 0};
+                           .flags = collect ? ZNODE_EXPIRABLE : 0};
     if (collect) {
-        node_set_place(node, 0);
+        node_set_heap_position(node, 0);
     }
     node->link.len = (uint32_t)name.len;
-    memcpy(room(node) + capacity, name.ptr, name.len);
+    memcpy(inline_data(node) + capacity, name.ptr, name.len);
     node_set_data(node, data);
     return node;
 }
@@ -93,10 +93,10 @@ struct znode *node_create(struct pool *pool, struct slice name,
 void node_destroy(struct pool *pool, struct znode *node)
 {
     if ((node->flags & ZNODE_DATA_OUTSIDE) != 0) {
-        mem_free(*apart(node));
+        mem_free(*external_data_slot(node));
     }
     pool_free(pool, node,
-              size_of((node->flags & ZNODE_COLLECT) != 0, node->link.len,
+              allocation_size((node->flags & ZNODE_EXPIRABLE) != 0, node->link.len,
                       node->capacity));
 }
 
@@ -144,7 +144,7 @@ void node_unlink_child(struct znode *child)
 
 struct slice znode_name(const struct znode *node)
 {
-    return slice_make(room(node) + node->capacity, node->link.len);
+    return slice_make(inline_data(node) + node->capacity, node->link.len);
 }
 
 bool node_has_path(const struct znode *node, struct slice path)
@@ -166,7 +166,7 @@ bool node_has_path(const struct znode *node, struct slice path)
     return left == 0;
 }
 
-bool node_continues(const struct znode *node, struct slice path,
+bool node_has_path_below(const struct znode *node, struct slice path,
                     const struct znode *above, size_t len)
 {
     size_t left = path.len;
@@ -211,8 +211,8 @@ struct slice znode_data(const struct znode *node)
     if ((node->flags & ZNODE_NULL) != 0) {
         return (struct slice){NULL, 0};
     }
-    return slice_make((node->flags & ZNODE_DATA_OUTSIDE) != 0 ? *apart(node)
-                                                              : room(node),
+    return slice_make((node->flags & ZNODE_DATA_OUTSIDE) != 0 ? *external_data_slot(node)
+                                                              : inline_data(node),
                       node->data_len);
 }
 
@@ -299,7 +299,7 @@ const struct znode *znode_child_last(const struct znode *node)
     return node->children_count == 0 ? NULL : node->first_child->prev;
 }
 
-const struct znode *znode_walk_past(const struct znode *root,
+const struct znode *znode_walk_skip_subtree(const struct znode *root,
                                     const struct znode *at)
 {
     while (at != root) {
@@ -314,7 +314,7 @@ const struct znode *znode_walk_past(const struct znode *root,
 const struct znode *znode_walk_next(const struct znode *root,
                                     const struct znode *at)
 {
-    return at->children_count > 0 ? at->first_child : znode_walk_past(root, at);
+    return at->children_count > 0 ? at->first_child : znode_walk_skip_subtree(root, at);
 }
 
 struct slice znode_path(const struct znode *node, struct arena *arena)

@@ -23,7 +23,7 @@ enum znode_flag {
     ZNODE_LIMITS = 32,      /* a quota's zookeeper_limits znode */
     /* A container or TTL znode, which stores a heap position (see
      * container.h). */
-    ZNODE_COLLECT = 64,
+    ZNODE_EXPIRABLE = 64,
     /* The encoded size of the list of children is tracked (see
      * child_list.h). */
     ZNODE_LIST_COUNTED = 128,
@@ -84,25 +84,25 @@ bool node_has_path(const struct znode *node, struct slice path);
 /* Returns true if path is the znode's full path, given that the first len bytes
  * of path are the path of `above`. Only the names below `above` are
  * compared. */
-bool node_continues(const struct znode *node, struct slice path,
+bool node_has_path_below(const struct znode *node, struct slice path,
                     const struct znode *above, size_t len);
 size_t node_path_len(const struct znode *node);
 void node_write_path(const struct znode *node, uint8_t *to, size_t len);
 bool node_is_ephemeral(const struct znode *node);
 
 /* Returns the znode's encoded position in the heaps of container.c, or 0 if it
- * is in neither heap. The znode must have the flag ZNODE_COLLECT. */
-static inline uint32_t node_place(const struct znode *node)
+ * is in neither heap. The znode must have the flag ZNODE_EXPIRABLE. */
+static inline uint32_t node_heap_position(const struct znode *node)
 {
-    uint32_t place;
+    uint32_t position;
 
-    memcpy(&place, node->tail, sizeof(place));
-    return place;
+    memcpy(&position, node->tail, sizeof(position));
+    return position;
 }
 
-static inline void node_set_place(struct znode *node, uint32_t place)
+static inline void node_set_heap_position(struct znode *node, uint32_t position)
 {
-    memcpy(node->tail, &place, sizeof(place));
+    memcpy(node->tail, &position, sizeof(position));
 }
 
 #endif

@@ -7,10 +7,10 @@
 #include "proto/path.h"
 #include "znode/acl.h"
 
-static struct pending_entry *make(struct pending *pending, struct slice path,
+static struct pending_entry *create_entry(struct pending *pending, struct slice path,
                                   const struct znode *node);
 
-static struct pending_entry *find(const struct pending *pending,
+static struct pending_entry *find_entry(const struct pending *pending,
                                   struct slice path)
 {
     struct map_link *link = map_find_bytes(&pending->entries, path);
@@ -18,7 +18,7 @@ static struct pending_entry *find(const struct pending *pending,
     return link == NULL ? NULL : MAP_ENTRY(link, struct pending_entry, link);
 }
 
-static bool closes(const struct pending *pending, uint64_t owner)
+static bool session_is_closing(const struct pending *pending, uint64_t owner)
 {
     const struct pending_owner *found;
 
@@ -26,7 +26,7 @@ static bool closes(const struct pending *pending, uint64_t owner)
         return false;
     }
     found = pending_owner_find(pending, owner);
-    return found != NULL && pending_owner_closes(found);
+    return found != NULL && pending_owner_is_closing(found);
 }
 
 static void view_of_node(const struct znode *node, struct pending_view *view)
@@ -46,7 +46,7 @@ static void view_of_node(const struct znode *node, struct pending_view *view)
 bool pending_find(const struct pending *pending, struct slice path,
                   struct pending_view *view)
 {
-    const struct pending_entry *entry = find(pending, path);
+    const struct pending_entry *entry = find_entry(pending, path);
     const struct znode *node;
 
     if (entry != NULL) {
@@ -54,7 +54,7 @@ bool pending_find(const struct pending *pending, struct slice path,
         return entry->exists;
     }
     node = tree_find(pending->tree, path);
-    if (node == NULL || closes(pending, znode_owner(node))) {
+    if (node == NULL || session_is_closing(pending, znode_owner(node))) {
         return false;
     }
     view_of_node(node, view);
@@ -89,10 +89,10 @@ bool pending_allows(const struct pending *pending,
 
 /* Returns the number of children of path, including in-flight changes. node is
  * the znode at path in the tree, or NULL if there is none. */
-static size_t children_of(const struct pending *pending, struct slice path,
+static size_t count_children(const struct pending *pending, struct slice path,
                           const struct znode *node)
 {
-    const struct pending_entry *entry = find(pending, path);
+    const struct pending_entry *entry = find_entry(pending, path);
     int64_t children = entry == NULL ? 0 : entry->children_change;
 
     if (node != NULL) {
@@ -102,14 +102,14 @@ static size_t children_of(const struct pending *pending, struct slice path,
     return (size_t)children;
 }
 
-size_t pending_children(const struct pending *pending, struct slice path)
+size_t pending_children_count(const struct pending *pending, struct slice path)
 {
-    return children_of(pending, path, tree_find(pending->tree, path));
+    return count_children(pending, path, tree_find(pending->tree, path));
 }
 
 /* Returns true if the znode will have no children once all proposed
  * transactions are committed. */
-static bool children_all_gone(const struct pending *pending, struct slice path,
+static bool all_children_deleted(const struct pending *pending, struct slice path,
                               const struct znode *node)
 {
     size_t entries = map_count(&pending->entries);
@@ -120,7 +120,7 @@ static bool children_all_gone(const struct pending *pending, struct slice path,
                   (entries + znode_children_count(node)) / 4);
     for (const struct znode *child = NULL;
          left <= entries && (child = znode_child_next(node, child)) != NULL;) {
-        left += closes(pending, znode_owner(child)) ? 0 : 1;
+        left += session_is_closing(pending, znode_owner(child)) ? 0 : 1;
     }
     if (left > entries) {
         /* Each pending deletion has an entry, so some children must remain. */
@@ -139,7 +139,7 @@ static bool children_all_gone(const struct pending *pending, struct slice path,
             return false;
         }
         child = tree_find(pending->tree, link->key.bytes);
-        left -= child != NULL && !closes(pending, znode_owner(child)) ? 1 : 0;
+        left -= child != NULL && !session_is_closing(pending, znode_owner(child)) ? 1 : 0;
     }
     return left == 0;
 }
@@ -147,7 +147,7 @@ static bool children_all_gone(const struct pending *pending, struct slice path,
 bool pending_has_children(const struct pending *pending, struct slice path)
 {
     const struct znode *node = tree_find(pending->tree, path);
-    size_t children = children_of(pending, path, node);
+    size_t children = count_children(pending, path, node);
 
     if (children == 0) {
         return false;
@@ -156,10 +156,10 @@ bool pending_has_children(const struct pending *pending, struct slice path)
     if (node == NULL || children > pending->closing_in_tree) {
         return true;
     }
-    return !children_all_gone(pending, path, node);
+    return !all_children_deleted(pending, path, node);
 }
 
-uint64_t pending_ephemerals(const struct pending *pending, uint64_t session_id)
+uint64_t pending_ephemeral_count(const struct pending *pending, uint64_t session_id)
 {
     const struct pending_owner *owner = pending_owner_find(pending, session_id);
     int64_t number = (int64_t)tree_ephemeral_count(pending->tree, session_id);
@@ -173,10 +173,10 @@ uint64_t pending_ephemerals(const struct pending *pending, uint64_t session_id)
 
 bool pending_is_closing(const struct pending *pending, uint64_t session_id)
 {
-    return closes(pending, session_id);
+    return session_is_closing(pending, session_id);
 }
 
-static void remember(struct pending *pending, struct pending_undo undo)
+static void append_undo_record(struct pending *pending, struct pending_undo undo)
 {
     pending->undo = mem_grow(pending->undo, &pending->undo_capacity,
                              pending->undo_count + 1, sizeof(*pending->undo));
@@ -184,14 +184,14 @@ static void remember(struct pending *pending, struct pending_undo undo)
 }
 
 /* Adds the entry's state to the undo log, at most once per savepoint. */
-static void save(struct pending *pending, struct pending_entry *entry)
+static void save_entry_for_undo(struct pending *pending, struct pending_entry *entry)
 {
     if (entry->savepoint != pending->savepoint) {
         entry->savepoint = pending->savepoint;
         if (entry->view.acl != NULL) {
             entry->view.acl->refs++;
         }
-        remember(pending, (struct pending_undo){.entry = entry,
+        append_undo_record(pending, (struct pending_undo){.entry = entry,
                                                 .exists = entry->exists,
                                                 .detached = entry->detached,
                                                 .view = entry->view});
@@ -200,7 +200,7 @@ static void save(struct pending *pending, struct pending_entry *entry)
 
 /* Adds the ACL size of a changed znode to rewritten_acl_bytes, at most once per
  * savepoint. */
-static void count_rewrite(struct pending *pending, struct pending_entry *entry)
+static void count_rewritten_acl(struct pending *pending, struct pending_entry *entry)
 {
     const struct pending_view *view = &entry->view;
 
@@ -212,41 +212,41 @@ static void count_rewrite(struct pending *pending, struct pending_entry *entry)
     }
 }
 
-struct pending_entry *pending_open(struct pending *pending, struct slice path)
+struct pending_entry *pending_open_entry(struct pending *pending, struct slice path)
 {
-    struct pending_entry *entry = find(pending, path);
+    struct pending_entry *entry = find_entry(pending, path);
 
     if (entry != NULL) {
-        save(pending, entry);
+        save_entry_for_undo(pending, entry);
     } else {
         const struct znode *node = tree_find(pending->tree, path);
 
         if (node == NULL) {
             return NULL;
         }
-        entry = make(pending, path, node);
+        entry = create_entry(pending, path, node);
     }
-    count_rewrite(pending, entry);
+    count_rewritten_acl(pending, entry);
     return entry->exists ? entry : NULL;
 }
 
 /* Returns the entry for path, creating it if necessary, and saves its state in
  * the undo log. */
-static struct pending_entry *touch(struct pending *pending, struct slice path)
+static struct pending_entry *get_entry_for_update(struct pending *pending, struct slice path)
 {
-    struct pending_entry *entry = find(pending, path);
+    struct pending_entry *entry = find_entry(pending, path);
 
     if (entry == NULL) {
-        return make(pending, path, tree_find(pending->tree, path));
+        return create_entry(pending, path, tree_find(pending->tree, path));
     }
-    save(pending, entry);
+    save_entry_for_undo(pending, entry);
     return entry;
 }
 
-struct pending_entry *pending_open_new(struct pending *pending,
+struct pending_entry *pending_open_new_entry(struct pending *pending,
                                        struct slice path)
 {
-    struct pending_entry *entry = touch(pending, path);
+    struct pending_entry *entry = get_entry_for_update(pending, path);
 
     return entry->exists ? NULL : entry;
 }
@@ -259,7 +259,7 @@ const struct pending_view *pending_view(const struct pending_entry *entry)
 /* Adds change to the parent's number of children and, if the child is
  * ephemeral, to its owner's number of ephemeral znodes. Queues the delta so
  * that it can be reverted on commit or undo. */
-static void count(struct pending *pending, struct pending_entry *parent,
+static void adjust_child_counts(struct pending *pending, struct pending_entry *parent,
                   uint64_t owner, int64_t change)
 {
     struct pending_owner *of = zk_owner_kind(owner) == ZK_NODE_EPHEMERAL
@@ -319,7 +319,7 @@ static struct pending_acl *acl_copy(const struct zk_acl *acl, size_t count)
     return copy;
 }
 
-static bool acl_is(const struct pending_acl *copy, const struct zk_acl *acl,
+static bool acl_copy_equals(const struct pending_acl *copy, const struct zk_acl *acl,
                    size_t count)
 {
     if (copy->count != count) {
@@ -335,11 +335,11 @@ static bool acl_is(const struct pending_acl *copy, const struct zk_acl *acl,
     return true;
 }
 
-static void set_acl(struct pending *pending, struct pending_entry *entry,
+static void set_entry_acl(struct pending *pending, struct pending_entry *entry,
                     const struct zk_acl *acl, size_t acl_count)
 {
     if (pending->last_acl == NULL ||
-        !acl_is(pending->last_acl, acl, acl_count)) {
+        !acl_copy_equals(pending->last_acl, acl, acl_count)) {
         pending_acl_unref(pending->last_acl);
         pending->last_acl = acl_copy(acl, acl_count);
     }
@@ -363,12 +363,12 @@ void pending_create(struct pending *pending, struct pending_entry *parent,
         .mtime_ms = time_ms,
         .data_len = txn->create.data.len,
     };
-    set_acl(pending, entry, txn->create.acl, txn->create.acl_count);
+    set_entry_acl(pending, entry, txn->create.acl, txn->create.acl_count);
     pending_set_owner(pending, entry);
-    count(pending, parent, entry->view.owner, 1);
+    adjust_child_counts(pending, parent, entry->view.owner, 1);
 }
 
-static void take_off(struct pending *pending, struct pending_entry *entry)
+static void mark_entry_deleted(struct pending *pending, struct pending_entry *entry)
 {
     uint64_t owner = entry->view.owner;
     struct pending_entry *parent;
@@ -377,18 +377,18 @@ static void take_off(struct pending *pending, struct pending_entry *entry)
     entry->detached = true;
     /* Update the counts first, because pending_set_owner() may free the owner
      * when it removes the entry from the owner's list. */
-    parent = touch(pending, path_parent(entry->link.key.bytes));
-    count_rewrite(pending, parent);
-    count(pending, parent, owner, -1);
+    parent = get_entry_for_update(pending, path_parent(entry->link.key.bytes));
+    count_rewritten_acl(pending, parent);
+    adjust_child_counts(pending, parent, owner, -1);
     pending_set_owner(pending, entry);
 }
 
 void pending_delete(struct pending *pending, struct slice path)
 {
-    struct pending_entry *entry = touch(pending, path);
+    struct pending_entry *entry = get_entry_for_update(pending, path);
 
     CHECK(entry->exists);
-    take_off(pending, entry);
+    mark_entry_deleted(pending, entry);
 }
 
 void pending_set_data(struct pending_entry *entry, const struct txn *txn,
@@ -402,30 +402,30 @@ void pending_set_data(struct pending_entry *entry, const struct txn *txn,
 
 void pending_set_acl(struct pending *pending, const struct txn *txn)
 {
-    struct pending_entry *entry = touch(pending, txn->set_acl.path);
+    struct pending_entry *entry = get_entry_for_update(pending, txn->set_acl.path);
 
     CHECK(entry->exists);
     entry->view.aversion = txn->set_acl.version;
-    set_acl(pending, entry, txn->set_acl.acl, txn->set_acl.acl_count);
+    set_entry_acl(pending, entry, txn->set_acl.acl, txn->set_acl.acl_count);
 }
 
 /* Records that a session is closing. The cost depends on the number of the
  * session's ephemeral znodes that have an entry, not on the number in the
  * tree. */
-void pending_close(struct pending *pending, uint64_t session_id)
+void pending_close_session(struct pending *pending, uint64_t session_id)
 {
     struct pending_owner *owner = pending_owner_get(pending, session_id);
 
-    if (pending_owner_closes(owner)) {
+    if (pending_owner_is_closing(owner)) {
         return;
     }
     LIST_EACH (&owner->entries, at, after) {
         struct pending_entry *entry =
             LIST_ENTRY(at, struct pending_entry, owned);
 
-        take_off(pending,
+        mark_entry_deleted(pending,
                  /* This removes the entry from owner->entries. */
-                 touch(pending, entry->link.key.bytes));
+                 get_entry_for_update(pending, entry->link.key.bytes));
     }
     owner->zxid = pending->zxid;
     owner->in_tree = tree_ephemeral_count(pending->tree, session_id);
@@ -437,12 +437,12 @@ void pending_close(struct pending *pending, uint64_t session_id)
  * hides the znode in the tree, so the znode must be subtracted from its
  * parent's number of children. The adjustment belongs to the close: it lasts
  * until the close is committed, even if the current transaction is undone. */
-static void detach_closing(struct pending *pending, struct pending_entry *entry)
+static void detach_closing_ephemeral(struct pending *pending, struct pending_entry *entry)
 {
     struct pending_owner *owner = pending_owner_find(
         pending, znode_owner(tree_find(pending->tree, entry->link.key.bytes)));
     struct pending_entry *parent =
-        touch(pending, path_parent(entry->link.key.bytes));
+        get_entry_for_update(pending, path_parent(entry->link.key.bytes));
 
     CHECK(owner != NULL);
     entry->detached = true;
@@ -451,13 +451,13 @@ static void detach_closing(struct pending *pending, struct pending_entry *entry)
         mem_grow(owner->parents, &owner->parents_capacity,
                  owner->parents_count + 1, sizeof(struct pending_entry *));
     owner->parents[owner->parents_count++] = parent;
-    remember(pending,
+    append_undo_record(pending,
              (struct pending_undo){.entry = parent, .closing_owner = owner});
 }
 
 /* Creates the entry for path and initializes it from node, which is the znode
  * at path in the tree, or NULL if there is none. */
-static struct pending_entry *make(struct pending *pending, struct slice path,
+static struct pending_entry *create_entry(struct pending *pending, struct slice path,
                                   const struct znode *node)
 {
     struct pending_entry *entry = mem_alloc(sizeof(*entry) + path.len);
@@ -468,12 +468,12 @@ static struct pending_entry *make(struct pending *pending, struct slice path,
     list_init(&entry->owned);
     map_add_bytes(&pending->entries, &entry->link,
                   slice_make(entry->path, path.len));
-    remember(pending, (struct pending_undo){.entry = entry, .made = true});
+    append_undo_record(pending, (struct pending_undo){.entry = entry, .made = true});
     if (node == NULL) {
         return entry;
     }
-    if (closes(pending, znode_owner(node))) {
-        detach_closing(pending, entry);
+    if (session_is_closing(pending, znode_owner(node))) {
+        detach_closing_ephemeral(pending, entry);
         return entry;
     }
     entry->exists = true;

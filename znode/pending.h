@@ -88,9 +88,9 @@ bool pending_allows(const struct pending *pending,
 /* Returns the znode's number of children, including in-flight changes.
  * Ephemeral znodes of a closing session are counted until the close is
  * committed. */
-size_t pending_children(const struct pending *pending, struct slice path);
+size_t pending_children_count(const struct pending *pending, struct slice path);
 bool pending_has_children(const struct pending *pending, struct slice path);
-uint64_t pending_ephemerals(const struct pending *pending, uint64_t session_id);
+uint64_t pending_ephemeral_count(const struct pending *pending, uint64_t session_id);
 bool pending_is_closing(const struct pending *pending, uint64_t session_id);
 
 /* Starts a savepoint for one transaction. zxid must be greater than that of all
@@ -103,15 +103,15 @@ void pending_undo(struct pending *pending);
 
 /* Returns the entry of a znode that is about to be changed, or NULL if the
  * znode does not exist. The caller uses the entry to avoid a second lookup. */
-struct pending_entry *pending_open(struct pending *pending, struct slice path);
+struct pending_entry *pending_open_entry(struct pending *pending, struct slice path);
 /* Returns the entry for a znode that is about to be created, or NULL if the
  * znode already exists. */
-struct pending_entry *pending_open_new(struct pending *pending,
+struct pending_entry *pending_open_new_entry(struct pending *pending,
                                        struct slice path);
 const struct pending_view *pending_view(const struct pending_entry *entry);
 
 /* Records the creation of a znode. txn is a create transaction or a create
- * operation of a multi, and entry is the result of pending_open_new(). */
+ * operation of a multi, and entry is the result of pending_open_new_entry(). */
 void pending_create(struct pending *pending, struct pending_entry *parent,
                     struct pending_entry *entry, const struct txn *txn,
                     int64_t time_ms);
@@ -119,11 +119,11 @@ void pending_delete(struct pending *pending, struct slice path);
 void pending_set_data(struct pending_entry *entry, const struct txn *txn,
                       int64_t time_ms);
 void pending_set_acl(struct pending *pending, const struct txn *txn);
-void pending_close(struct pending *pending, uint64_t session_id);
+void pending_close_session(struct pending *pending, uint64_t session_id);
 
 /* Discards the changes up to and including zxid, which have been applied to the
  * tree. */
-void pending_committed(struct pending *pending, zxid_t zxid);
+void pending_discard_committed(struct pending *pending, zxid_t zxid);
 size_t pending_count(const struct pending *pending);
 
 #endif

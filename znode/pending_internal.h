@@ -85,7 +85,7 @@ pending_owner_find(const struct pending *pending, uint64_t session_id)
     return link == NULL ? NULL : MAP_ENTRY(link, struct pending_owner, link);
 }
 
-static inline bool pending_owner_closes(const struct pending_owner *owner)
+static inline bool pending_owner_is_closing(const struct pending_owner *owner)
 {
     return !list_empty(&owner->closing);
 }

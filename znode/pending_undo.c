@@ -20,7 +20,7 @@ void pending_init(struct pending *pending, const struct tree *tree,
 void pending_owner_release(struct pending *pending, struct pending_owner *owner)
 {
     if (!list_empty(&owner->entries) || owner->changes > 0 ||
-        pending_owner_closes(owner)) {
+        pending_owner_is_closing(owner)) {
         return;
     }
     CHECK(owner->count_change == 0);
@@ -29,7 +29,7 @@ void pending_owner_release(struct pending *pending, struct pending_owner *owner)
     mem_free(owner);
 }
 
-static void count_back(struct pending *pending,
+static void revert_count_delta(struct pending *pending,
                        const struct pending_change *change)
 {
     change->parent->children_change -= change->change;
@@ -40,13 +40,13 @@ static void count_back(struct pending *pending,
     }
 }
 
-static void committed_changes(struct pending *pending, zxid_t zxid)
+static void discard_committed_deltas(struct pending *pending, zxid_t zxid)
 {
     size_t left;
 
     while (pending->changes_first < pending->changes_count &&
            pending->changes[pending->changes_first].zxid <= zxid) {
-        count_back(pending, &pending->changes[pending->changes_first++]);
+        revert_count_delta(pending, &pending->changes[pending->changes_first++]);
     }
     /* Compact the queue only when more than half of it is committed, so that
      * each element is moved about once. */
@@ -65,7 +65,7 @@ static void committed_changes(struct pending *pending, zxid_t zxid)
     }
 }
 
-static void committed_closes(struct pending *pending, zxid_t zxid)
+static void discard_committed_closes(struct pending *pending, zxid_t zxid)
 {
     while (!list_empty(&pending->closing)) {
         struct pending_owner *owner =
@@ -111,7 +111,7 @@ void pending_set_owner(struct pending *pending, struct pending_entry *entry)
     }
     list_remove(&entry->owned);
     if (entry->owner != NULL) {
-        CHECK(!pending_owner_closes(entry->owner));
+        CHECK(!pending_owner_is_closing(entry->owner));
         list_push_back(&entry->owner->entries, &entry->owned);
     }
     if (before != NULL) {
@@ -137,10 +137,10 @@ static void entry_destroy(struct pending *pending, struct pending_entry *entry)
     mem_free(entry);
 }
 
-void pending_committed(struct pending *pending, zxid_t zxid)
+void pending_discard_committed(struct pending *pending, zxid_t zxid)
 {
-    committed_changes(pending, zxid);
-    committed_closes(pending, zxid);
+    discard_committed_deltas(pending, zxid);
+    discard_committed_closes(pending, zxid);
     while (!list_empty(&pending->queue)) {
         struct pending_entry *entry =
             LIST_ENTRY(pending->queue.next, struct pending_entry, queue);
@@ -154,7 +154,7 @@ void pending_committed(struct pending *pending, zxid_t zxid)
 
 void pending_finish(struct pending *pending)
 {
-    pending_committed(pending, UINT64_MAX);
+    pending_discard_committed(pending, UINT64_MAX);
     CHECK(map_count(&pending->owners) == 0);
     map_finish(&pending->entries);
     map_finish(&pending->owners);
@@ -173,7 +173,7 @@ void pending_begin(struct pending *pending, zxid_t zxid)
     pending->changes_kept = pending->changes_count;
 }
 
-static void end(struct pending *pending)
+static void end_savepoint(struct pending *pending)
 {
     pending->undo_count = 0;
     if (pending->undo_capacity > CAPACITY_KEPT) {
@@ -193,7 +193,7 @@ void pending_keep(struct pending *pending)
         list_remove(&undo->entry->queue);
         list_push_back(&pending->queue, &undo->entry->queue);
     }
-    end(pending);
+    end_savepoint(pending);
 }
 
 /* Reverts the count deltas of the current savepoint. This must precede undoing
@@ -201,7 +201,7 @@ void pending_keep(struct pending *pending)
 static void undo_changes(struct pending *pending)
 {
     while (pending->changes_count > pending->changes_kept) {
-        count_back(pending, &pending->changes[--pending->changes_count]);
+        revert_count_delta(pending, &pending->changes[--pending->changes_count]);
     }
 }
 
@@ -229,7 +229,7 @@ void pending_undo(struct pending *pending)
     for (size_t i = pending->undo_count; i > 0; i--) {
         undo_entry(pending, &pending->undo[i - 1]);
     }
-    end(pending);
+    end_savepoint(pending);
 }
 
 size_t pending_count(const struct pending *pending)

@@ -47,6 +47,6 @@ void pending_usage_keep(struct pending_usage *usage, zxid_t zxid);
 void pending_usage_undo(struct pending_usage *usage);
 /* Discards the changes up to and including zxid, which have been applied to the
  * tree. */
-void pending_usage_committed(struct pending_usage *usage, zxid_t zxid);
+void pending_usage_discard_committed(struct pending_usage *usage, zxid_t zxid);
 
 #endif

@@ -44,7 +44,7 @@ void prep_destroy(struct prep *prep)
 /* Returns the opcode that determines the format of the reply to a create.
  * Within a multi, ZooKeeper's reply includes a stat unless the operation
  * created an ordinary znode with create or createTTL. */
-static enum zk_op answered_as(const struct prep_work *work, enum zk_op op,
+static enum zk_op create_reply_op(const struct prep_work *work, enum zk_op op,
                               uint64_t owner)
 {
     if (!work->nested) {
@@ -64,7 +64,7 @@ static enum zk_op answered_as(const struct prep_work *work, enum zk_op op,
  * container, and it does so regardless of the flags. A TTL znode requires
  * createTTL, which cannot create any other type. Within a multi, the flags can
  * also request a container, and createTTL can create every type. */
-static enum zk_code create_flags(const struct prep_work *work,
+static enum zk_code validate_create_flags(const struct prep_work *work,
                                  const struct client_request *request,
                                  uint64_t *owner)
 {
@@ -111,7 +111,7 @@ static enum zk_code create_flags(const struct prep_work *work,
 /* Returns true if the parent can have another child without exceeding
  * children_max or children_bytes_max. Assumes that the names of pending
  * children are as long as the new name. */
-static bool has_room(const struct prep_work *work, struct slice parent,
+static bool parent_can_add_child(const struct prep_work *work, struct slice parent,
                      size_t name_len)
 {
     const struct prep_context *context = work->context;
@@ -122,7 +122,7 @@ static bool has_room(const struct prep_work *work, struct slice parent,
     if (context->children_max == 0 && context->children_bytes_max == 0) {
         return true;
     }
-    children = pending_children(&work->prep->pending, parent);
+    children = pending_children_count(&work->prep->pending, parent);
     if (context->children_max != 0 && children >= context->children_max) {
         return false;
     }
@@ -132,7 +132,7 @@ static bool has_room(const struct prep_work *work, struct slice parent,
         return true;
     }
     if (node != NULL) {
-        bytes = tree_list_bytes(tree, node);
+        bytes = tree_child_list_bytes(tree, node);
     }
     children = children > there ? children - there : 0;
     return bytes + (children + 1) * (LENGTH_SIZE + name_len) <=
@@ -156,7 +156,7 @@ static enum zk_code check_quotas(const struct prep_work *work, size_t *part)
 
 /* Adds a change to the request's quota usage and checks the limits. A multi is
  * checked only after its last operation, based on its net effect. */
-static enum zk_code quota(const struct prep_work *work, struct slice path,
+static enum zk_code charge_quota(const struct prep_work *work, struct slice path,
                           int64_t count_change, int64_t bytes_change)
 {
     size_t part;
@@ -183,10 +183,10 @@ static bool may_add_ephemeral(const struct prep_work *work, uint64_t owner,
             "total; use shorter paths or raise ephemeralsMax";
         return false;
     }
-    return pending_ephemerals(&work->prep->pending, owner) < count_max;
+    return pending_ephemeral_count(&work->prep->pending, owner) < count_max;
 }
 
-static enum zk_code create_limits(const struct prep_work *work,
+static enum zk_code check_create_limits(const struct prep_work *work,
                                   struct slice path, uint64_t owner,
                                   size_t data_len)
 {
@@ -198,15 +198,15 @@ static enum zk_code create_limits(const struct prep_work *work,
     }
     /* Exempt REDACTIONS_PATH, because any client could otherwise block
      * redactions by filling /zookeeper. */
-    if (!has_room(work, parent, path_name(path).len) &&
+    if (!parent_can_add_child(work, parent, path_name(path).len) &&
         !slice_equal_text(path, REDACTIONS_PATH)) {
         work->context->full_path = parent;
         return ZK_QUOTA_EXCEEDED;
     }
-    return quota(work, path, 1, (int64_t)data_len);
+    return charge_quota(work, path, 1, (int64_t)data_len);
 }
 
-static bool allowed(const struct prep_work *work,
+static bool has_permission(const struct prep_work *work,
                     const struct pending_view *view, enum zk_perm perm)
 {
     const struct acl_author *author = &work->context->author;
@@ -216,7 +216,7 @@ static bool allowed(const struct prep_work *work,
                           author->auth_count);
 }
 
-static void add_size(struct prep_work *work, size_t texts,
+static void add_to_size_bounds(struct prep_work *work, size_t texts,
                      const struct zk_acl *acl, size_t acl_count)
 {
     size_t size_before = work->size_max;
@@ -238,7 +238,7 @@ static void add_size(struct prep_work *work, size_t texts,
 
 /* Prepares a create, following ZooKeeper's
  * PrepRequestProcessor.pRequest2TxnCreate(). */
-static enum zk_code create(struct prep_work *work,
+static enum zk_code prepare_create(struct prep_work *work,
                            const struct client_request *request,
                            struct txn *txn)
 {
@@ -251,58 +251,58 @@ static enum zk_code create(struct prep_work *work,
                       create->flags == ZK_EPHEMERAL_SEQUENTIAL ||
                       create->flags == ZK_PERSISTENT_SEQUENTIAL_TTL;
     uint64_t owner;
-    enum zk_code code = create_flags(work, request, &owner);
+    enum zk_code code = validate_create_flags(work, request, &owner);
 
     if (code != ZK_OK) {
         return code;
     }
-    if (!path_is_plausible(path)) {
+    if (!path_is_loosely_valid(path)) {
         return slice_is_absent(path) ? ZK_MARSHALLING_ERROR : ZK_BAD_ARGUMENTS;
     }
     tree_prefetch(work->prep->tree, path);
     /* The name of a sequential znode is not known yet, so check the parent now
      * and the full path later. */
     code =
-        prep_admit(work, sequential ? path_parent(path) : path, ZK_PERM_CREATE);
+        prep_authorize_path(work, sequential ? path_parent(path) : path, ZK_PERM_CREATE);
     if (code == ZK_OK) {
         code = prep_create_acl(work, request, txn);
     }
     if (code != ZK_OK) {
         return code;
     }
-    parent_entry = pending_open(pending, path_parent(path));
+    parent_entry = pending_open_entry(pending, path_parent(path));
     if (parent_entry == NULL) {
         return ZK_NO_NODE;
     }
     parent = pending_view(parent_entry);
-    if (!allowed(work, parent, ZK_PERM_CREATE)) {
+    if (!has_permission(work, parent, ZK_PERM_CREATE)) {
         return ZK_NO_AUTH;
     }
     if (sequential) {
         path = path_with_sequence(path, parent->sequence, work->arena);
-        code = prep_admit(work, path, ZK_PERM_CREATE);
+        code = prep_authorize_path(work, path, ZK_PERM_CREATE);
     }
     if (code != ZK_OK || !path_is_valid(path)) {
         return code != ZK_OK ? code : ZK_BAD_ARGUMENTS;
     }
-    entry = pending_open_new(pending, path);
+    entry = pending_open_new_entry(pending, path);
     if (entry == NULL) {
         return ZK_NODE_EXISTS;
     }
     if (zk_owner_kind(parent->owner) == ZK_NODE_EPHEMERAL) {
         return ZK_NO_CHILDREN_FOR_EPHEMERALS;
     }
-    code = create_limits(work, path, owner, create->data.len);
+    code = check_create_limits(work, path, owner, create->data.len);
     if (code != ZK_OK) {
         return code;
     }
     txn->op = ZK_OP_CREATE;
-    txn->request_op = answered_as(work, request->op, owner);
+    txn->request_op = create_reply_op(work, request->op, owner);
     txn->create.path = path;
     txn->create.data = create->data;
     txn->create.ephemeral_owner = owner;
     txn->create.parent_sequence = parent->sequence + 1;
-    add_size(work, path.len + create->data.len, txn->create.acl,
+    add_to_size_bounds(work, path.len + create->data.len, txn->create.acl,
              txn->create.acl_count);
     pending_create(pending, parent_entry, entry, txn, work->context->time_ms);
     return ZK_OK;
@@ -323,7 +323,7 @@ static enum zk_code next_version(int32_t current, int32_t expected,
     return ZK_OK;
 }
 
-static enum zk_code delete_node(struct prep_work *work,
+static enum zk_code prepare_delete(struct prep_work *work,
                                 const struct client_request *request,
                                 struct txn *txn)
 {
@@ -333,17 +333,17 @@ static enum zk_code delete_node(struct prep_work *work,
     int32_t version;
     enum zk_code code;
 
-    if (!path_is_plausible(path) || path_is_builtin(path)) {
+    if (!path_is_loosely_valid(path) || path_is_builtin(path)) {
         return slice_is_absent(path) ? ZK_MARSHALLING_ERROR : ZK_BAD_ARGUMENTS;
     }
-    code = prep_admit(work, path, ZK_PERM_DELETE);
+    code = prep_authorize_path(work, path, ZK_PERM_DELETE);
     if (code != ZK_OK) {
         return code;
     }
     if (!pending_find(pending, path_parent(path), &parent)) {
         return ZK_NO_NODE;
     }
-    if (!allowed(work, &parent, ZK_PERM_DELETE)) {
+    if (!has_permission(work, &parent, ZK_PERM_DELETE)) {
         return ZK_NO_AUTH;
     }
     if (!pending_find(pending, path, &node)) {
@@ -358,12 +358,12 @@ static enum zk_code delete_node(struct prep_work *work,
     }
     txn->op = ZK_OP_DELETE;
     txn->remove.path = path;
-    add_size(work, path.len, NULL, 0);
+    add_to_size_bounds(work, path.len, NULL, 0);
     pending_delete(pending, path);
-    return quota(work, path, -1, -(int64_t)node.data_len);
+    return charge_quota(work, path, -1, -(int64_t)node.data_len);
 }
 
-static enum zk_code set_data(struct prep_work *work,
+static enum zk_code prepare_set_data(struct prep_work *work,
                              const struct client_request *request,
                              struct txn *txn)
 {
@@ -371,22 +371,22 @@ static enum zk_code set_data(struct prep_work *work,
     struct pending *pending = &work->prep->pending;
     struct pending_entry *entry;
     const struct pending_view *node;
-    enum zk_code code = prep_admit(work, set->path, ZK_PERM_WRITE);
+    enum zk_code code = prep_authorize_path(work, set->path, ZK_PERM_WRITE);
 
     if (code != ZK_OK) {
         return code;
     }
-    entry = pending_open(pending, set->path);
+    entry = pending_open_entry(pending, set->path);
     /* Validate the path only now, because the path of an existing znode is
      * always valid. */
     if (entry == NULL) {
         return path_is_valid(set->path) ? ZK_NO_NODE : ZK_BAD_ARGUMENTS;
     }
     node = pending_view(entry);
-    if (!allowed(work, node, ZK_PERM_WRITE)) {
+    if (!has_permission(work, node, ZK_PERM_WRITE)) {
         return ZK_NO_AUTH;
     }
-    code = quota(work, set->path, 0,
+    code = charge_quota(work, set->path, 0,
                  (int64_t)set->data.len - (int64_t)node->data_len);
     if (code != ZK_OK) {
         return code;
@@ -398,12 +398,12 @@ static enum zk_code set_data(struct prep_work *work,
     txn->op = ZK_OP_SET_DATA;
     txn->set_data.path = set->path;
     txn->set_data.data = set->data;
-    add_size(work, set->path.len + set->data.len, NULL, 0);
+    add_to_size_bounds(work, set->path.len + set->data.len, NULL, 0);
     pending_set_data(entry, txn, work->context->time_ms);
     return ZK_OK;
 }
 
-static enum zk_code set_acl(struct prep_work *work,
+static enum zk_code prepare_set_acl(struct prep_work *work,
                             const struct client_request *request,
                             struct txn *txn)
 {
@@ -415,10 +415,10 @@ static enum zk_code set_acl(struct prep_work *work,
     if (!path_is_valid(set->path)) {
         return ZK_BAD_ARGUMENTS;
     }
-    code = acl_fix(set->acl, set->acl_count, &work->context->author,
+    code = acl_fixup(set->acl, set->acl_count, &work->context->author,
                    work->arena, &txn->set_acl.acl, &txn->set_acl.acl_count);
     if (code == ZK_OK) {
-        code = prep_admit(work, set->path, ZK_PERM_ADMIN);
+        code = prep_authorize_path(work, set->path, ZK_PERM_ADMIN);
     }
     if (code != ZK_OK) {
         return code;
@@ -426,7 +426,7 @@ static enum zk_code set_acl(struct prep_work *work,
     if (!pending_find(pending, set->path, &node)) {
         return ZK_NO_NODE;
     }
-    if (!allowed(work, &node, ZK_PERM_ADMIN)) {
+    if (!has_permission(work, &node, ZK_PERM_ADMIN)) {
         return ZK_NO_AUTH;
     }
     code = next_version(node.aversion, set->version, &txn->set_acl.version);
@@ -435,14 +435,14 @@ static enum zk_code set_acl(struct prep_work *work,
     }
     txn->op = ZK_OP_SET_ACL;
     txn->set_acl.path = set->path;
-    add_size(work, set->path.len, txn->set_acl.acl, txn->set_acl.acl_count);
+    add_to_size_bounds(work, set->path.len, txn->set_acl.acl, txn->set_acl.acl_count);
     pending_set_acl(pending, txn);
     return ZK_OK;
 }
 
 /* Prepares a check or checkStat operation. Both produce the same transaction,
  * so that older releases can apply it. */
-static enum zk_code check(struct prep_work *work,
+static enum zk_code prepare_check(struct prep_work *work,
                           const struct client_request *request, struct txn *txn)
 {
     const struct zk_check_stat_request *stat = &request->check_stat;
@@ -454,18 +454,18 @@ static enum zk_code check(struct prep_work *work,
     if (!path_is_valid(path)) {
         return ZK_BAD_ARGUMENTS;
     }
-    if (prep_admit(work, path, ZK_PERM_READ) != ZK_OK) {
+    if (prep_authorize_path(work, path, ZK_PERM_READ) != ZK_OK) {
         return ZK_NO_AUTH;
     }
     if (!pending_find(&work->prep->pending, path, &node)) {
         return ZK_NO_NODE;
     }
-    if (!allowed(work, &node, ZK_PERM_READ)) {
+    if (!has_permission(work, &node, ZK_PERM_READ)) {
         return ZK_NO_AUTH;
     }
     txn->op = txn->request_op = ZK_OP_CHECK;
     txn->check.path = path;
-    add_size(work, path.len, NULL, 0);
+    add_to_size_bounds(work, path.len, NULL, 0);
     if (request->op == ZK_OP_CHECK) {
         return next_version(node.version, request->path_version.version, &next);
     }
@@ -476,7 +476,7 @@ static enum zk_code check(struct prep_work *work,
     return next_version(node.version, stat->version, &next);
 }
 
-enum zk_code prep_part(struct prep_work *work,
+enum zk_code prep_single_op(struct prep_work *work,
                        const struct client_request *request, struct txn *txn)
 {
     txn->request_op = request->op;
@@ -485,16 +485,16 @@ enum zk_code prep_part(struct prep_work *work,
         case ZK_OP_CREATE2:
         case ZK_OP_CREATE_CONTAINER:
         case ZK_OP_CREATE_TTL:
-            return create(work, request, txn);
+            return prepare_create(work, request, txn);
         case ZK_OP_DELETE:
-            return delete_node(work, request, txn);
+            return prepare_delete(work, request, txn);
         case ZK_OP_SET_DATA:
-            return set_data(work, request, txn);
+            return prepare_set_data(work, request, txn);
         case ZK_OP_SET_ACL:
-            return set_acl(work, request, txn);
+            return prepare_set_acl(work, request, txn);
         case ZK_OP_CHECK:
         case ZK_OP_CHECK_STAT:
-            return check(work, request, txn);
+            return prepare_check(work, request, txn);
         case ZK_OP_RECONFIG:
             return ZK_RECONFIG_DISABLED;
         default: /* The client sent an unknown operation. */
@@ -502,7 +502,7 @@ enum zk_code prep_part(struct prep_work *work,
     }
 }
 
-bool prep_fits(const struct prep_work *work, const struct txn *txn)
+bool prep_txn_fits(const struct prep_work *work, const struct txn *txn)
 {
     size_t max = work->context->txn_size_max;
 
@@ -510,7 +510,7 @@ bool prep_fits(const struct prep_work *work, const struct txn *txn)
            (work->size_max <= max || txn_encoded_size(txn) <= max);
 }
 
-static void begin(struct prep *prep, const struct prep_context *context,
+static void begin_txn(struct prep *prep, const struct prep_context *context,
                   struct txn *txn)
 {
     CHECK(prep->work.request == NULL);
@@ -522,7 +522,7 @@ static void begin(struct prep *prep, const struct prep_context *context,
     pending_begin(&prep->pending, context->zxid);
 }
 
-static enum zk_code end(struct prep *prep, enum zk_code code)
+static enum zk_code end_txn(struct prep *prep, enum zk_code code)
 {
     prep->work.request = NULL;
     if (code == ZK_OK) {
@@ -538,10 +538,10 @@ static enum zk_code end(struct prep *prep, enum zk_code code)
 void prep_close_session(struct prep *prep, struct prep_context *context,
                         struct txn *txn)
 {
-    begin(prep, context, txn);
+    begin_txn(prep, context, txn);
     txn->op = txn->request_op = ZK_OP_CLOSE_SESSION;
-    pending_close(&prep->pending, context->session_id);
-    (void)end(prep, ZK_OK);
+    pending_close_session(&prep->pending, context->session_id);
+    (void)end_txn(prep, ZK_OK);
 }
 
 void prep_begin(struct prep *prep, const struct client_request *request,
@@ -551,7 +551,7 @@ void prep_begin(struct prep *prep, const struct client_request *request,
     context->quota_path = (struct slice){NULL, 0};
     context->over_budget = NULL;
     context->fence_verdict = FENCE_PASSES;
-    begin(prep, context, txn);
+    begin_txn(prep, context, txn);
     prep->work = (struct prep_work){.prep = prep,
                                     .context = context,
                                     .arena = arena,
@@ -578,22 +578,22 @@ bool prep_continue(struct prep *prep, uint64_t units,
         /* Checks are valid only inside a multi (ZOOKEEPER-2623). */
         result->code = ZK_UNIMPLEMENTED;
     } else {
-        result->code = prep_part(work, request, work->txn);
+        result->code = prep_single_op(work, request, work->txn);
     }
-    if (result->code == ZK_OK && !prep_fits(work, work->txn)) {
+    if (result->code == ZK_OK && !prep_txn_fits(work, work->txn)) {
         result->code = ZK_MARSHALLING_ERROR;
     }
     if (result->code == ZK_OK && prep_changes_rules(request)) {
         prep->rules_zxid = work->context->zxid;
     }
-    (void)end(prep, result->code);
+    (void)end_txn(prep, result->code);
     return true;
 }
 
 void prep_cancel(struct prep *prep)
 {
     if (prep->work.request != NULL) {
-        (void)end(prep, ZK_CONNECTION_LOSS);
+        (void)end_txn(prep, ZK_CONNECTION_LOSS);
     }
 }
 
@@ -626,33 +626,33 @@ bool prep_may_write(struct prep *prep, struct prep_context *context,
     struct pending_view view;
 
     return pending_find(&prep->pending, path, &view) &&
-           allowed(&work, &view, ZK_PERM_WRITE);
+           has_permission(&work, &view, ZK_PERM_WRITE);
 }
 
 void prep_create_session(struct prep *prep, struct prep_context *context,
                          int32_t timeout_ms, const uint8_t password[16],
                          struct txn *txn)
 {
-    begin(prep, context, txn);
+    begin_txn(prep, context, txn);
     txn->op = txn->request_op = ZK_OP_CREATE_SESSION;
     txn->create_session.timeout_ms = timeout_ms;
     memcpy(txn->create_session.password, password,
            sizeof(txn->create_session.password));
-    (void)end(prep, ZK_OK);
+    (void)end_txn(prep, ZK_OK);
 }
 
 void prep_move_session(struct prep *prep, struct prep_context *context,
                        struct txn *txn)
 {
-    begin(prep, context, txn);
+    begin_txn(prep, context, txn);
     txn->op = txn->request_op = ZK_OP_MOVE_SESSION;
-    (void)end(prep, ZK_OK);
+    (void)end_txn(prep, ZK_OK);
 }
 
 /* Returns true if a container or TTL znode is still eligible for deletion. For
  * a TTL znode, and for a container that never had a child, this depends on the
  * time since its last modification. */
-static bool is_due(const struct prep *prep, const struct prep_context *context,
+static bool is_expired(const struct prep *prep, const struct prep_context *context,
                    struct slice path, const struct pending_view *view)
 {
     enum zk_node_kind kind = zk_owner_kind(view->owner);
@@ -689,22 +689,22 @@ enum zk_code prep_delete_container(struct prep *prep,
     if (pending_has_children(&prep->pending, path)) {
         return ZK_NOT_EMPTY;
     }
-    if (path_is_builtin(path) || !is_due(prep, context, path, &view)) {
+    if (path_is_builtin(path) || !is_expired(prep, context, path, &view)) {
         return ZK_BAD_VERSION;
     }
-    begin(prep, context, txn);
+    begin_txn(prep, context, txn);
     txn->op = ZK_OP_DELETE;
     txn->request_op = ZK_OP_DELETE_CONTAINER;
     txn->remove.path = path;
     pending_delete(&prep->pending, path);
-    return end(prep, ZK_OK);
+    return end_txn(prep, ZK_OK);
 }
 
-void prep_committed(struct prep *prep, zxid_t zxid)
+void prep_discard_committed(struct prep *prep, zxid_t zxid)
 {
     CHECK(prep->work.request == NULL);
-    pending_committed(&prep->pending, zxid);
-    pending_usage_committed(&prep->usage, zxid);
+    pending_discard_committed(&prep->pending, zxid);
+    pending_usage_discard_committed(&prep->usage, zxid);
     if (zxid >= prep->rules_zxid) {
         prep->rules_zxid = 0;
     }
@@ -715,7 +715,7 @@ void prep_abandon(struct prep *prep)
     prep_cancel(prep);
     pending_finish(&prep->pending);
     pending_init(&prep->pending, prep->tree, prep->hash_seed);
-    pending_usage_committed(&prep->usage, UINT64_MAX);
+    pending_usage_discard_committed(&prep->usage, UINT64_MAX);
     prep->rules_zxid = 0;
 }
 

@@ -4,7 +4,7 @@
  * run in the same order as in ZooKeeper, because clients depend on which error
  * is reported first. This module performs no I/O.
  *
- * The tree must not change between tree_apply() and prep_committed(), and no
+ * The tree must not change between tree_apply() and prep_discard_committed(), and no
  * function here may be called while a tree_apply() is incomplete.
  *
  * The cost of closing a session depends only on the session's in-flight
@@ -25,7 +25,7 @@ struct prep_context {
     bool ttl_nodes, hard_quotas, skip_acl;
     /* True if every server runs a release that supports subtree ACLs. */
     bool fences_known;
-    /* The IDs that may change quotas, in the format of acl_is_named(). */
+    /* The IDs that may change quotas, in the format of acl_auth_is_listed(). */
     struct slice administrators;
     /* the maximum number of ephemeral znodes per session */
     size_t ephemerals_max;
@@ -82,7 +82,7 @@ bool prep_is_ready(const struct prep *prep);
 /* Returns true if any client may change quota limits, as in ZooKeeper. This is
  * the case while no administrator is configured and no subtree ACL is
  * enforced. */
-bool prep_limits_are_open(const struct tree *tree, struct slice administrators);
+bool prep_anyone_may_set_quotas(const struct tree *tree, struct slice administrators);
 
 /* Prepares a request. On success, returns ZK_OK and fills in txn, whose slices
  * borrow from request and arena. Otherwise, returns an error code and leaves no
@@ -141,7 +141,7 @@ enum zk_code prep_delete_container(struct prep *prep,
 
 /* Discards the pending changes up to and including zxid. Call this after
  * tree_apply(). */
-void prep_committed(struct prep *prep, zxid_t zxid);
+void prep_discard_committed(struct prep *prep, zxid_t zxid);
 /* Discards all pending changes. Call this when the server loses leadership. */
 void prep_abandon(struct prep *prep);
 /* Returns the number of paths with pending changes. The number is high after a

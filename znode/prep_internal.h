@@ -36,7 +36,7 @@ struct prep {
 /* Prepares a single operation, which may be part of a multi. Validates the
  * operation, fills in the op, request_op and body of txn, and records the
  * pending changes in the caller's savepoint. */
-enum zk_code prep_part(struct prep_work *work,
+enum zk_code prep_single_op(struct prep_work *work,
                        const struct client_request *request, struct txn *txn);
 /* Continues to prepare a multi within the caller's savepoint. See
  * prep_continue(). */
@@ -44,12 +44,12 @@ bool prep_multi(struct prep_work *work, uint64_t units,
                 struct prep_result *result);
 /* Returns true if the encoded transaction does not exceed txn_size_max. The
  * exact size is computed only if the bounds are inconclusive. */
-bool prep_fits(const struct prep_work *work, const struct txn *txn);
+bool prep_txn_fits(const struct prep_work *work, const struct txn *txn);
 
 /* ---- Functions defined in prep_rules.c. */
 /* Checks the client's permission for path against the subtree ACLs and the
  * special rules for /zookeeper. Call this before looking up the znode. */
-enum zk_code prep_admit(struct prep_work *work, struct slice path,
+enum zk_code prep_authorize_path(struct prep_work *work, struct slice path,
                         enum zk_perm perm);
 /* Validates the ACL of a create and stores it in txn. For a znode that defines
  * a subtree ACL, this also validates the rest of the request. */

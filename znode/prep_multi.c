@@ -63,7 +63,7 @@ static void prepare_next(struct prep_work *work, struct prep_result *result)
 
     *part = (struct txn){0};
     work->prep->usage.part = index;
-    result->code = prep_part(work, &work->request->multi.ops[index], part);
+    result->code = prep_single_op(work, &work->request->multi.ops[index], part);
     budget_charge(budget, COST_PART);
     work->units += budget_spent(budget) - before;
     if (result->code != ZK_OK) {

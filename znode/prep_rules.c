@@ -10,7 +10,7 @@
 
 /* Returns true unless an enforced subtree ACL denies the access. Records the
  * most restrictive verdict in the context for logging. */
-static bool passes(struct prep_work *work, struct slice path, enum zk_perm perm)
+static bool passes_fences(struct prep_work *work, struct slice path, enum zk_perm perm)
 {
     struct prep_context *context = work->context;
     struct fence_request request = {path, perm, context->author.auth,
@@ -29,12 +29,12 @@ enum rules { RULES_QUOTAS = 1, RULES_FENCES = 2 };
 /* Returns the kind of rule that a change to this path affects, or 0. Creating
  * either znode of a quota counts as a quota change, because it makes every
  * server count the znodes in a subtree. */
-static unsigned rules_at(struct slice path, bool creates)
+static unsigned rule_kind_for_path(struct slice path, bool creates)
 {
     if (!slice_starts_with(path, SLICE_LITERAL("/zookeeper/"))) {
         return 0;
     }
-    if (creates ? quota_flags(path) != 0 : quota_is_limits(path)) {
+    if (creates ? quota_flags(path) != 0 : quota_is_limits_path(path)) {
         return RULES_QUOTAS;
     }
     return path_is_within(path, FENCES) ? RULES_FENCES : 0;
@@ -56,10 +56,10 @@ static unsigned rules_changed(const struct client_request *request)
         case ZK_OP_CREATE2:
         case ZK_OP_CREATE_CONTAINER:
         case ZK_OP_CREATE_TTL:
-            return rules_at(request->path.path, true);
+            return rule_kind_for_path(request->path.path, true);
         case ZK_OP_DELETE:
         case ZK_OP_SET_DATA:
-            return rules_at(request->path.path, false);
+            return rule_kind_for_path(request->path.path, false);
         default:
             return 0;
     }
@@ -70,7 +70,7 @@ bool prep_changes_rules(const struct client_request *request)
     return rules_changed(request) != 0;
 }
 
-bool prep_limits_are_open(const struct tree *tree, struct slice administrators)
+bool prep_anyone_may_set_quotas(const struct tree *tree, struct slice administrators)
 {
     return administrators.len == 0 && tree_fences(tree)->enforced == 0;
 }
@@ -85,40 +85,40 @@ bool prep_may_change_rules(const struct tree *tree,
     if ((rules & RULES_FENCES) != 0) {
         return acl_is_super(auth, auth_count);
     }
-    return rules != 0 && (prep_limits_are_open(tree, administrators) ||
-                          acl_is_named(administrators, auth, auth_count));
+    return rules != 0 && (prep_anyone_may_set_quotas(tree, administrators) ||
+                          acl_auth_is_listed(administrators, auth, auth_count));
 }
 
-static enum zk_code admit_to_quotas(struct prep_work *work, struct slice path,
+static enum zk_code authorize_quota_access(struct prep_work *work, struct slice path,
                                     enum zk_perm perm)
 {
     const struct prep_context *context = work->context;
 
-    if (!passes(work, path, ZK_PERM_READ)) {
+    if (!passes_fences(work, path, ZK_PERM_READ)) {
         return ZK_NO_AUTH;
     }
     if (perm == ZK_PERM_READ) {
         return ZK_OK;
     }
-    return prep_limits_are_open(work->prep->tree, context->administrators) ||
-                   acl_is_named(context->administrators, context->author.auth,
+    return prep_anyone_may_set_quotas(work->prep->tree, context->administrators) ||
+                   acl_auth_is_listed(context->administrators, context->author.auth,
                                 context->author.auth_count)
                ? ZK_OK
                : ZK_NO_AUTH;
 }
 
-enum zk_code prep_admit(struct prep_work *work, struct slice path,
+enum zk_code prep_authorize_path(struct prep_work *work, struct slice path,
                         enum zk_perm perm)
 {
     const struct acl_author *author = &work->context->author;
 
     if (path_is_within(path, QUOTA_ROOT)) {
-        return admit_to_quotas(work, path, perm);
+        return authorize_quota_access(work, path, perm);
     }
     if (!path_is_within(path, FENCES) &&
         (perm == ZK_PERM_READ || !path_is_within(path, REDACTIONS))) {
         return !fences_exist(tree_fences(work->prep->tree)) ||
-                       passes(work, path, perm)
+                       passes_fences(work, path, perm)
                    ? ZK_OK
                    : ZK_NO_AUTH;
     }
@@ -134,7 +134,7 @@ enum zk_code prep_admit(struct prep_work *work, struct slice path,
 
 /* Validates the path of a new znode that defines a subtree ACL, and enforces
  * the limit on the number of such znodes. */
-static enum zk_code check_fence(struct prep_work *work, struct slice path)
+static enum zk_code validate_new_fence(struct prep_work *work, struct slice path)
 {
     const struct pending *pending = &work->prep->pending;
     const struct zk_acl *acl;
@@ -152,7 +152,7 @@ static enum zk_code check_fence(struct prep_work *work, struct slice path)
         !fence_name_parse(path_name(path), work->arena, &fenced, &kind)) {
         return ZK_BAD_ARGUMENTS;
     }
-    return pending_children(pending, FENCES) < FENCES_MAX ? ZK_OK
+    return pending_children_count(pending, FENCES) < FENCES_MAX ? ZK_OK
                                                           : ZK_QUOTA_EXCEEDED;
 }
 
@@ -208,10 +208,10 @@ enum zk_code prep_create_acl(struct prep_work *work,
                        ? ZK_OK
                        : ZK_INVALID_ACL;
         }
-        code = check_fence(work, create->path);
+        code = validate_new_fence(work, create->path);
     }
     return code != ZK_OK
                ? code
-               : acl_fix(create->acl, create->acl_count, &work->context->author,
+               : acl_fixup(create->acl, create->acl_count, &work->context->author,
                          work->arena, &txn->create.acl, &txn->create.acl_count);
 }

@@ -5,9 +5,9 @@
 
 #include "proto/path.h"
 
-#define MARK_DATA_MAX 32 /* enough for the ID of the consumer */
-#define MARK_ACL_ENTRIES_MAX 8
-#define MARK_ACL_BYTES_MAX 1024
+#define LOCK_DATA_MAX 32 /* enough for the ID of the consumer */
+#define LOCK_ACL_ENTRIES_MAX 8
+#define LOCK_ACL_BYTES_MAX 1024
 /* Lock znodes may exceed a hard quota up to a ceiling, which is twice the hard
  * limit plus these amounts. */
 #define CEILING_EXTRA_COUNT 1000
@@ -19,18 +19,18 @@ static bool has_small_acl(const struct zk_create_ttl_request *create)
 {
     size_t bytes = 0;
 
-    if (create->acl_count > MARK_ACL_ENTRIES_MAX) {
+    if (create->acl_count > LOCK_ACL_ENTRIES_MAX) {
         return false;
     }
     for (size_t i = 0; i < create->acl_count; i++) {
         bytes += create->acl[i].id.scheme.len + create->acl[i].id.id.len;
     }
-    return bytes <= MARK_ACL_BYTES_MAX;
+    return bytes <= LOCK_ACL_BYTES_MAX;
 }
 
 /* Returns true if the usage has reached the ceiling. A negative limit means
  * that there is no limit. */
-static bool at_ceiling(int64_t used, int64_t limit, int64_t extra)
+static bool usage_at_ceiling(int64_t used, int64_t limit, int64_t extra)
 {
     return limit >= 0 && used >= extra && (used - extra) / 2 >= limit;
 }
@@ -38,14 +38,14 @@ static bool at_ceiling(int64_t used, int64_t limit, int64_t extra)
 /* Returns true if no quota that covers the lock znode has reached its ceiling.
  * Only committed usage is checked, so proposals in flight can exceed the
  * ceiling. */
-static bool below_ceilings(const struct tree *tree, struct slice mark)
+static bool quotas_below_ceiling(const struct tree *tree, struct slice lock_path)
 {
     struct tree_limit limit = {0};
 
-    while (tree_limit_next(tree, mark, &limit)) {
-        if (at_ceiling(limit.used.count, limit.hard.count,
+    while (tree_limit_next(tree, lock_path, &limit)) {
+        if (usage_at_ceiling(limit.used.count, limit.hard.count,
                        CEILING_EXTRA_COUNT) ||
-            at_ceiling(limit.used.bytes, limit.hard.bytes,
+            usage_at_ceiling(limit.used.bytes, limit.hard.bytes,
                        CEILING_EXTRA_BYTES)) {
             return false;
         }
@@ -53,15 +53,15 @@ static bool below_ceilings(const struct tree *tree, struct slice mark)
     return true;
 }
 
-static struct slice item_of(const struct tree *tree, struct slice mark,
+static struct slice find_item_for_lock(const struct tree *tree, struct slice lock_path,
                             struct arena *arena)
 {
-    struct slice parent = path_parent(mark), name = path_name(mark);
+    struct slice parent = path_parent(lock_path), name = path_name(lock_path);
     size_t queue_len, len;
     uint8_t *item;
 
-    if (!slice_ends_with(parent, TAKEN) || !path_is_valid(mark) ||
-        !below_ceilings(tree, mark)) {
+    if (!slice_ends_with(parent, TAKEN) || !path_is_valid(lock_path) ||
+        !quotas_below_ceiling(tree, lock_path)) {
         return (struct slice){NULL, 0};
     }
     queue_len = parent.len - TAKEN.len;
@@ -75,7 +75,7 @@ static struct slice item_of(const struct tree *tree, struct slice mark,
                : slice_make(item, len);
 }
 
-struct slice queue_marked_item(const struct tree *tree,
+struct slice queue_item_being_locked(const struct tree *tree,
                                const struct client_request *request,
                                struct arena *arena)
 {
@@ -85,11 +85,11 @@ struct slice queue_marked_item(const struct tree *tree,
     }
     if ((request->op == ZK_OP_CREATE || request->op == ZK_OP_CREATE2) &&
         request->create.flags == ZK_EPHEMERAL &&
-        request->create.data.len <= MARK_DATA_MAX &&
+        request->create.data.len <= LOCK_DATA_MAX &&
         has_small_acl(&request->create) &&
         slice_starts_with(request->create.path, SLICE_LITERAL("/")) &&
         request->create.path.len > TAKEN.len) {
-        return item_of(tree, request->create.path, arena);
+        return find_item_for_lock(tree, request->create.path, arena);
     }
     return (struct slice){NULL, 0};
 }

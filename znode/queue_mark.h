@@ -20,7 +20,7 @@
  * of an existing item, alone or in a multi after one check, and no quota has
  * reached the ceiling for lock znodes. Otherwise returns an absent slice. The
  * path is allocated in the arena. */
-struct slice queue_marked_item(const struct tree *tree,
+struct slice queue_item_being_locked(const struct tree *tree,
                                const struct client_request *request,
                                struct arena *arena);
 

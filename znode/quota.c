@@ -21,7 +21,7 @@ struct quota_account {
     struct quota_account *above;
     uint64_t known_at; /* the value of quotas.changes when `above` was set */
     int64_t count, bytes;
-    struct znode *usage_node, *limits_node, *place;
+    struct znode *usage_node, *limits_node, *anchor;
     struct quota_limits limits;
     struct map_link link; /* keyed by the address of the anchor znode */
     size_t path_len;
@@ -50,7 +50,7 @@ void quotas_finish(struct quotas *quotas)
 
 /* Returns true for /zookeeper and its descendants. They cannot have quotas,
  * because such a quota would count its own stats znodes. */
-static bool is_system(struct slice path)
+static bool is_system_path(struct slice path)
 {
     return path_is_within(path, ROOT);
 }
@@ -74,23 +74,23 @@ uint16_t quota_flags(struct slice path)
         return 0;
     }
     path.len -= end.len;
-    return path.len == 0 || path.ptr[0] != '/' || is_system(path) ? 0 : flag;
+    return path.len == 0 || path.ptr[0] != '/' || is_system_path(path) ? 0 : flag;
 }
 
-bool quota_is_limits(struct slice path)
+bool quota_is_limits_path(struct slice path)
 {
     return quota_flags(path) == ZNODE_LIMITS;
 }
 
-static struct quota_account *find(const struct quotas *quotas,
-                                  const struct znode *place)
+static struct quota_account *find_account(const struct quotas *quotas,
+                                  const struct znode *anchor)
 {
     struct map_link *link;
 
-    if ((place->flags & ZNODE_ACCOUNT) == 0) {
+    if ((anchor->flags & ZNODE_ACCOUNT) == 0) {
         return NULL;
     }
-    link = map_find_number(&quotas->accounts, (uint64_t)(uintptr_t)place);
+    link = map_find_number(&quotas->accounts, (uint64_t)(uintptr_t)anchor);
     CHECK(link != NULL);
     return MAP_ENTRY(link, struct quota_account, link);
 }
@@ -118,7 +118,7 @@ static char *write_number(char *to, int64_t number)
 /* Writes the account's usage into its zookeeper_stats znode. This changes no
  * zxid or version and does not mark the znode as dirty, because the usage is
  * recomputed when a checkpoint is loaded. */
-static void show_usage(struct tree *tree, struct quota_account *account)
+static void update_stats_znode(struct tree *tree, struct quota_account *account)
 {
     struct znode *node = account->usage_node;
     char text[TEXT_MAX];
@@ -136,32 +136,32 @@ static void show_usage(struct tree *tree, struct quota_account *account)
 
 void quota_node_changed(struct tree *tree, struct znode *node)
 {
-    struct quota_account *account = find(&tree->quotas, node->parent);
+    struct quota_account *account = find_account(&tree->quotas, node->parent);
 
     CHECK(account != NULL);
     if ((node->flags & ZNODE_LIMITS) != 0) {
         quota_limits_parse(znode_data(node), &account->limits);
     } else if (account != tree->quotas.counting) {
-        show_usage(tree, account);
+        update_stats_znode(tree, account);
     }
 }
 
 static struct quota_account *
-account_create(struct quotas *quotas, struct znode *place, struct slice path)
+account_create(struct quotas *quotas, struct znode *anchor, struct slice path)
 {
     struct quota_account *account = mem_alloc(sizeof(*account) + path.len);
 
     *account = (struct quota_account){
-        .place = place, .limits = QUOTA_LIMITS_NONE, .path_len = path.len};
+        .anchor = anchor, .limits = QUOTA_LIMITS_NONE, .path_len = path.len};
     memcpy(account->path, path.ptr, path.len);
-    place->flags |= ZNODE_ACCOUNT;
+    anchor->flags |= ZNODE_ACCOUNT;
     quotas->changes++;
     map_add_number(&quotas->accounts, &account->link,
-                   (uint64_t)(uintptr_t)place);
+                   (uint64_t)(uintptr_t)anchor);
     return account;
 }
 
-static struct slice path_of(const struct quota_account *account)
+static struct slice account_path(const struct quota_account *account)
 {
     return slice_make(account->path, account->path_len);
 }
@@ -175,12 +175,12 @@ static void start_counting(struct tree *tree, struct quota_account *account)
     }
     CHECK(tree->quotas.counting == NULL);
     tree->quotas.counting = account;
-    tree->quotas.counting_at = tree_find(tree, path_of(account));
+    tree->quotas.counting_at = tree_find(tree, account_path(account));
 }
 
 void quota_node_added(struct tree *tree, struct znode *node, struct slice path)
 {
-    struct quota_account *account = find(&tree->quotas, node->parent);
+    struct quota_account *account = find_account(&tree->quotas, node->parent);
 
     if (account == NULL) {
         path = slice_after(path, QUOTA_ROOT.len);
@@ -198,7 +198,7 @@ void quota_node_added(struct tree *tree, struct znode *node, struct slice path)
 
 void quota_node_removed(struct tree *tree, struct znode *node)
 {
-    struct quota_account *account = find(&tree->quotas, node->parent);
+    struct quota_account *account = find_account(&tree->quotas, node->parent);
 
     CHECK(account != NULL);
     CHECK(account != tree->quotas.counting);
@@ -208,7 +208,7 @@ void quota_node_removed(struct tree *tree, struct znode *node)
         account->usage_node = NULL;
     }
     if (account->limits_node == NULL && account->usage_node == NULL) {
-        account->place->flags &= (uint16_t)~ZNODE_ACCOUNT;
+        account->anchor->flags &= (uint16_t)~ZNODE_ACCOUNT;
         tree->quotas.changes++;
         map_remove(&tree->quotas.accounts, &account->link);
         mem_free(account);
@@ -217,22 +217,22 @@ void quota_node_removed(struct tree *tree, struct znode *node)
 
 /* Returns the account that is attached to the given znode or to its nearest
  * ancestor with an account, or NULL if there is none. */
-static struct quota_account *at_or_above(const struct quotas *quotas,
-                                         const struct znode *place)
+static struct quota_account *account_at_or_above(const struct quotas *quotas,
+                                         const struct znode *anchor)
 {
-    while (place != NULL && (place->flags & ZNODE_ACCOUNT) == 0) {
-        place = place->parent;
+    while (anchor != NULL && (anchor->flags & ZNODE_ACCOUNT) == 0) {
+        anchor = anchor->parent;
     }
-    return place == NULL ? NULL : find(quotas, place);
+    return anchor == NULL ? NULL : find_account(quotas, anchor);
 }
 
 /* Returns the next enclosing account, or NULL. The result is cached, because
  * accounts are rarely created or deleted. */
-static struct quota_account *above(const struct quotas *quotas,
+static struct quota_account *enclosing_account(const struct quotas *quotas,
                                    struct quota_account *account)
 {
     if (account->known_at != quotas->changes) {
-        account->above = at_or_above(quotas, account->place->parent);
+        account->above = account_at_or_above(quotas, account->anchor->parent);
         account->known_at = quotas->changes;
     }
     return account->above;
@@ -240,7 +240,7 @@ static struct quota_account *above(const struct quotas *quotas,
 
 /* Returns an offset between low and high (exclusive) at which a component of
  * the path ends, close to the midpoint. Returns 0 if there is none. */
-static size_t end_between(struct slice path, size_t low, size_t high)
+static size_t component_end_near_middle(struct slice path, size_t low, size_t high)
 {
     size_t middle = low + (high - low) / 2;
     size_t end = middle;
@@ -264,11 +264,11 @@ static size_t end_between(struct slice path, size_t low, size_t high)
  * If a prefix exists below /zookeeper/quota, so do all shorter prefixes. A
  * binary search therefore needs only a few lookups, and the cost stays roughly
  * proportional to the length of the path. */
-static struct quota_account *nearest(const struct tree *tree, struct slice path)
+static struct quota_account *find_innermost_account(const struct tree *tree, struct slice path)
 {
-    uint8_t few[256];
-    uint8_t *text = few;
-    const struct znode *place = tree->quota_root;
+    uint8_t stack_buffer[256];
+    uint8_t *text = stack_buffer;
+    const struct znode *anchor = tree->quota_root;
     /* The length of the longest prefix known to exist below
      * /zookeeper/quota. */
     size_t there = 0;
@@ -276,52 +276,52 @@ static struct quota_account *nearest(const struct tree *tree, struct slice path)
     size_t missing = path.len + 1;
     size_t len;
 
-    if (map_count(&tree->quotas.accounts) == 0 || is_system(path)) {
+    if (map_count(&tree->quotas.accounts) == 0 || is_system_path(path)) {
         return NULL;
     }
-    if (QUOTA_ROOT.len + path.len > sizeof(few)) {
+    if (QUOTA_ROOT.len + path.len > sizeof(stack_buffer)) {
         text = mem_alloc(QUOTA_ROOT.len + path.len);
     }
     memcpy(text, QUOTA_ROOT.ptr, QUOTA_ROOT.len);
     memcpy(text + QUOTA_ROOT.len, path.ptr, path.len);
-    while ((len = end_between(path, there, missing)) > 0) {
+    while ((len = component_end_near_middle(path, there, missing)) > 0) {
         const struct znode *found =
-            tree_find_below(tree, place, QUOTA_ROOT.len + there,
+            tree_find_below(tree, anchor, QUOTA_ROOT.len + there,
                             slice_make(text, QUOTA_ROOT.len + len));
 
         if (found == NULL) {
             missing = len;
         } else {
             there = len;
-            place = found;
+            anchor = found;
         }
     }
-    if (text != few) {
+    if (text != stack_buffer) {
         mem_free(text);
     }
-    return at_or_above(&tree->quotas, place);
+    return account_at_or_above(&tree->quotas, anchor);
 }
 
-size_t quota_use(struct tree *tree, struct slice path, int64_t count_change,
+size_t quota_update_usage(struct tree *tree, struct slice path, int64_t count_change,
                  int64_t bytes_change)
 {
-    struct quota_account *account = nearest(tree, path);
+    struct quota_account *account = find_innermost_account(tree, path);
     size_t accounts = 0;
 
-    for (; account != NULL; account = above(&tree->quotas, account)) {
+    for (; account != NULL; account = enclosing_account(&tree->quotas, account)) {
         account->count += count_change;
         account->bytes += bytes_change;
-        show_usage(tree, account);
+        update_stats_znode(tree, account);
         accounts++;
     }
     return accounts;
 }
 
-void quota_count_some(struct tree *tree, size_t nodes_max)
+void quota_count_continue(struct tree *tree, size_t nodes_max)
 {
     struct quotas *quotas = &tree->quotas;
     struct quota_account *account = quotas->counting;
-    const struct znode *root = tree_find(tree, path_of(account));
+    const struct znode *root = tree_find(tree, account_path(account));
     const struct znode *at = quotas->counting_at;
 
     for (size_t i = 0; i < nodes_max && at != NULL; i++) {
@@ -332,20 +332,20 @@ void quota_count_some(struct tree *tree, size_t nodes_max)
     quotas->counting_at = at;
     if (at == NULL) {
         quotas->counting = NULL;
-        show_usage(tree, account);
+        update_stats_znode(tree, account);
     }
 }
 
 /* Adds the znodes of the account's subtree to its usage, skipping the subtrees
  * that nested accounts have already counted. */
-static void count_apart(struct tree *tree, struct quota_account *account)
+static void count_remaining_znodes(struct tree *tree, struct quota_account *account)
 {
-    struct znode *root = tree_find_own(tree, path_of(account));
+    struct znode *root = tree_find_mutable(tree, account_path(account));
     const struct znode *at = root;
 
     while (at != NULL) {
         if ((at->flags & ZNODE_COUNTED) != 0) {
-            at = znode_walk_past(root, at);
+            at = znode_walk_skip_subtree(root, at);
             continue;
         }
         account->count++;
@@ -357,7 +357,7 @@ static void count_apart(struct tree *tree, struct quota_account *account)
     }
 }
 
-static int longer_first(const void *left, const void *right)
+static int compare_longer_path_first(const void *left, const void *right)
 {
     const struct quota_account *const *a = left, *const *b = right;
 
@@ -380,19 +380,19 @@ void quota_count_all(struct tree *tree)
          link = map_next(map, link)) {
         accounts[count++] = MAP_ENTRY(link, struct quota_account, link);
     }
-    qsort(accounts, count, sizeof(struct quota_account *), longer_first);
+    qsort(accounts, count, sizeof(struct quota_account *), compare_longer_path_first);
     for (size_t i = 0; i < count; i++) {
-        struct quota_account *next = above(&tree->quotas, accounts[i]);
+        struct quota_account *next = enclosing_account(&tree->quotas, accounts[i]);
 
-        count_apart(tree, accounts[i]);
+        count_remaining_znodes(tree, accounts[i]);
         if (next != NULL) {
             next->count += accounts[i]->count;
             next->bytes += accounts[i]->bytes;
         }
-        show_usage(tree, accounts[i]);
+        update_stats_znode(tree, accounts[i]);
     }
     for (size_t i = 0; i < count; i++) {
-        struct znode *node = tree_find_own(tree, path_of(accounts[i]));
+        struct znode *node = tree_find_mutable(tree, account_path(accounts[i]));
 
         if (node != NULL) {
             node->flags &= (uint16_t)~ZNODE_COUNTED;
@@ -405,12 +405,12 @@ bool tree_limit_next(const struct tree *tree, struct slice path,
                      struct tree_limit *limit)
 {
     struct quota_account *account = limit->account == NULL
-                                        ? nearest(tree, path)
-                                        : above(&tree->quotas, limit->account);
+                                        ? find_innermost_account(tree, path)
+                                        : enclosing_account(&tree->quotas, limit->account);
     const struct quota_limits *limits;
 
     while (account != NULL && account->limits_node == NULL) {
-        account = above(&tree->quotas, account);
+        account = enclosing_account(&tree->quotas, account);
     }
     if (account == NULL) {
         return false;
@@ -418,7 +418,7 @@ bool tree_limit_next(const struct tree *tree, struct slice path,
     limits = &account->limits;
     *limit = (struct tree_limit){
         .id = (uint64_t)(uintptr_t)account,
-        .path = path_of(account),
+        .path = account_path(account),
         .used = {account->count, account->bytes},
         .hard = {limits->count_hard, limits->bytes_hard},
         .soft = {limits->count_soft, limits->bytes_soft},
@@ -448,7 +448,7 @@ bool tree_quota_next(const struct tree *tree, const void **cursor,
     account = MAP_ENTRY(link, struct quota_account, link);
     limits = &account->limits;
     *quota = (struct tree_quota){
-        .path = path_of(account),
+        .path = account_path(account),
         .count_limit =
             limits->count_hard >= 0 ? limits->count_hard : limits->count_soft,
         .bytes_limit =

@@ -39,10 +39,10 @@ void quotas_finish(struct quotas *quotas);
  * ZNODE_USAGE if it names a zookeeper_stats znode, and 0 otherwise. */
 uint16_t quota_flags(struct slice path);
 /* Returns true if path names a quota's zookeeper_limits znode. */
-bool quota_is_limits(struct slice path);
+bool quota_is_limits_path(struct slice path);
 /* Update the accounts when a znode with the flag ZNODE_LIMITS or ZNODE_USAGE is
  * added, changed or removed. quota_node_added() may start counting a subtree.
- * In that case, call quota_count_some() until quota_is_counting() returns
+ * In that case, call quota_count_continue() until quota_is_counting() returns
  * false, before changing the tree again. */
 void quota_node_added(struct tree *tree, struct znode *node, struct slice path);
 void quota_node_changed(struct tree *tree, struct znode *node);
@@ -50,7 +50,7 @@ void quota_node_removed(struct tree *tree, struct znode *node);
 /* Adds a change at path to the usage of all accounts that cover it, and returns
  * their number. Call this for every change except those of the limits and stats
  * znodes. */
-size_t quota_use(struct tree *tree, struct slice path, int64_t count_change,
+size_t quota_update_usage(struct tree *tree, struct slice path, int64_t count_change,
                  int64_t bytes_change);
 
 static inline bool quota_is_counting(const struct quotas *quotas)
@@ -59,7 +59,7 @@ static inline bool quota_is_counting(const struct quotas *quotas)
 }
 
 /* Counts up to nodes_max more znodes of the subtree of a new account. */
-void quota_count_some(struct tree *tree, size_t nodes_max);
+void quota_count_continue(struct tree *tree, size_t nodes_max);
 /* Computes the usage of all accounts after the tree has been loaded. */
 void quota_count_all(struct tree *tree);
 

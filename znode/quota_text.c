@@ -3,7 +3,7 @@
 
 /* Returns the text before the first separator, and advances *rest past that
  * separator. */
-static struct slice cut(struct slice *rest, const char *separators)
+static struct slice next_token(struct slice *rest, const char *separators)
 {
     struct slice part = {rest->ptr, 0};
 
@@ -47,11 +47,11 @@ void quota_limits_parse(struct slice text, struct quota_limits *limits)
 {
     *limits = QUOTA_LIMITS_NONE;
     while (text.len > 0) {
-        struct slice pair = cut(&text, ",;");
-        struct slice key = cut(&pair, "=");
+        struct slice pair = next_token(&text, ",;");
+        struct slice key = next_token(&pair, "=");
         /* Ignore the extra "=" after the value of bytes, which ZooKeeper writes
          * so that old parsers stop there. */
-        struct slice value = cut(&pair, "=");
+        struct slice value = next_token(&pair, "=");
 
         if (slice_equal_text(key, "count")) {
             limits->count_soft = parse_number(value);

@@ -10,7 +10,7 @@
 #include "proto/path.h"
 #include "znode/tree_internal.h"
 
-struct replaying {
+struct replay_context {
     struct tree *tree;
     struct arena *arena;
     zxid_t zxid;
@@ -19,21 +19,21 @@ struct replaying {
     const struct txn *txn;
 };
 
-static void apply(const struct replaying *replaying, const struct txn *op)
+static void apply_to_completion(const struct replay_context *context, const struct txn *op)
 {
     struct txn txn = *op;
     struct apply_result result;
 
-    txn.session_id = replaying->txn->session_id;
-    txn.time_ms = replaying->txn->time_ms;
-    while (!tree_apply(replaying->tree, replaying->zxid, &txn, replaying->arena,
+    txn.session_id = context->txn->session_id;
+    txn.time_ms = context->txn->time_ms;
+    while (!tree_apply(context->tree, context->zxid, &txn, context->arena,
                        &result)) {
     }
 }
 
 /* Deletes a znode and its descendants. The descendants were created by later
  * transactions, which will be replayed. */
-static void delete_all(const struct replaying *replaying, struct znode *node)
+static void delete_subtree(const struct replay_context *context, struct znode *node)
 {
     struct znode *top = node->parent;
 
@@ -45,23 +45,23 @@ static void delete_all(const struct replaying *replaying, struct znode *node)
             node = node->first_child;
             continue;
         }
-        remove.remove.path = znode_path(node, replaying->arena);
-        apply(replaying, &remove);
+        remove.remove.path = znode_path(node, context->arena);
+        apply_to_completion(context, &remove);
         node = parent;
     }
 }
 
-static struct znode *parent_of(struct tree *tree, struct slice path)
+static struct znode *find_parent(struct tree *tree, struct slice path)
 {
-    return path.len <= 1 ? NULL : tree_find_own(tree, path_parent(path));
+    return path.len <= 1 ? NULL : tree_find_mutable(tree, path_parent(path));
 }
 
-static void replay_create(const struct replaying *replaying,
+static void replay_create(const struct replay_context *context,
                           const struct txn *op)
 {
-    struct tree *tree = replaying->tree;
-    struct znode *parent = parent_of(tree, op->create.path);
-    struct znode *node = tree_find_own(tree, op->create.path);
+    struct tree *tree = context->tree;
+    struct znode *parent = find_parent(tree, op->create.path);
+    struct znode *node = tree_find_mutable(tree, op->create.path);
     struct txn create = *op;
 
     /* If the parent is ephemeral, it is a later incarnation of the znode that
@@ -71,51 +71,51 @@ static void replay_create(const struct replaying *replaying,
         return;
     }
     if (node != NULL) {
-        delete_all(replaying, node);
+        delete_subtree(context, node);
     }
     if (create.create.parent_sequence == 0) {
         create.create.parent_sequence = parent->sequence + 1;
     }
-    apply(replaying, &create);
+    apply_to_completion(context, &create);
 }
 
-static void replay_delete(const struct replaying *replaying, struct slice path)
+static void replay_delete(const struct replay_context *context, struct slice path)
 {
-    struct tree *tree = replaying->tree;
-    struct znode *parent = parent_of(tree, path);
-    struct znode *node = tree_find_own(tree, path);
+    struct tree *tree = context->tree;
+    struct znode *parent = find_parent(tree, path);
+    struct znode *node = tree_find_mutable(tree, path);
 
     if (parent == NULL || path_is_builtin(path)) {
         return;
     }
     if (node != NULL) {
-        delete_all(replaying, node);
+        delete_subtree(context, node);
     } else if (!node_is_ephemeral(parent)) {
-        tree_raise(tree, parent, path_parent(path), 0, replaying->zxid);
+        tree_advance_child_counters(tree, parent, path_parent(path), 0, context->zxid);
     }
 }
 
-static void replay_op(const struct replaying *replaying, const struct txn *op)
+static void replay_op(const struct replay_context *context, const struct txn *op)
 {
     switch ((int)op->op) {
         case ZK_OP_CREATE:
-            replay_create(replaying, op);
+            replay_create(context, op);
             break;
         case ZK_OP_DELETE:
-            replay_delete(replaying, op->remove.path);
+            replay_delete(context, op->remove.path);
             break;
         case ZK_OP_SET_DATA:
-            if (tree_find(replaying->tree, op->set_data.path) != NULL) {
-                apply(replaying, op);
+            if (tree_find(context->tree, op->set_data.path) != NULL) {
+                apply_to_completion(context, op);
             }
             break;
         case ZK_OP_SET_ACL:
-            if (tree_find(replaying->tree, op->set_acl.path) != NULL) {
-                apply(replaying, op);
+            if (tree_find(context->tree, op->set_acl.path) != NULL) {
+                apply_to_completion(context, op);
             }
             break;
         case ZK_OP_CLOSE_SESSION:
-            apply(replaying, op);
+            apply_to_completion(context, op);
             break;
         case ZK_OP_CHECK:
         case ZK_OP_CREATE_SESSION:
@@ -129,13 +129,13 @@ static void replay_op(const struct replaying *replaying, const struct txn *op)
 void tree_replay(struct tree *tree, zxid_t zxid, const struct txn *txn,
                  struct arena *arena)
 {
-    const struct replaying replaying = {tree, arena, zxid, txn};
+    const struct replay_context context = {tree, arena, zxid, txn};
 
     if (txn->op != ZK_OP_MULTI) {
-        replay_op(&replaying, txn);
+        replay_op(&context, txn);
         return;
     }
     for (size_t i = 0; i < txn->multi.count; i++) {
-        replay_op(&replaying, &txn->multi.ops[i]);
+        replay_op(&context, &txn->multi.ops[i]);
     }
 }

@@ -20,24 +20,24 @@ static const struct zk_acl read_acl[] = {
      {{(const uint8_t *)"world", 5}, {(const uint8_t *)"anyone", 6}}},
 };
 
-static uint32_t hash_of(const struct tree *tree, struct slice path)
+static uint32_t hash_path(const struct tree *tree, struct slice path)
 {
     return (uint32_t)hash_bytes(tree->hash_seed, path);
 }
 
-static struct znode *node_of(struct hash_link *link)
+static struct znode *znode_from_link(struct hash_link *link)
 {
     return (struct znode *)(void *)((char *)link -
                                     offsetof(struct znode, link));
 }
 
-static struct znode *find(const struct tree *tree, struct slice path,
+static struct znode *find_by_hash(const struct tree *tree, struct slice path,
                           uint32_t hash)
 {
     budget_charge_path(tree->budget, path.len);
     for (struct hash_link *link = hash_table_first(&tree->nodes, hash);
          link != NULL; link = link->chain) {
-        struct znode *node = node_of(link);
+        struct znode *node = znode_from_link(link);
 
         /* Prefetch the rest of the znode, which the caller will read next. */
         prefetch((const char *)link + CACHE_LINE, EXPECTED_SIZE - CACHE_LINE);
@@ -48,12 +48,12 @@ static struct znode *find(const struct tree *tree, struct slice path,
     return NULL;
 }
 
-struct znode *tree_find_own(struct tree *tree, struct slice path)
+struct znode *tree_find_mutable(struct tree *tree, struct slice path)
 {
     if (path.len == 1 && path.ptr[0] == '/') {
         return tree->root;
     }
-    return find(tree, path, hash_of(tree, path));
+    return find_by_hash(tree, path, hash_path(tree, path));
 }
 
 uint64_t tree_stat_digest(const struct tree *tree, const struct znode *node,
@@ -66,7 +66,7 @@ uint64_t tree_stat_digest(const struct tree *tree, const struct znode *node,
 void tree_insert(struct tree *tree, struct znode *parent, struct znode *node,
                  struct slice path)
 {
-    uint32_t hash = hash_of(tree, path);
+    uint32_t hash = hash_path(tree, path);
     uint64_t path_digest = digest_path(path);
 
     __builtin_prefetch(hash_table_bucket(&tree->nodes, hash), 1);
@@ -81,7 +81,7 @@ void tree_insert(struct tree *tree, struct znode *parent, struct znode *node,
     hash_table_add(&tree->nodes, &node->link, hash);
 }
 
-static void create_one(struct tree *tree, struct slice path,
+static void create_builtin_znode(struct tree *tree, struct slice path,
                        const struct zk_acl *acl, int32_t aversion)
 {
     struct znode *parent = NULL;
@@ -89,7 +89,7 @@ static void create_one(struct tree *tree, struct slice path,
     struct znode *node;
 
     if (path.len > 1) {
-        parent = tree_find_own(tree, path_parent(path));
+        parent = tree_find_mutable(tree, path_parent(path));
         name = path_name(path);
     }
     node = node_create(tree->pool, name, (struct slice){path.ptr, 0}, 0);
@@ -108,11 +108,11 @@ static void create_one(struct tree *tree, struct slice path,
  * first checkpoint writes them. */
 void tree_create_builtin(struct tree *tree)
 {
-    create_one(tree, SLICE_LITERAL("/"), open_acl, 0);
-    create_one(tree, SLICE_LITERAL("/zookeeper"), open_acl, 0);
-    create_one(tree, SLICE_LITERAL("/zookeeper/quota"), open_acl, 0);
-    tree->quota_root = tree_find_own(tree, SLICE_LITERAL("/zookeeper/quota"));
-    create_one(tree, SLICE_LITERAL("/zookeeper/config"), read_acl, -1);
+    create_builtin_znode(tree, SLICE_LITERAL("/"), open_acl, 0);
+    create_builtin_znode(tree, SLICE_LITERAL("/zookeeper"), open_acl, 0);
+    create_builtin_znode(tree, SLICE_LITERAL("/zookeeper/quota"), open_acl, 0);
+    tree->quota_root = tree_find_mutable(tree, SLICE_LITERAL("/zookeeper/quota"));
+    create_builtin_znode(tree, SLICE_LITERAL("/zookeeper/config"), read_acl, -1);
 }
 
 struct tree *tree_create(uint64_t hash_seed)
@@ -153,7 +153,7 @@ static void free_nodes(struct pool *pool, struct hash_table *nodes, size_t *at,
     do {
         count = hash_table_drain(nodes, at, links, min_size(max, BATCH));
         for (size_t i = 0; i < count; i++) {
-            node_destroy(pool, node_of(links[i]));
+            node_destroy(pool, znode_from_link(links[i]));
         }
         max -= count;
     } while (count > 0 && max > 0);
@@ -167,7 +167,7 @@ bool tree_free_retired(struct tree *tree, size_t max)
         return true;
     }
     free_nodes(tree->pool, &retired->nodes, &retired->at, max);
-    if (retired->at == hash_table_end(&retired->nodes)) {
+    if (retired->at == hash_table_drain_end(&retired->nodes)) {
         tree->retired = retired->next;
         hash_table_finish(&retired->nodes);
         mem_free(retired);
@@ -185,14 +185,14 @@ void tree_destroy(struct tree *tree)
     if (tree == NULL) {
         return;
     }
-    cursors_end(tree);
+    cursors_invalidate_all(tree);
     ephemerals_finish(&tree->ephemerals);
     free_nodes(tree->pool, &tree->nodes, &at, SIZE_MAX);
     hash_table_finish(&tree->nodes);
     /* With SIZE_MAX, this frees every znode of the replaced trees. */
     (void)tree_free_retired(tree, SIZE_MAX);
     acl_table_finish(&tree->acls);
-    collect_finish(&tree->collect);
+    container_gc_finish(&tree->collect);
     child_lists_finish(&tree->child_lists);
     quotas_finish(&tree->quotas);
     fences_finish(&tree->fences);
@@ -209,18 +209,18 @@ const struct znode *tree_find(const struct tree *tree, struct slice path)
     if (path.len == 1 && path.ptr[0] == '/') {
         return tree->root;
     }
-    return find(tree, path, hash_of(tree, path));
+    return find_by_hash(tree, path, hash_path(tree, path));
 }
 
 void tree_prefetch(const struct tree *tree, struct slice path)
 {
-    __builtin_prefetch(hash_table_bucket(&tree->nodes, hash_of(tree, path)));
+    __builtin_prefetch(hash_table_bucket(&tree->nodes, hash_path(tree, path)));
 }
 
 void tree_prefetch_node(const struct tree *tree, struct slice path)
 {
     const char *link =
-        (const char *)hash_table_first(&tree->nodes, hash_of(tree, path));
+        (const char *)hash_table_first(&tree->nodes, hash_path(tree, path));
 
     if (link != NULL) {
         prefetch(link, EXPECTED_SIZE);
@@ -244,12 +244,12 @@ uint64_t tree_digest(const struct tree *tree)
     return tree->digest;
 }
 
-size_t tree_list_bytes(const struct tree *tree, const struct znode *node)
+size_t tree_child_list_bytes(const struct tree *tree, const struct znode *node)
 {
     return child_lists_bytes(&tree->child_lists, node);
 }
 
-void tree_warn_lists(struct tree *tree, size_t bytes)
+void tree_set_long_list_threshold(struct tree *tree, size_t bytes)
 {
     tree->child_lists.long_bytes = bytes;
 }
@@ -259,12 +259,12 @@ const struct znode *tree_long_list_next(struct tree *tree)
     return child_lists_next_long(&tree->child_lists);
 }
 
-size_t tree_long_lists(const struct tree *tree)
+size_t tree_long_list_count(const struct tree *tree)
 {
     return tree->child_lists.long_count;
 }
 
-bool tree_all_allow(const struct tree *tree, enum zk_perm perm,
+bool tree_all_acls_allow(const struct tree *tree, enum zk_perm perm,
                     const struct zk_auth *auth, size_t auth_count)
 {
     return acl_table_all_allow(&tree->acls, perm, auth, auth_count,
@@ -337,7 +337,7 @@ void tree_remove(struct tree *tree, struct znode *node, struct slice path)
     tree->data_size -= path.len + node->data_len;
     hash_table_remove(&tree->nodes, &node->link);
     child_lists_remove(&tree->child_lists, node->parent, node);
-    cursors_leave(tree, node);
+    cursors_skip_deleted_znode(tree, node);
     if ((node->parent->flags & ZNODE_FENCES) != 0) {
         fences_node_removed(tree, node);
     }
@@ -345,7 +345,7 @@ void tree_remove(struct tree *tree, struct znode *node, struct slice path)
     node_destroy(tree->pool, node);
 }
 
-void tree_raise(struct tree *tree, struct znode *node, struct slice path,
+void tree_advance_child_counters(struct tree *tree, struct znode *node, struct slice path,
                 uint64_t sequence, zxid_t pzxid)
 {
     uint64_t path_digest;
@@ -371,12 +371,12 @@ const struct znode *tree_find_below(const struct tree *tree,
                                     const struct znode *above, size_t len,
                                     struct slice path)
 {
-    uint32_t hash = hash_of(tree, path);
+    uint32_t hash = hash_path(tree, path);
     struct hash_link *link = hash_table_first(&tree->nodes, hash);
 
     while (link != NULL && (link->hash != hash ||
-                            !node_continues(node_of(link), path, above, len))) {
+                            !node_has_path_below(znode_from_link(link), path, above, len))) {
         link = link->chain;
     }
-    return link == NULL ? NULL : node_of(link);
+    return link == NULL ? NULL : znode_from_link(link);
 }

@@ -86,7 +86,7 @@ const struct znode *znode_child_last(const struct znode *node);
 const struct znode *znode_walk_next(const struct znode *root,
                                     const struct znode *at);
 /* Advances a walk like znode_walk_next(), but skips the descendants of `at`. */
-const struct znode *znode_walk_past(const struct znode *root,
+const struct znode *znode_walk_skip_subtree(const struct znode *root,
                                     const struct znode *at);
 struct slice znode_path(const struct znode *node, struct arena *arena);
 /* Returns znode_path() and charges the work to the tree's budget. */
@@ -98,12 +98,12 @@ void tree_record(const struct tree *tree, const struct znode *node,
                  struct buf *path, struct znode_record *record);
 
 /* Returns the encoded size of the list of the znode's children in a reply. */
-size_t tree_list_bytes(const struct tree *tree, const struct znode *node);
+size_t tree_child_list_bytes(const struct tree *tree, const struct znode *node);
 /* Sets the encoded size at which a list of children is reported as long. May be
  * called at most once. */
-void tree_warn_lists(struct tree *tree, size_t bytes);
+void tree_set_long_list_threshold(struct tree *tree, size_t bytes);
 /* Returns the number of znodes whose list of children is long. */
-size_t tree_long_lists(const struct tree *tree);
+size_t tree_long_list_count(const struct tree *tree);
 /* Returns the next znode whose list of children has become long, or NULL if
  * there is none. Each such znode is returned once. */
 const struct znode *tree_long_list_next(struct tree *tree);
@@ -122,7 +122,7 @@ size_t tree_acl_bytes(const struct tree *tree, uint32_t acl_id);
 
 /* Returns true if the ACLs of all znodes grant the permission to these auth
  * IDs. */
-bool tree_all_allow(const struct tree *tree, enum zk_perm perm,
+bool tree_all_acls_allow(const struct tree *tree, enum zk_perm perm,
                     const struct zk_auth *auth, size_t auth_count);
 
 /* Iterates over a session's ephemeral znodes, oldest first. Pass NULL as
@@ -225,7 +225,7 @@ void tree_replay(struct tree *tree, zxid_t zxid, const struct txn *txn,
  * last checkpoint, and marks them as clean. Each call appends at most max
  * records or about 1 MB. Returns false if changes remain, in which case the
  * caller must call it again before the next tree_apply(). */
-bool tree_dirty_take(struct tree *tree, size_t max, struct buf *list);
+bool tree_encode_dirty(struct tree *tree, size_t max, struct buf *list);
 size_t tree_dirty_count(const struct tree *tree);
 /* Returns the approximate size of the records that the next checkpoint will
  * write. */
@@ -233,11 +233,11 @@ size_t tree_dirty_bytes(const struct tree *tree);
 
 /* Starts loading a checkpoint by resetting the tree to the built-in znodes.
  * This is fast, because the old znodes are freed incrementally by later calls
- * of tree_load(), tree_apply() and tree_load_free(). */
+ * of tree_load(), tree_apply() and tree_free_old_znodes(). */
 void tree_load_begin(struct tree *tree);
 /* Preallocates space for the expected number of znodes. This call is optional,
  * but it makes loading faster. */
-void tree_load_expect(struct tree *tree, uint64_t count);
+void tree_load_reserve(struct tree *tree, uint64_t count);
 /* Adds the znode of one checkpoint record. The records include the built-in
  * znodes. Parents must precede their children, and key order is fastest.
  * Returns ERR_CORRUPT if the znode is a duplicate, or if its parent is missing
@@ -245,7 +245,7 @@ void tree_load_expect(struct tree *tree, uint64_t count);
 int tree_load(struct tree *tree, const struct znode_record *record);
 /* Frees a batch of the znodes that tree_load_begin() discarded. Returns false
  * if more remain. */
-bool tree_load_free(struct tree *tree);
+bool tree_free_old_znodes(struct tree *tree);
 /* Finishes loading and computes the usage of all quotas. */
 void tree_load_end(struct tree *tree);
 

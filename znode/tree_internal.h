@@ -45,7 +45,7 @@ struct tree {
     uint64_t data_size, digest;
     struct acl_table acls;
     struct ephemerals ephemerals;
-    struct collect collect;
+    struct container_gc collect;
     struct child_lists child_lists;
     struct quotas quotas;
     struct fences fences;
@@ -75,9 +75,9 @@ uint64_t tree_stat_digest(const struct tree *tree, const struct znode *node,
                           uint64_t path_digest);
 /* Advances the znode's sequence counter and pzxid after a child was created or
  * deleted, and marks the znode as dirty. Neither value ever decreases. */
-void tree_raise(struct tree *tree, struct znode *node, struct slice path,
+void tree_advance_child_counters(struct tree *tree, struct znode *node, struct slice path,
                 uint64_t sequence, zxid_t pzxid);
-struct znode *tree_find_own(struct tree *tree, struct slice path);
+struct znode *tree_find_mutable(struct tree *tree, struct slice path);
 /* Looks up path, given that its first len bytes are the path of `above`. Only
  * the remaining components are compared, so a search that descends a deep path
  * compares each component once. */
@@ -86,10 +86,10 @@ const struct znode *tree_find_below(const struct tree *tree,
                                     struct slice path);
 void tree_create_builtin(struct tree *tree);
 /* Advances every cursor that points to node, which is about to be deleted. */
-void cursors_leave(struct tree *tree, const struct znode *node);
+void cursors_skip_deleted_znode(struct tree *tree, const struct znode *node);
 /* Terminates all open cursors because the tree is being replaced or
  * destroyed. */
-void cursors_end(struct tree *tree);
+void cursors_invalidate_all(struct tree *tree);
 /* Frees up to max znodes of replaced trees. Returns false if more remain. */
 bool tree_free_retired(struct tree *tree, size_t max);
 

@@ -35,7 +35,7 @@ void watch_table_destroy(struct watch_table *table)
 void watch_add(struct watch_table *table, enum watch_kind kind,
                struct slice path, uint64_t conn_id)
 {
-    struct watch_path *entry = watch_path_add(table, watch_side(kind), path);
+    struct watch_path *entry = watch_path_add(table, watch_table_for_kind(kind), path);
     struct watch_conn *conn = watch_conn_add(table, conn_id);
 
     if (watch_find(table, entry, kind, conn) == 0) {
@@ -43,7 +43,7 @@ void watch_add(struct watch_table *table, enum watch_kind kind,
     }
 }
 
-static bool type_has(enum zk_watcher_type type, enum watch_kind kind)
+static bool watcher_type_matches(enum zk_watcher_type type, enum watch_kind kind)
 {
     switch (type) {
         case ZK_WATCHER_CHILDREN:
@@ -60,10 +60,10 @@ static bool type_has(enum zk_watcher_type type, enum watch_kind kind)
     return false;
 }
 
-static uint32_t find_kind(const struct watch_table *table, enum watch_kind kind,
+static uint32_t find_watch(const struct watch_table *table, enum watch_kind kind,
                           struct slice path, uint64_t conn_id)
 {
-    return watch_find(table, watch_path_find(table, watch_side(kind), path),
+    return watch_find(table, watch_path_find(table, watch_table_for_kind(kind), path),
                       kind, watch_conn_find(table, conn_id));
 }
 
@@ -73,8 +73,8 @@ bool watch_remove(struct watch_table *table, struct slice path,
     bool removed = false;
 
     for (size_t i = 0; i < KINDS; i++) {
-        uint32_t number = type_has(type, kinds[i])
-                              ? find_kind(table, kinds[i], path, conn_id)
+        uint32_t number = watcher_type_matches(type, kinds[i])
+                              ? find_watch(table, kinds[i], path, conn_id)
                               : 0;
 
         if (number != 0) {
@@ -89,8 +89,8 @@ bool watch_exists(const struct watch_table *table, struct slice path,
                   enum zk_watcher_type type, uint64_t conn_id)
 {
     for (size_t i = 0; i < KINDS; i++) {
-        if (type_has(type, kinds[i]) &&
-            find_kind(table, kinds[i], path, conn_id) != 0) {
+        if (watcher_type_matches(type, kinds[i]) &&
+            find_watch(table, kinds[i], path, conn_id) != 0) {
             return true;
         }
     }
@@ -113,7 +113,7 @@ bool watch_remove_conn(struct watch_table *table, uint64_t conn_id, size_t max)
     return left == 0;
 }
 
-static void add_notified(struct watch_table *table, struct watch_conn *conn)
+static void add_recipient(struct watch_table *table, struct watch_conn *conn)
 {
     if (conn->fired == table->fired) {
         return;
@@ -126,16 +126,16 @@ static void add_notified(struct watch_table *table, struct watch_conn *conn)
 
 /* Triggers and removes up to *max one-shot watches on path, and subtracts their
  * number from *max. Returns false if more remain. */
-static bool notify_once(struct watch_table *table, enum watch_kind kind,
+static bool fire_one_shot_watches(struct watch_table *table, enum watch_kind kind,
                         struct slice path, size_t *max)
 {
-    struct watch_path *entry = watch_path_find(table, watch_side(kind), path);
-    uint32_t number = entry == NULL ? 0 : entry->first[watch_list(kind)];
+    struct watch_path *entry = watch_path_find(table, watch_table_for_kind(kind), path);
+    uint32_t number = entry == NULL ? 0 : entry->first[watch_list_index(kind)];
 
     for (; number != 0 && *max > 0; --*max) {
         uint32_t next = watch_at(table, number)->next;
 
-        add_notified(table, watch_at(table, number)->conn);
+        add_recipient(table, watch_at(table, number)->conn);
         /* This frees entry when it removes the last watch on the path. */
         watch_unlink(table, number);
         number = next;
@@ -143,25 +143,25 @@ static bool notify_once(struct watch_table *table, enum watch_kind kind,
     return number == 0;
 }
 
-static void notify_entry(struct watch_table *table, enum watch_kind kind,
+static void add_watchers_of_entry(struct watch_table *table, enum watch_kind kind,
                          const struct watch_path *entry)
 {
-    uint32_t number = entry == NULL ? 0 : entry->first[watch_list(kind)];
+    uint32_t number = entry == NULL ? 0 : entry->first[watch_list_index(kind)];
 
     for (; number != 0; number = watch_at(table, number)->next) {
-        add_notified(table, watch_at(table, number)->conn);
+        add_recipient(table, watch_at(table, number)->conn);
     }
 }
 
-static void notify_always(struct watch_table *table, enum watch_kind kind,
+static void fire_persistent_watches(struct watch_table *table, enum watch_kind kind,
                           struct slice path)
 {
-    notify_entry(table, kind, watch_path_find(table, watch_side(kind), path));
+    add_watchers_of_entry(table, kind, watch_path_find(table, watch_table_for_kind(kind), path));
 }
 
 /* Returns the hashes of all ancestors of path, computed in one pass. Hashing
  * each ancestor separately would take time quadratic in the depth. */
-static uint64_t *hashes_above(const struct watch_table *table,
+static uint64_t *hash_ancestors(const struct watch_table *table,
                               struct slice path, struct arena *arena,
                               size_t *count)
 {
@@ -187,7 +187,7 @@ static uint64_t *hashes_above(const struct watch_table *table,
 
 /* Triggers the recursive watches on path and on each of its ancestors up to the
  * root. */
-static void notify_above(struct watch_table *table, struct slice path,
+static void fire_recursive_watches(struct watch_table *table, struct slice path,
                          struct arena *arena)
 {
     const enum watch_kind kind = WATCH_PERSISTENT_RECURSIVE;
@@ -197,18 +197,18 @@ static void notify_above(struct watch_table *table, struct slice path,
     if (table->recursive == 0) {
         return;
     }
-    notify_always(table, kind, path);
+    fire_persistent_watches(table, kind, path);
     if (path.len <= 1) {
         return;
     }
-    hashes = hashes_above(table, path, arena, &count);
+    hashes = hash_ancestors(table, path, arena, &count);
     for (path = path_parent(path); path.len > 1; path = path_parent(path)) {
         CHECK(count > 0);
-        notify_entry(table, kind,
-                     watch_path_find_hashed(table, watch_side(kind), path,
+        add_watchers_of_entry(table, kind,
+                     watch_path_find_hashed(table, watch_table_for_kind(kind), path,
                                             hashes[--count]));
     }
-    notify_always(table, kind, path);
+    fire_persistent_watches(table, kind, path);
 }
 
 size_t watch_fire(struct watch_table *table, enum zk_event_type type,
@@ -220,14 +220,14 @@ size_t watch_fire(struct watch_table *table, enum zk_event_type type,
     table->fired += *more ? 0 : 1;
     table->notified_count = 0;
     *more = (type != ZK_EVENT_CHILDREN_CHANGED &&
-             !notify_once(table, WATCH_DATA, path, &max)) ||
+             !fire_one_shot_watches(table, WATCH_DATA, path, &max)) ||
             ((type == ZK_EVENT_CHILDREN_CHANGED || type == ZK_EVENT_DELETED) &&
-             !notify_once(table, WATCH_CHILD, path, &max));
+             !fire_one_shot_watches(table, WATCH_CHILD, path, &max));
     table->notified_once = table->notified_count;
     if (!*more) {
-        notify_always(table, WATCH_PERSISTENT, path);
+        fire_persistent_watches(table, WATCH_PERSISTENT, path);
         if (type != ZK_EVENT_CHILDREN_CHANGED) {
-            notify_above(table, path, arena);
+            fire_recursive_watches(table, path, arena);
         }
     }
     *conn_ids = ARENA_NEW(arena, uint64_t, table->notified_count);
@@ -282,12 +282,12 @@ size_t watch_conn_bytes(const struct watch_table *table, uint64_t conn_id)
     return conn == NULL ? 0 : conn->bytes;
 }
 
-void watch_conn_left(struct watch_table *table, uint64_t conn_id)
+void watch_mark_conn_closed(struct watch_table *table, uint64_t conn_id)
 {
     struct watch_conn *conn = watch_conn_find(table, conn_id);
 
-    if (conn != NULL && !conn->left) {
-        conn->left = true;
+    if (conn != NULL && !conn->closed) {
+        conn->closed = true;
         table->bytes -= conn->bytes;
     }
 }

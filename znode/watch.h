@@ -68,7 +68,7 @@ size_t watch_bytes(const struct watch_table *table);
 size_t watch_conn_bytes(const struct watch_table *table, uint64_t conn_id);
 /* Marks a connection as closed, so that its watches no longer count toward
  * watch_bytes(). The watches are removed later by watch_remove_conn(). */
-void watch_conn_left(struct watch_table *table, uint64_t conn_id);
+void watch_mark_conn_closed(struct watch_table *table, uint64_t conn_id);
 
 /* A (path, connection) pair, as returned by the following iterators. */
 struct watch_view {
@@ -84,9 +84,9 @@ bool watch_next_by_path(const struct watch_table *table, const void **cursor,
 bool watch_next_by_conn(const struct watch_table *table, const void **cursor,
                         struct watch_view *view);
 /* Support iteration while watches are being added and removed. A watch of any
- * kind occupies a fixed slot, whose number is less than watch_slots().
+ * kind occupies a fixed slot, whose number is less than watch_slot_count().
  * watch_in_slot() returns false if the slot is free. */
-size_t watch_slots(const struct watch_table *table);
+size_t watch_slot_count(const struct watch_table *table);
 bool watch_in_slot(const struct watch_table *table, size_t slot,
                    struct watch_view *view);
 

@@ -38,7 +38,7 @@ struct watch_conn {
      * charged to it. */
     size_t bytes;
     /* True if the connection is closed and its watches are being removed. */
-    bool left;
+    bool closed;
 };
 
 struct watch {
@@ -86,12 +86,12 @@ struct watch_table {
     size_t notified_once;
 };
 
-static inline enum watch_side watch_side(enum watch_kind kind)
+static inline enum watch_side watch_table_for_kind(enum watch_kind kind)
 {
     return kind == WATCH_CHILD ? SIDE_CHILD : SIDE_DATA;
 }
 
-static inline size_t watch_list(enum watch_kind kind)
+static inline size_t watch_list_index(enum watch_kind kind)
 {
     return kind == WATCH_PERSISTENT             ? 1
            : kind == WATCH_PERSISTENT_RECURSIVE ? 2

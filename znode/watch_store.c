@@ -118,12 +118,12 @@ static uint64_t index_hash(const struct watch_table *table,
                            const struct watch_path *path, enum watch_kind kind,
                            uint64_t conn_id)
 {
-    uint64_t place = (uint64_t)path->link.hash << 2 | ((unsigned)kind & 3);
+    uint64_t path_and_kind = (uint64_t)path->link.hash << 2 | ((unsigned)kind & 3);
 
-    return hash_number(hash_number(table->hash_seed, place), conn_id);
+    return hash_number(hash_number(table->hash_seed, path_and_kind), conn_id);
 }
 
-static uint32_t *bucket(const struct watch_index *index, uint64_t hash)
+static uint32_t *index_bucket(const struct watch_index *index, uint64_t hash)
 {
     if (index->old_buckets != NULL) {
         size_t old = hash & (index->old_count - 1);
@@ -141,10 +141,10 @@ uint32_t watch_find(const struct watch_table *table,
 {
     uint32_t number;
 
-    if (path == NULL || conn == NULL || path->first[watch_list(kind)] == 0) {
+    if (path == NULL || conn == NULL || path->first[watch_list_index(kind)] == 0) {
         return 0;
     }
-    number = *bucket(&table->index,
+    number = *index_bucket(&table->index,
                      index_hash(table, path, kind, conn->link.key.number));
     while (number != 0) {
         const struct watch *watch = watch_at(table, number);
@@ -186,7 +186,7 @@ struct watch_conn *watch_conn_add(struct watch_table *table, uint64_t conn_id)
     return conn;
 }
 
-static uint64_t hash_of(const struct watch_table *table,
+static uint64_t hash_watch(const struct watch_table *table,
                         const struct watch *watch)
 {
     return index_hash(table, watch->path, watch->kind,
@@ -216,7 +216,7 @@ static void index_grow(struct watch_table *table)
         while (number != 0) {
             struct watch *watch = watch_at(table, number);
             uint32_t next = watch->chain;
-            uint32_t *to = &index->buckets[hash_of(table, watch) &
+            uint32_t *to = &index->buckets[hash_watch(table, watch) &
                                            (index->buckets_count - 1)];
 
             watch->chain = *to;
@@ -236,12 +236,12 @@ static void index_add(struct watch_table *table, uint32_t number)
     uint32_t *first;
 
     index_grow(table);
-    first = bucket(&table->index, hash_of(table, watch));
+    first = index_bucket(&table->index, hash_watch(table, watch));
     watch->chain = *first;
     *first = number;
 }
 
-static uint32_t number_take(struct watch_table *table)
+static uint32_t allocate_slot(struct watch_table *table)
 {
     uint32_t number = table->free_first;
 
@@ -260,10 +260,10 @@ static uint32_t number_take(struct watch_table *table)
     return ++table->used_max;
 }
 
-static void path_link(struct watch_table *table, uint32_t number)
+static void link_to_path(struct watch_table *table, uint32_t number)
 {
     struct watch *watch = watch_at(table, number);
-    uint32_t *first = &watch->path->first[watch_list(watch->kind)];
+    uint32_t *first = &watch->path->first[watch_list_index(watch->kind)];
 
     if (*first == 0) {
         *first = number;
@@ -277,10 +277,10 @@ static void path_link(struct watch_table *table, uint32_t number)
 
 /* Inserts the watch at the head of its connection's list, whose order does not
  * matter. */
-static void conn_link(struct watch_table *table, uint32_t number)
+static void link_to_conn(struct watch_table *table, uint32_t number)
 {
     struct watch *watch = watch_at(table, number);
-    uint32_t *first = &watch->conn->first[watch_side(watch->kind)];
+    uint32_t *first = &watch->conn->first[watch_table_for_kind(watch->kind)];
 
     watch->conn_next = *first;
     if (*first != 0) {
@@ -291,13 +291,13 @@ static void conn_link(struct watch_table *table, uint32_t number)
 
 /* Returns true if the watch's connection has a linked watch of the given kind
  * on the same path. */
-static bool has_other(const struct watch_table *table,
+static bool conn_has_watch_of_kind(const struct watch_table *table,
                       const struct watch *watch, enum watch_kind kind)
 {
     const struct watch_path *path = watch->path;
 
-    if (watch_side(kind) != watch_side(watch->kind)) {
-        path = watch_path_find(table, watch_side(kind),
+    if (watch_table_for_kind(kind) != watch_table_for_kind(watch->kind)) {
+        path = watch_path_find(table, watch_table_for_kind(kind),
                                slice_make(path->text, path->link.len));
     }
     return watch_find(table, path, kind, watch->conn) != 0;
@@ -305,7 +305,7 @@ static bool has_other(const struct watch_table *table,
 
 /* Updates the watch counters for an added or removed watch. The watch must not
  * be in any list or in the index during this call. */
-static void count_change(struct watch_table *table, const struct watch *watch,
+static void update_watch_counts(struct watch_table *table, const struct watch *watch,
                          bool added)
 {
     size_t one = added ? 1 : SIZE_MAX;
@@ -317,9 +317,9 @@ static void count_change(struct watch_table *table, const struct watch *watch,
     if (kind == WATCH_PERSISTENT_RECURSIVE) {
         table->recursive += one;
     }
-    if (kind != WATCH_CHILD && !has_other(table, watch, WATCH_DATA) &&
-        !has_other(table, watch, WATCH_PERSISTENT) &&
-        !has_other(table, watch, WATCH_PERSISTENT_RECURSIVE)) {
+    if (kind != WATCH_CHILD && !conn_has_watch_of_kind(table, watch, WATCH_DATA) &&
+        !conn_has_watch_of_kind(table, watch, WATCH_PERSISTENT) &&
+        !conn_has_watch_of_kind(table, watch, WATCH_PERSISTENT_RECURSIVE)) {
         size_t before = conn->data_pairs;
 
         table->data_pairs += one;
@@ -330,8 +330,8 @@ static void count_change(struct watch_table *table, const struct watch *watch,
     }
     /* ZooKeeper counts a persistent watch in both the data table and the child
      * table. */
-    if ((kind == WATCH_CHILD && !has_other(table, watch, WATCH_PERSISTENT)) ||
-        (kind == WATCH_PERSISTENT && !has_other(table, watch, WATCH_CHILD))) {
+    if ((kind == WATCH_CHILD && !conn_has_watch_of_kind(table, watch, WATCH_PERSISTENT)) ||
+        (kind == WATCH_PERSISTENT && !conn_has_watch_of_kind(table, watch, WATCH_CHILD))) {
         table->child_pairs += one;
     }
 }
@@ -343,42 +343,42 @@ static bool is_watched(const struct watch_path *path)
 
 /* Adds `by` to the connection's memory usage. To subtract, pass a negated size,
  * which wraps around. */
-static void change_bytes(struct watch_table *table, struct watch_conn *conn,
+static void adjust_memory_usage(struct watch_table *table, struct watch_conn *conn,
                          size_t by)
 {
     conn->bytes += by;
-    if (!conn->left) {
+    if (!conn->closed) {
         table->bytes += by;
     }
 }
 
-static void own_path(struct watch_table *table, struct watch *watch)
+static void charge_path_memory(struct watch_table *table, struct watch *watch)
 {
     watch->owns_path = true;
-    change_bytes(table, watch->conn, PATH_COST + watch->path->link.len);
+    adjust_memory_usage(table, watch->conn, PATH_COST + watch->path->link.len);
 }
 
 void watch_link(struct watch_table *table, enum watch_kind kind,
                 struct watch_path *path, struct watch_conn *conn)
 {
-    uint32_t number = number_take(table);
+    uint32_t number = allocate_slot(table);
     struct watch *watch = watch_at(table, number);
 
     *watch = (struct watch){.path = path, .conn = conn, .kind = (uint8_t)kind};
-    count_change(table, watch, true);
-    change_bytes(table, conn, WATCH_COST);
+    update_watch_counts(table, watch, true);
+    adjust_memory_usage(table, conn, WATCH_COST);
     if (!is_watched(path)) {
-        own_path(table, watch);
+        charge_path_memory(table, watch);
     }
-    path_link(table, number);
-    conn_link(table, number);
+    link_to_path(table, number);
+    link_to_conn(table, number);
     index_add(table, number);
 }
 
 static void index_remove(struct watch_table *table, uint32_t number)
 {
     struct watch *watch = watch_at(table, number);
-    uint32_t *at = bucket(&table->index, hash_of(table, watch));
+    uint32_t *at = index_bucket(&table->index, hash_watch(table, watch));
 
     while (*at != 0 && *at != number) {
         at = &watch_at(table, *at)->chain;
@@ -389,7 +389,7 @@ static void index_remove(struct watch_table *table, uint32_t number)
 
 /* Returns a watch's slot to the free list. If this was the last watch, frees
  * all chunks instead, so that a burst of watches does not hold on to memory. */
-static void number_give(struct watch_table *table, uint32_t number)
+static void free_slot(struct watch_table *table, uint32_t number)
 {
     if (table->count > 0) {
         *watch_at(table, number) = (struct watch){.next = table->free_first};
@@ -404,10 +404,10 @@ static void number_give(struct watch_table *table, uint32_t number)
     table->free_first = 0;
 }
 
-static void path_unlink(struct watch_table *table, uint32_t number)
+static void unlink_from_path(struct watch_table *table, uint32_t number)
 {
     struct watch *watch = watch_at(table, number);
-    uint32_t *first = &watch->path->first[watch_list(watch->kind)];
+    uint32_t *first = &watch->path->first[watch_list_index(watch->kind)];
 
     if (watch->next != 0) {
         watch_at(table, watch->next)->prev = watch->prev;
@@ -421,7 +421,7 @@ static void path_unlink(struct watch_table *table, uint32_t number)
     }
 }
 
-static void conn_unlink(struct watch_table *table, uint32_t number)
+static void unlink_from_conn(struct watch_table *table, uint32_t number)
 {
     struct watch *watch = watch_at(table, number);
 
@@ -431,20 +431,20 @@ static void conn_unlink(struct watch_table *table, uint32_t number)
     if (watch->conn_prev != 0) {
         watch_at(table, watch->conn_prev)->conn_next = watch->conn_next;
     } else {
-        watch->conn->first[watch_side(watch->kind)] = watch->conn_next;
+        watch->conn->first[watch_table_for_kind(watch->kind)] = watch->conn_next;
     }
 }
 
 /* Stops charging the path's memory to this watch's connection, and charges it
  * to another watch on the path if there is one. */
-static void disown_path(struct watch_table *table, struct watch *watch)
+static void transfer_path_charge(struct watch_table *table, struct watch *watch)
 {
     const struct watch_path *path = watch->path;
 
-    change_bytes(table, watch->conn, -(PATH_COST + path->link.len));
+    adjust_memory_usage(table, watch->conn, -(PATH_COST + path->link.len));
     for (size_t i = 0; i < WATCH_LISTS; i++) {
         if (path->first[i] != 0) {
-            own_path(table, watch_at(table, path->first[i]));
+            charge_path_memory(table, watch_at(table, path->first[i]));
             return;
         }
     }
@@ -457,20 +457,20 @@ void watch_unlink(struct watch_table *table, uint32_t number)
     struct watch_conn *conn = watch->conn;
 
     index_remove(table, number);
-    conn_unlink(table, number);
-    path_unlink(table, number);
-    count_change(table, watch, false);
-    change_bytes(table, conn, -WATCH_COST);
+    unlink_from_conn(table, number);
+    unlink_from_path(table, number);
+    update_watch_counts(table, watch, false);
+    adjust_memory_usage(table, conn, -WATCH_COST);
     if (watch->owns_path) {
-        disown_path(table, watch);
+        transfer_path_charge(table, watch);
     }
     if (!is_watched(path)) {
-        hash_table_remove(&table->paths[watch_side(watch->kind)], &path->link);
+        hash_table_remove(&table->paths[watch_table_for_kind(watch->kind)], &path->link);
         mem_free(path);
     }
     if (conn->count == 0) {
         map_remove(&table->conns, &conn->link);
         mem_free(conn);
     }
-    number_give(table, number);
+    free_slot(table, number);
 }

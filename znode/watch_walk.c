@@ -18,7 +18,7 @@ static bool is_first_of_pair(const struct watch_table *table,
 
 /* Returns the first watch in the path's lists, starting at the given list
  * index, or 0 if those lists are empty. */
-static uint32_t first_from(const struct watch_path *path, size_t list)
+static uint32_t first_watch_from_list(const struct watch_path *path, size_t list)
 {
     while (list < WATCH_LISTS && path->first[list] == 0) {
         list++;
@@ -30,31 +30,31 @@ static uint32_t first_from(const struct watch_path *path, size_t list)
  * are visited in the order of the number of their first watch, which
  * approximates memory order. Following the hash table would cause several cache
  * misses per watch. */
-static const struct watch *next_on_paths(const struct watch_table *table,
+static const struct watch *next_watch_by_path(const struct watch_table *table,
                                          const struct watch *at)
 {
     uint32_t number = 0;
 
     if (at != NULL) {
         number = at->next != 0 ? at->next
-                               : first_from(at->path, watch_list(at->kind) + 1);
+                               : first_watch_from_list(at->path, watch_list_index(at->kind) + 1);
         if (number != 0) {
             return watch_at(table, number);
         }
-        number = first_from(at->path, 0);
+        number = first_watch_from_list(at->path, 0);
     }
     while (number < table->used_max) {
         const struct watch *watch = watch_at(table, ++number);
 
         if (watch->path != NULL && watch->kind != WATCH_CHILD &&
-            first_from(watch->path, 0) == number) {
+            first_watch_from_list(watch->path, 0) == number) {
             return watch;
         }
     }
     return NULL;
 }
 
-static bool show(const void **cursor, const struct watch *at,
+static bool fill_watch_view(const void **cursor, const struct watch *at,
                  struct watch_view *view)
 {
     *cursor = at;
@@ -72,12 +72,12 @@ bool watch_next_by_path(const struct watch_table *table, const void **cursor,
     const struct watch *at = *cursor;
 
     do {
-        at = next_on_paths(table, at);
+        at = next_watch_by_path(table, at);
     } while (at != NULL && !is_first_of_pair(table, at));
-    return show(cursor, at, view);
+    return fill_watch_view(cursor, at, view);
 }
 
-static const struct watch *next_of_conns(const struct watch_table *table,
+static const struct watch *next_watch_by_conn(const struct watch_table *table,
                                          const struct watch *at)
 {
     struct map_link *link;
@@ -104,12 +104,12 @@ bool watch_next_by_conn(const struct watch_table *table, const void **cursor,
     const struct watch *at = *cursor;
 
     do {
-        at = next_of_conns(table, at);
+        at = next_watch_by_conn(table, at);
     } while (at != NULL && !is_first_of_pair(table, at));
-    return show(cursor, at, view);
+    return fill_watch_view(cursor, at, view);
 }
 
-size_t watch_slots(const struct watch_table *table)
+size_t watch_slot_count(const struct watch_table *table)
 {
     return table->used_max;
 }
@@ -120,5 +120,5 @@ bool watch_in_slot(const struct watch_table *table, size_t slot,
     const struct watch *watch = watch_at(table, (uint32_t)slot + 1);
     const void *cursor;
 
-    return show(&cursor, watch->path == NULL ? NULL : watch, view);
+    return fill_watch_view(&cursor, watch->path == NULL ? NULL : watch, view);
 }

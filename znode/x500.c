@@ -47,7 +47,7 @@ static bool is_one_of(uint8_t c, const char *set)
     return c != '\0' && strchr(set, c) != NULL;
 }
 
-static bool same_word(struct slice text, const char *word)
+static bool equals_keyword_nocase(struct slice text, const char *word)
 {
     if (text.len != strlen(word)) {
         return false;
@@ -64,7 +64,7 @@ static bool same_word(struct slice text, const char *word)
 }
 
 /* Returns true if the text is an OID: two or more numbers separated by dots. */
-static bool is_number(struct slice text)
+static bool is_oid(struct slice text)
 {
     size_t dots = 0;
 
@@ -84,19 +84,19 @@ static bool type_is_valid(struct slice type)
 {
     type = slice_trim(type);
     for (size_t i = 0; i < ARRAY_SIZE(types); i++) {
-        if (same_word(type, types[i])) {
+        if (equals_keyword_nocase(type, types[i])) {
             return true;
         }
     }
-    if (type.len > 4 && same_word(slice_make(type.ptr, 4), "OID.")) {
+    if (type.len > 4 && equals_keyword_nocase(slice_make(type.ptr, 4), "OID.")) {
         type = slice_after(type, 4);
     }
-    return is_number(type);
+    return is_oid(type);
 }
 
 /* Consumes a backslash escape sequence. Returns false if the sequence is
  * invalid. */
-static bool take_escape(struct slice *rest)
+static bool consume_escape(struct slice *rest)
 {
     size_t len = 2;
 
@@ -112,7 +112,7 @@ static bool take_escape(struct slice *rest)
 /* Consumes text up to, but not including, the first unescaped character in
  * `ends`. Returns false on a forbidden character or an invalid escape
  * sequence. */
-static bool take_text(struct slice *rest, const char *ends,
+static bool consume_text(struct slice *rest, const char *ends,
                       const char *forbidden)
 {
     while (rest->len > 0 && !is_one_of(*rest->ptr, ends)) {
@@ -121,14 +121,14 @@ static bool take_text(struct slice *rest, const char *ends,
         }
         if (*rest->ptr != '\\') {
             *rest = slice_after(*rest, 1);
-        } else if (!take_escape(rest)) {
+        } else if (!consume_escape(rest)) {
             return false;
         }
     }
     return true;
 }
 
-static bool take_hex(struct slice *rest)
+static bool consume_hex_value(struct slice *rest)
 {
     size_t digits = 0;
 
@@ -147,17 +147,17 @@ static void skip_blanks(struct slice *rest)
     }
 }
 
-static bool take_value(struct slice *rest)
+static bool consume_value(struct slice *rest)
 {
     skip_blanks(rest);
     if (rest->len > 0 && *rest->ptr == '#') {
-        return take_hex(rest);
+        return consume_hex_value(rest);
     }
     if (rest->len == 0 || *rest->ptr != '"') {
-        return take_text(rest, "+,;", "<>\"");
+        return consume_text(rest, "+,;", "<>\"");
     }
     *rest = slice_after(*rest, 1);
-    if (!take_text(rest, "\"", "") || rest->len == 0) {
+    if (!consume_text(rest, "\"", "") || rest->len == 0) {
         return false;
     }
     *rest = slice_after(*rest, 1);
@@ -178,7 +178,7 @@ bool x500_is_valid(struct slice text)
             return false;
         }
         text = slice_after(text, len + 1);
-        if (!take_value(&text)) {
+        if (!consume_value(&text)) {
             return false;
         }
         if (text.len == 0) {

@@ -13,14 +13,14 @@
 #define LAG_MAX 10000
 #define CERTIFICATE_DAYS 14
 #define SYNC_MS_MAX 250
-/* The number of leader elections per LOOKS_PERIOD_MS that is tolerated without
+/* The number of leader elections per ELECTIONS_PERIOD_MS that is tolerated without
  * a warning. A rolling restart stays within this limit. */
-#define LOOKS_MAX 4
-#define LOOKS_PERIOD_MS 600000
+#define ELECTIONS_MAX 4
+#define ELECTIONS_PERIOD_MS 600000
 
 /* Finds the first line of text that starts with key, and returns a pointer to
  * the character after the key. Returns NULL if there is no such line. */
-static const char *find_line(const char *text, const char *key)
+static const char *find_value(const char *text, const char *key)
 {
     size_t len = strlen(key);
 
@@ -36,16 +36,16 @@ static const char *find_line(const char *text, const char *key)
 
 /* Returns the number that follows key, or STATE_UNKNOWN if no line starts with
  * key. */
-static int64_t read_number(const char *text, const char *key)
+static int64_t parse_number_field(const char *text, const char *key)
 {
-    const char *value = find_line(text, key);
+    const char *value = find_value(text, key);
 
     return value == NULL ? STATE_UNKNOWN : strtoll(value, NULL, 10);
 }
 
 /* Copies value up to the first character in ends. Does nothing if value is
  * NULL. */
-static void read_word(const char *value, const char *ends, char *to,
+static void copy_token(const char *value, const char *ends, char *to,
                       size_t size)
 {
     if (value != NULL) {
@@ -55,7 +55,7 @@ static void read_word(const char *value, const char *ends, char *to,
 
 /* Removes the 40-digit commit hash from a version such as
  * "3.9.3-c26634f3...". */
-static void drop_hash(char *version)
+static void strip_commit_hash(char *version)
 {
     char *dash = strchr(version, '-');
 
@@ -64,25 +64,25 @@ static void drop_hash(char *version)
     }
 }
 
-static void read_history(struct server_history *history, const char *hlth)
+static void parse_history_fields(struct server_history *history, const char *hlth)
 {
-    const char *since = find_line(hlth, "history_since\t");
+    const char *since = find_value(hlth, "history_since\t");
     const char *gap = hlth;
     char *rest;
 
-    read_word(find_line(hlth, "history\t"), "\r\n", history->state,
+    copy_token(find_value(hlth, "history\t"), "\r\n", history->state,
               sizeof(history->state));
-    read_word(find_line(hlth, "history_reason\t"), "\r\n", history->reason,
+    copy_token(find_value(hlth, "history_reason\t"), "\r\n", history->reason,
               sizeof(history->reason));
-    history->bytes = read_number(hlth, "history_bytes\t");
-    history->bytes_max = read_number(hlth, "history_max_bytes\t");
+    history->bytes = parse_number_field(hlth, "history_bytes\t");
+    history->bytes_max = parse_number_field(hlth, "history_max_bytes\t");
     history->since = STATE_UNKNOWN;
     if (since != NULL) {
         history->since = strtoll(since, &rest, 10);
         history->first = strtoull(rest, NULL, 16);
     }
     while (history->gaps_count < STATE_GAPS_MAX &&
-           (gap = find_line(gap, "history_gap\t")) != NULL) {
+           (gap = find_value(gap, "history_gap\t")) != NULL) {
         struct server_gap *next = &history->gaps[history->gaps_count++];
 
         next->ended = strtoll(gap, &rest, 10);
@@ -91,69 +91,69 @@ static void read_history(struct server_history *history, const char *hlth)
     }
 }
 
-static void read_health(struct server_state *state, const char *hlth)
+static void parse_health_fields(struct server_state *state, const char *hlth)
 {
-    int64_t free_bytes = read_number(hlth, "disk_free_bytes\t");
+    int64_t free_bytes = parse_number_field(hlth, "disk_free_bytes\t");
 
     if (free_bytes != STATE_UNKNOWN) {
         state->disk_free_bytes = free_bytes;
-        state->disk_low = read_number(hlth, "disk_low\t");
-        state->number = (uint64_t)read_number(hlth, "server\t");
+        state->disk_low = parse_number_field(hlth, "disk_low\t");
+        state->number = (uint64_t)parse_number_field(hlth, "server\t");
     }
-    state->damaged = read_number(hlth, "damaged\t");
-    state->limits_open = read_number(hlth, "limits_open\t") == 1;
-    state->sync_ms = read_number(hlth, "sync_ms\t");
-    state->looks = read_number(hlth, "looks\t");
-    state->rejoins = read_number(hlth, "rejoins\t");
-    state->leader_changes = read_number(hlth, "leader_changes\t");
-    state->uptime_ms = read_number(hlth, "uptime_ms\t");
-    state->members_absent = read_number(hlth, "members_absent\t");
-    state->certificate_days = read_number(hlth, "certificate_days\t");
-    state->certificate_ended = read_number(hlth, "certificate_ended\t") == 1;
-    read_word(find_line(hlth, "waits\t"), "\r\n", state->waits,
+    state->damaged = parse_number_field(hlth, "damaged\t");
+    state->limits_open = parse_number_field(hlth, "limits_open\t") == 1;
+    state->sync_ms = parse_number_field(hlth, "sync_ms\t");
+    state->looks = parse_number_field(hlth, "looks\t");
+    state->rejoins = parse_number_field(hlth, "rejoins\t");
+    state->leader_changes = parse_number_field(hlth, "leader_changes\t");
+    state->uptime_ms = parse_number_field(hlth, "uptime_ms\t");
+    state->members_absent = parse_number_field(hlth, "members_absent\t");
+    state->certificate_days = parse_number_field(hlth, "certificate_days\t");
+    state->certificate_ended = parse_number_field(hlth, "certificate_ended\t") == 1;
+    copy_token(find_value(hlth, "waits\t"), "\r\n", state->waits,
               sizeof(state->waits));
 }
 
-void state_read(struct server_state *state, const char *srvr, const char *mntr,
+void diagnose_parse_replies(struct server_state *state, const char *srvr, const char *mntr,
                 const char *hlth)
 {
-    const char *zxid = find_line(srvr, "Zxid: ");
-    const char *latency = find_line(srvr, "Latency min/avg/max: ");
+    const char *zxid = find_value(srvr, "Zxid: ");
+    const char *latency = find_value(srvr, "Latency min/avg/max: ");
 
     *state = (struct server_state){.lag = STATE_UNKNOWN};
     state->answered = true;
-    read_word(find_line(srvr, "Mode: "), " \r\n", state->role,
+    copy_token(find_value(srvr, "Mode: "), " \r\n", state->role,
               sizeof(state->role));
-    read_word(find_line(srvr, "Zookeeper version: "), ", \r\n", state->version,
+    copy_token(find_value(srvr, "Zookeeper version: "), ", \r\n", state->version,
               sizeof(state->version));
-    drop_hash(state->version);
+    strip_commit_hash(state->version);
     state->zxid = zxid == NULL ? 0 : strtoull(zxid, NULL, 16);
-    state->connections = read_number(srvr, "Connections: ");
-    state->outstanding = read_number(srvr, "Outstanding: ");
-    state->received = read_number(srvr, "Received: ");
-    state->nodes = read_number(srvr, "Node count: ");
+    state->connections = parse_number_field(srvr, "Connections: ");
+    state->outstanding = parse_number_field(srvr, "Outstanding: ");
+    state->received = parse_number_field(srvr, "Received: ");
+    state->nodes = parse_number_field(srvr, "Node count: ");
     latency = latency == NULL ? NULL : strchr(latency, '/');
     state->latency_ms =
         latency == NULL ? STATE_UNKNOWN : strtod(latency + 1, NULL);
-    state->watches = read_number(mntr, "zk_watch_count\t");
-    state->ephemerals = read_number(mntr, "zk_ephemerals_count\t");
-    state->data_bytes = read_number(mntr, "zk_approximate_data_size\t");
-    state->disk_free_bytes = read_number(mntr, "zk_disk_free_bytes\t");
-    state->disk_low = read_number(mntr, "zk_disk_low\t");
-    state->voters = read_number(mntr, "zk_quorum_size\t");
-    state->synced_followers = read_number(mntr, "zk_synced_followers\t");
-    read_health(state, hlth);
-    read_history(&state->history, hlth);
+    state->watches = parse_number_field(mntr, "zk_watch_count\t");
+    state->ephemerals = parse_number_field(mntr, "zk_ephemerals_count\t");
+    state->data_bytes = parse_number_field(mntr, "zk_approximate_data_size\t");
+    state->disk_free_bytes = parse_number_field(mntr, "zk_disk_free_bytes\t");
+    state->disk_low = parse_number_field(mntr, "zk_disk_low\t");
+    state->voters = parse_number_field(mntr, "zk_quorum_size\t");
+    state->synced_followers = parse_number_field(mntr, "zk_synced_followers\t");
+    parse_health_fields(state, hlth);
+    parse_history_fields(&state->history, hlth);
 }
 
-bool state_knows_hlth(const char *reply)
+bool diagnose_supports_hlth(const char *reply)
 {
-    const char *version = find_line(reply, "corral-");
-    const char *line = find_line(reply, "Zookeeper version: ");
+    const char *version = find_value(reply, "corral-");
+    const char *line = find_value(reply, "Zookeeper version: ");
     unsigned long major;
     char *rest;
 
-    line = line != NULL ? line : find_line(reply, "zookeeper.version=");
+    line = line != NULL ? line : find_value(reply, "zookeeper.version=");
     if (line != NULL) {
         version = memmem(line, strcspn(line, "\n"), "-corral-", 8);
         version = version == NULL ? NULL : version + 8;
@@ -188,7 +188,7 @@ static const struct server_state *find_leader(const struct server_state *states,
 }
 
 /* A write needs free disk space on the leader and on a quorum of voters. */
-bool state_refuses_writes(const struct server_state *states, size_t count)
+bool diagnose_writes_refused(const struct server_state *states, size_t count)
 {
     const struct server_state *leader = find_leader(states, count);
     int64_t full = 0;
@@ -211,7 +211,7 @@ bool state_refuses_writes(const struct server_state *states, size_t count)
 /* Returns the number of transactions by which zxid lags the leader's zxid. If
  * the epochs (the upper 32 bits) differ, only the transactions of the leader's
  * epoch are counted. */
-static int64_t lag_behind(uint64_t zxid, uint64_t leader)
+static int64_t compute_lag(uint64_t zxid, uint64_t leader)
 {
     if (zxid >= leader) {
         return 0;
@@ -221,7 +221,7 @@ static int64_t lag_behind(uint64_t zxid, uint64_t leader)
 }
 
 /* Returns the recommended action for a server that is not serving clients.
- * waits is a message from zab_waiting(), and is matched by its prefix. Returns
+ * waits is a message from zab_describe_wait_reason(), and is matched by its prefix. Returns
  * NULL if the condition resolves without intervention. */
 static const char *advice_for_wait(const char *waits)
 {
@@ -268,7 +268,7 @@ static void set_problem(struct server_state *state, const char *problem,
 }
 
 /* Records the server's most serious problem, unless it already has one. */
-static void find_problem(struct server_state *state,
+static void diagnose_problem(struct server_state *state,
                          const struct server_state *leader, bool refuses_writes)
 {
     if (state->problem[0] != '\0') {
@@ -301,7 +301,7 @@ static void find_problem(struct server_state *state,
     }
 }
 
-static bool serves(const struct server_state *state)
+static bool is_serving(const struct server_state *state)
 {
     return state->role[0] != '\0' && strcmp(state->role, "looking") != 0 &&
            strcmp(state->role, "read-only") != 0;
@@ -310,7 +310,7 @@ static bool serves(const struct server_state *state)
 /* Records a problem for the leader if too few followers are synced. Servers
  * that are known not to be serving report their own problem, so they are not
  * counted here. */
-static void find_missing_followers(struct server_state *leader,
+static void check_missing_followers(struct server_state *leader,
                                    const struct server_state *states,
                                    size_t count)
 {
@@ -321,7 +321,7 @@ static void find_missing_followers(struct server_state *leader,
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        missing -= !serves(&states[i]);
+        missing -= !is_serving(&states[i]);
     }
     if (missing > 0) {
         (void)snprintf(leader->problem, sizeof(leader->problem),
@@ -331,14 +331,14 @@ static void find_missing_followers(struct server_state *leader,
     }
 }
 
-bool state_sees_all_members(const struct server_state *state)
+bool diagnose_sees_all_members(const struct server_state *state)
 {
     return state->members_absent == 0 &&
            (is_leader(state) || strcmp(state->role, "follower") == 0 ||
             strcmp(state->role, "observer") == 0);
 }
 
-void state_find_absent(struct server_state *states, size_t count)
+void diagnose_absent_members(struct server_state *states, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         if (states[i].problem[0] != '\0') {
@@ -372,7 +372,7 @@ static void warn_of_certificate(struct server_state *state)
 }
 
 /* Records the most serious condition that may later become a problem. */
-static void find_warning(struct server_state *state)
+static void diagnose_warning(struct server_state *state)
 {
     const char *advice = NULL;
 
@@ -394,14 +394,14 @@ static void find_warning(struct server_state *state)
                        (long long)state->sync_ms);
         advice = "see what else uses its disk (iostat -x, smartctl), or give "
                  "dataLogDir a disk of its own";
-    } else if (state->rejoins > LOOKS_MAX) {
+    } else if (state->rejoins > ELECTIONS_MAX) {
         (void)snprintf(state->warning, sizeof(state->warning),
                        "it lost contact with a running leader %lld times in "
                        "ten minutes",
                        (long long)state->rejoins);
         advice = "its machine or its network pauses: event=role in its log "
                  "says when, and peer_down in the leader's why";
-    } else if (state->rejoins == STATE_UNKNOWN && state->looks > LOOKS_MAX) {
+    } else if (state->rejoins == STATE_UNKNOWN && state->looks > ELECTIONS_MAX) {
         (void)snprintf(state->warning, sizeof(state->warning),
                        "it looked for a leader %lld times in ten minutes",
                        (long long)state->looks);
@@ -438,13 +438,13 @@ static void warn_of_leader_changes(struct server_state *state, int64_t changes,
  * cause. A server that keeps running counts every leader change, so a high
  * count does not implicate that server. The likely cause is a server that has
  * missed some of the changes because it was restarted. */
-static void find_leader_changes(struct server_state *states, size_t count)
+static void check_leader_changes(struct server_state *states, size_t count)
 {
     struct server_state *witness = NULL;
     bool explained = false;
 
     for (size_t i = 0; i < count; i++) {
-        if (states[i].leader_changes > LOOKS_MAX &&
+        if (states[i].leader_changes > ELECTIONS_MAX &&
             (witness == NULL ||
              states[i].leader_changes > witness->leader_changes)) {
             witness = &states[i];
@@ -454,7 +454,7 @@ static void find_leader_changes(struct server_state *states, size_t count)
         struct server_state *state = &states[i];
 
         if (state->uptime_ms != STATE_UNKNOWN &&
-            state->uptime_ms < LOOKS_PERIOD_MS &&
+            state->uptime_ms < ELECTIONS_PERIOD_MS &&
             state->uptime_ms < witness->uptime_ms &&
             state->leader_changes < witness->leader_changes) {
             warn_of_leader_changes(state, witness->leader_changes, true);
@@ -469,7 +469,7 @@ static void find_leader_changes(struct server_state *states, size_t count)
 /* Corrects the diagnosis when a formerly standalone server joins new, empty
  * servers. The empty servers report that data was lost, but the operator must
  * act on the server that has the data, so their advice is removed. */
-static void leave_to_one_with_data(struct server_state *states, size_t count)
+static void correct_data_loss_diagnosis(struct server_state *states, size_t count)
 {
     static const char one[] = "only this server has data";
     static const char others[] = "too many voters have lost their data";
@@ -498,7 +498,7 @@ static bool is_member(const struct server_state *state)
 
 /* Returns true if the server runs standalone although other servers form an
  * ensemble. Its clients then see a different data tree. */
-static bool stands_apart(const struct server_state *state,
+static bool is_stray_standalone(const struct server_state *state,
                          const struct server_state *states, size_t count)
 {
     bool members = false;
@@ -509,16 +509,16 @@ static bool stands_apart(const struct server_state *state,
     return members && strcmp(state->role, "standalone") == 0;
 }
 
-bool state_judge(struct server_state *states, size_t count)
+bool diagnose_ensemble(struct server_state *states, size_t count)
 {
     const struct server_state *leader = find_leader(states, count);
-    bool refuses_writes = state_refuses_writes(states, count);
+    bool refuses_writes = diagnose_writes_refused(states, count);
     bool served = false;
 
     for (size_t i = 0; i < count; i++) {
         struct server_state *state = &states[i];
 
-        if (stands_apart(state, states, count)) {
+        if (is_stray_standalone(state, states, count)) {
             set_problem(state, "it runs alone, with data of its own",
                         "give it the server.N lines of the others and its "
                         "myid, and restart it: docs/ensembles.md, \"From "
@@ -526,16 +526,16 @@ bool state_judge(struct server_state *states, size_t count)
             continue;
         }
         if (leader != NULL && state->answered && state->role[0] != '\0') {
-            state->lag = lag_behind(state->zxid, leader->zxid);
+            state->lag = compute_lag(state->zxid, leader->zxid);
         }
-        find_problem(state, leader, refuses_writes);
-        find_warning(state);
-        served |= serves(state);
+        diagnose_problem(state, leader, refuses_writes);
+        diagnose_warning(state);
+        served |= is_serving(state);
     }
     for (size_t i = 0; i < count; i++) {
-        find_missing_followers(&states[i], states, count);
+        check_missing_followers(&states[i], states, count);
     }
-    find_leader_changes(states, count);
-    leave_to_one_with_data(states, count);
+    check_leader_changes(states, count);
+    correct_data_loss_diagnosis(states, count);
     return served;
 }

@@ -1,7 +1,7 @@
 /* Diagnoses the health of an ensemble from its servers' replies to four-letter
  * commands. Both Corral and ZooKeeper servers are supported. The caller parses
- * each server's replies with state_read(), and then compares the servers with
- * state_judge(). This module performs no I/O. */
+ * each server's replies with diagnose_parse_replies(), and then compares the servers with
+ * diagnose_ensemble(). This module performs no I/O. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_DIAGNOSE_H
 #define CORRAL_CLIENT_LIB_ADMIN_DIAGNOSE_H
 
@@ -66,7 +66,7 @@ struct server_state {
     bool certificate_ended;
     bool limits_open; /* Quotas exist, and any client may change them. */
     struct server_history history;
-    /* The following fields are set by state_judge(). */
+    /* The following fields are set by diagnose_ensemble(). */
     /* the number of transactions by which the server lags the leader, or
      * STATE_UNKNOWN */
     int64_t lag;
@@ -78,23 +78,23 @@ struct server_state {
 
 /* Initializes state from a server's replies to srvr, mntr and hlth. mntr and
  * hlth are NULL if the server did not reply to them. */
-void state_read(struct server_state *state, const char *srvr, const char *mntr,
+void diagnose_parse_replies(struct server_state *state, const char *srvr, const char *mntr,
                 const char *hlth);
 /* Returns true if the reply to srvr or envi names a release that supports
  * hlth. */
-bool state_knows_hlth(const char *reply);
+bool diagnose_supports_hlth(const char *reply);
 /* Returns true if the server confirms that all other members are running. */
-bool state_sees_all_members(const struct server_state *state);
+bool diagnose_sees_all_members(const struct server_state *state);
 /* If no server has a problem yet, records a problem for the first server that
  * reports disconnected members. This detects failed members that were not
- * queried. Call this function after state_judge(). */
-void state_find_absent(struct server_state *states, size_t count);
+ * queried. Call this function after diagnose_ensemble(). */
+void diagnose_absent_members(struct server_state *states, size_t count);
 /* Returns true if the ensemble rejects writes that add data because disks are
  * full. */
-bool state_refuses_writes(const struct server_state *states, size_t count);
+bool diagnose_writes_refused(const struct server_state *states, size_t count);
 /* Compares the servers, and sets the lag, problem, warning and advice of each
  * one. A problem that is already set is preserved. Returns true if the ensemble
  * is serving clients. */
-bool state_judge(struct server_state *states, size_t count);
+bool diagnose_ensemble(struct server_state *states, size_t count);
 
 #endif

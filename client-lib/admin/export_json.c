@@ -3,7 +3,7 @@
 
 #include "client-lib/acl_text.h"
 
-struct export_node export_node_of_walk(const struct walk_node *node)
+struct export_node export_node_from_walk(const struct walk_node *node)
 {
     const struct corral_result *content = node->content;
 
@@ -16,7 +16,7 @@ struct export_node export_node_of_walk(const struct walk_node *node)
         .stat = content->stat};
 }
 
-struct export_node export_node_of_entry(const struct corral_entry *entry)
+struct export_node export_node_from_entry(const struct corral_entry *entry)
 {
     return (struct export_node){
         .path = entry->path,

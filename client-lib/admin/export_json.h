@@ -31,8 +31,8 @@ enum export_flags {
 };
 
 /* node must have been read with WALK_DATA_AND_ACL. */
-struct export_node export_node_of_walk(const struct walk_node *node);
-struct export_node export_node_of_entry(const struct corral_entry *entry);
+struct export_node export_node_from_walk(const struct walk_node *node);
+struct export_node export_node_from_entry(const struct corral_entry *entry);
 /* Returns true if the server hid passwords in an ACL that an import would need.
  * An import skips ephemeral znodes. */
 bool export_node_is_masked(const struct export_node *node);

@@ -21,7 +21,7 @@ enum {
 };
 
 /* The state of a fence_change() call in progress. */
-struct changing {
+struct fence_update {
     struct corral *client;
     struct fence_change *change;
     struct fence_list list;
@@ -35,7 +35,7 @@ static const char without_fences[] =
     "a server has no fences: it is Apache's, or of release 0.2.0 or older "
     "(corral status shows the versions)";
 
-const char *fence_path_problem(const char *path)
+const char *fence_validate_path(const char *path)
 {
     struct slice text = slice_from_text(path);
 
@@ -50,7 +50,7 @@ const char *fence_path_problem(const char *path)
                : "/zookeeper is the servers' own, and cannot have a fence";
 }
 
-const char *fence_list_problem(int code)
+const char *fence_list_explain_error(int code)
 {
     switch (code) {
         case CORRAL_NO_AUTH:
@@ -65,25 +65,25 @@ const char *fence_list_problem(int code)
     }
 }
 
-static void free_changing(struct changing *changing)
+static void free_update(struct fence_update *update)
 {
-    fence_list_finish(&changing->list);
-    mem_free(changing->nodes[FENCE_ENFORCED]);
-    mem_free(changing->nodes[FENCE_TRIAL]);
-    mem_free(changing);
+    fence_list_finish(&update->list);
+    mem_free(update->nodes[FENCE_ENFORCED]);
+    mem_free(update->nodes[FENCE_TRIAL]);
+    mem_free(update);
 }
 
 /* Reports the result to the caller and frees the operation. */
-static void end(struct changing *changing, int code, const char *why)
+static void complete_update(struct fence_update *update, int code, const char *why)
 {
-    changing->change->why = why;
-    changing->done(changing->arg, &(struct corral_result){.code = code});
-    free_changing(changing);
+    update->change->why = why;
+    update->done(update->arg, &(struct corral_result){.code = code});
+    free_update(update);
 }
 
 /* Returns an error message for a rejected ACL. The message is generic, because
  * the server does not report which entry it rejected. */
-static const char *acl_problem(const struct corral_acl_list *acl)
+static const char *explain_invalid_acl(const struct corral_acl_list *acl)
 {
     const char *problem = "the ACL has a scheme or an id that the servers do "
                           "not know: write world:anyone, digest:USER:PASSWORD, "
@@ -101,16 +101,16 @@ static const char *acl_problem(const struct corral_acl_list *acl)
 }
 
 /* Returns a static message that explains why the multi failed, or NULL. */
-static const char *multi_problem(const struct changing *changing,
+static const char *explain_multi_error(const struct fence_update *update,
                                  const struct corral_result *result)
 {
     switch (result->code) {
         case CORRAL_INVALID_ACL:
-            return changing->list.parent == FENCES_PARENT_NONE &&
+            return update->list.parent == FENCES_PARENT_NONE &&
                            result->parts_count > 0 &&
                            result->parts[0].code == CORRAL_INVALID_ACL
                        ? without_fences
-                       : acl_problem(&changing->change->acl);
+                       : explain_invalid_acl(&update->change->acl);
         case CORRAL_UNIMPLEMENTED:
             return "a member of the ensemble runs a release without fences: "
                    "upgrade it (corral status shows the versions)";
@@ -121,43 +121,43 @@ static const char *multi_problem(const struct changing *changing,
             return "the connection was lost, and the change may have been "
                    "made: list the fences";
         default:
-            return fence_list_problem(result->code);
+            return fence_list_explain_error(result->code);
     }
 }
 
-static void on_read(void *arg, const struct corral_result *result);
+static void on_fences_read(void *arg, const struct corral_result *result);
 
-static int read_fences(struct changing *changing)
+static int read_fences(struct fence_update *update)
 {
-    fence_list_finish(&changing->list);
-    changing->tries++;
-    return fence_list_read(changing->client, changing->change->path,
-                           &changing->list, on_read, changing);
+    fence_list_finish(&update->list);
+    update->tries++;
+    return fence_list_read(update->client, update->change->path,
+                           &update->list, on_fences_read, update);
 }
 
-static void on_written(void *arg, const struct corral_result *result)
+static void on_fences_written(void *arg, const struct corral_result *result)
 {
-    struct changing *changing = arg;
+    struct fence_update *update = arg;
     int code = result->code;
 
     if (code != CORRAL_NO_NODE && code != CORRAL_NODE_EXISTS &&
         code != CORRAL_NOT_EMPTY) {
-        end(changing, code, multi_problem(changing, result));
-    } else if (changing->tries == TRIES) {
-        end(changing, CORRAL_BAD_VERSION,
+        complete_update(update, code, explain_multi_error(update, result));
+    } else if (update->tries == TRIES) {
+        complete_update(update, CORRAL_BAD_VERSION,
             "somebody else changes fences at this moment: try again");
-    } else if ((code = read_fences(changing)) != CORRAL_OK) {
-        end(changing, code, NULL);
+    } else if ((code = read_fences(update)) != CORRAL_OK) {
+        complete_update(update, code, NULL);
     }
 }
 
-static struct corral_op deletion(const char *path)
+static struct corral_op make_delete_op(const char *path)
 {
     return (struct corral_op){
         .type = CORRAL_OP_DELETE, .path = path, .version = -1};
 }
 
-static struct corral_op creation(const char *path,
+static struct corral_op make_create_op(const char *path,
                                  const struct corral_acl_list *acl)
 {
     return (struct corral_op){
@@ -167,10 +167,10 @@ static struct corral_op creation(const char *path,
 /* Sends the multi that deletes the old fence znodes and creates the new one.
  * acl is the ACL of the new fence, or NULL if the change only removes
  * fences. */
-static int write_fences(struct changing *changing,
+static int write_fences(struct fence_update *update,
                         const struct corral_acl_list *acl)
 {
-    const struct fence_change *change = changing->change;
+    const struct fence_change *change = update->change;
     /* The casts are safe because these slices refer to NUL-terminated string
      * literals. */
     const struct corral_acl mark = {
@@ -183,28 +183,28 @@ static int write_fences(struct changing *changing,
     struct corral_op ops[OPS_MAX];
     size_t count = 0;
 
-    if (changing->list.parent == FENCES_PARENT_NONE) {
-        ops[count++] = creation(FENCES_PATH, &parent_acl);
+    if (update->list.parent == FENCES_PARENT_NONE) {
+        ops[count++] = make_create_op(FENCES_PATH, &parent_acl);
     } else {
         if (change->had[FENCE_TRIAL]) {
-            ops[count++] = deletion(changing->nodes[FENCE_TRIAL]);
+            ops[count++] = make_delete_op(update->nodes[FENCE_TRIAL]);
         }
         if (change->had[FENCE_ENFORCED] && !of_trial) {
-            ops[count++] = deletion(changing->nodes[FENCE_ENFORCED]);
+            ops[count++] = make_delete_op(update->nodes[FENCE_ENFORCED]);
         }
     }
     if (acl != NULL) {
-        ops[count++] = creation(
-            changing->nodes[of_trial ? FENCE_TRIAL : FENCE_ENFORCED], acl);
-    } else if (count == changing->list.children) {
-        ops[count++] = deletion(FENCES_PATH);
+        ops[count++] = make_create_op(
+            update->nodes[of_trial ? FENCE_TRIAL : FENCE_ENFORCED], acl);
+    } else if (count == update->list.children) {
+        ops[count++] = make_delete_op(FENCES_PATH);
     }
-    return corral_multi(changing->client, ops, count, on_written, changing);
+    return corral_multi(update->client, ops, count, on_fences_written, update);
 }
 
 /* Returns an error message if the action requires an existing fence or dry-run
  * fence that the path does not have. Otherwise, returns NULL. */
-static const char *find_missing(const struct fence_change *change)
+static const char *check_fence_exists(const struct fence_change *change)
 {
     if (change->had[FENCE_TRIAL]) {
         return NULL;
@@ -223,46 +223,46 @@ static const char *find_missing(const struct fence_change *change)
     }
 }
 
-static void on_read(void *arg, const struct corral_result *result)
+static void on_fences_read(void *arg, const struct corral_result *result)
 {
-    struct changing *changing = arg;
-    struct fence_change *change = changing->change;
+    struct fence_update *update = arg;
+    struct fence_change *change = update->change;
     const struct listed_fence *trial =
-        fence_list_find(&changing->list, change->path, FENCE_TRIAL);
+        fence_list_find(&update->list, change->path, FENCE_TRIAL);
     struct corral_acl_list acl = change->acl;
     int code = result->code;
 
     change->had[FENCE_TRIAL] = trial != NULL;
     change->had[FENCE_ENFORCED] =
-        fence_list_find(&changing->list, change->path, FENCE_ENFORCED) != NULL;
+        fence_list_find(&update->list, change->path, FENCE_ENFORCED) != NULL;
     if (code != CORRAL_OK) {
-        end(changing, code, fence_list_problem(code));
+        complete_update(update, code, fence_list_explain_error(code));
         return;
     }
-    if (changing->list.parent == FENCES_PARENT_FOREIGN) {
-        end(changing, CORRAL_NODE_EXISTS,
+    if (update->list.parent == FENCES_PARENT_FOREIGN) {
+        complete_update(update, CORRAL_NODE_EXISTS,
             "somebody has made a node " FENCES_PATH " for another purpose: "
             "save what it has, then corral deleteall " FENCES_PATH);
         return;
     }
-    if (find_missing(change) != NULL) {
-        end(changing, CORRAL_NO_NODE, find_missing(change));
+    if (check_fence_exists(change) != NULL) {
+        complete_update(update, CORRAL_NO_NODE, check_fence_exists(change));
         return;
     }
     if (change->action == FENCE_ENFORCE && trial != NULL) {
         acl = (struct corral_acl_list){.items = trial->node->acl,
                                        .count = trial->node->acl_count};
     }
-    code = write_fences(changing, acl.count > 0 ? &acl : NULL);
+    code = write_fences(update, acl.count > 0 ? &acl : NULL);
     if (code != CORRAL_OK) {
-        end(changing, code, NULL);
+        complete_update(update, code, NULL);
     }
 }
 
 int fence_change(struct corral *client, struct fence_change *change,
                  corral_done_fn *done, void *arg)
 {
-    struct changing *changing;
+    struct fence_update *update;
     struct arena *arena;
     int code;
 
@@ -275,21 +275,21 @@ int fence_change(struct corral *client, struct fence_change *change,
             return CORRAL_INVALID_ACL;
         }
     }
-    changing = MEM_NEW(struct changing);
+    update = MEM_NEW(struct fence_update);
     arena = arena_create(4096);
-    *changing = (struct changing){
+    *update = (struct fence_update){
         .client = client, .change = change, .done = done, .arg = arg};
     for (int kind = 0; kind < FENCE_KINDS; kind++) {
         struct slice node = fence_node_path(slice_from_text(change->path),
                                             (enum fence_kind)kind, arena);
 
-        changing->nodes[kind] =
+        update->nodes[kind] =
             text_printf("%.*s", (int)node.len, (const char *)node.ptr);
     }
     arena_destroy(arena);
-    code = read_fences(changing);
+    code = read_fences(update);
     if (code != CORRAL_OK) {
-        free_changing(changing);
+        free_update(update);
     }
     return code;
 }

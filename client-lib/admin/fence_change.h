@@ -30,13 +30,13 @@ struct fence_change {
 
 /* Returns a static error message if the path cannot have a fence, or NULL if it
  * can. */
-const char *fence_path_problem(const char *path);
+const char *fence_validate_path(const char *path);
 /* Returns a static message that explains an error code from fence_list_read(),
  * or NULL if there is no specific explanation. */
-const char *fence_list_problem(int code);
+const char *fence_list_explain_error(int code);
 
 /* Starts the change, and calls done when it completes. The path must have
- * passed fence_path_problem(). */
+ * passed fence_validate_path(). */
 int fence_change(struct corral *client, struct fence_change *change,
                  corral_done_fn *done, void *arg);
 int fence_change_wait(struct corral *client, struct fence_change *change);

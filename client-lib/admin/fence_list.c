@@ -14,7 +14,7 @@
 #include "proto/path.h"
 
 /* The state of a fence_list_read() call in progress. */
-struct reading {
+struct fence_reader {
     struct corral *client;
     struct fence_list *list;
     struct arena *arena;
@@ -24,77 +24,77 @@ struct reading {
     void *arg;
 };
 
-static void free_reading(struct reading *reading)
+static void free_reader(struct fence_reader *reader)
 {
-    arena_destroy(reading->arena);
-    mem_free(reading);
+    arena_destroy(reader->arena);
+    mem_free(reader);
 }
 
 /* Reports the result to the caller and frees the operation. */
-static void end(struct reading *reading, int code)
+static void complete_read(struct fence_reader *reader, int code)
 {
-    reading->done(reading->arg, &(struct corral_result){.code = code});
-    free_reading(reading);
+    reader->done(reader->arg, &(struct corral_result){.code = code});
+    free_reader(reader);
 }
 
 /* Completes the read if code, the result of sending a request or of its reply,
  * is an error. */
-static void end_on_error(struct reading *reading, int code)
+static void complete_on_error(struct fence_reader *reader, int code)
 {
     if (code != CORRAL_OK) {
-        end(reading, code);
+        complete_read(reader, code);
     }
 }
 
-bool fence_concerns(struct slice fenced, struct slice path)
+bool fence_overlaps_path(struct slice fenced, struct slice path)
 {
     return fenced.len == 1 || path.len == 1 || path_is_within(fenced, path) ||
            path_is_within(path, fenced);
 }
 
-static char *text_of(struct slice text)
+static char *copy_slice_to_string(struct slice text)
 {
     return text_printf("%.*s", (int)text.len, (const char *)text.ptr);
 }
 
 static void on_acl(void *arg, const struct corral_result *result);
 
-static void read_next(struct reading *reading)
+static void read_next_acl(struct fence_reader *reader)
 {
-    const struct listed_fence *fence = &reading->list->items[reading->at];
+    const struct listed_fence *fence = &reader->list->items[reader->at];
     char *node;
     int code;
 
-    if (reading->at == reading->list->count) {
-        end(reading, CORRAL_OK);
+    if (reader->at == reader->list->count) {
+        complete_read(reader, CORRAL_OK);
         return;
     }
-    node = text_of(fence_node_path(slice_from_text(fence->path), fence->kind,
-                                   reading->arena));
-    code = corral_get_acl(reading->client, node, on_acl, reading);
+    node = copy_slice_to_string(fence_node_path(slice_from_text(fence->path), fence->kind,
+                                   reader->arena));
+    code = corral_get_acl(reader->client, node, on_acl, reader);
     mem_free(node);
-    end_on_error(reading, code);
+    complete_on_error(reader, code);
 }
 
 static void on_acl(void *arg, const struct corral_result *result)
 {
-    struct reading *reading = arg;
-    struct fence_list *list = reading->list;
-    struct listed_fence *fence = &list->items[reading->at];
+    struct fence_reader *reader = arg;
+    struct fence_list *list = reader->list;
+    struct listed_fence *fence = &list->items[reader->at];
 
     if (result->code == CORRAL_OK) {
         fence->node = result_copy(result);
-        reading->at++;
+        reader->at++;
     } else if (result->code == CORRAL_NO_NODE) {
         /* The fence was deleted after it was listed. */
         mem_free(fence->path);
         list->count--;
-        memmove(fence, fence + 1, (list->count - reading->at) * sizeof(*fence));
+        memmove(fence, fence + 1, (list->count - reader->at) * sizeof(*fence));
     } else {
-        end(reading, result->code);
+        complete_read(reader, result->code);
         return;
     }
-    read_next(reading);
+    read_next_acl(reader);
 }
 
 static int compare_fences(const void *a, const void *b)
@@ -105,13 +105,13 @@ static int compare_fences(const void *a, const void *b)
     return order != 0 ? order : (int)x->kind - (int)y->kind;
 }
 
-static void on_names(void *arg, const struct corral_result *result)
+static void on_fence_names(void *arg, const struct corral_result *result)
 {
-    struct reading *reading = arg;
-    struct fence_list *list = reading->list;
+    struct fence_reader *reader = arg;
+    struct fence_list *list = reader->list;
 
     if (result->code != CORRAL_OK) {
-        end(reading, result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code);
+        complete_read(reader, result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code);
         return;
     }
     list->children = result->names_count;
@@ -120,30 +120,30 @@ static void on_names(void *arg, const struct corral_result *result)
         enum fence_kind kind;
         struct slice path;
 
-        if (fence_name_parse(slice_from_text(result->names[i]), reading->arena,
+        if (fence_name_parse(slice_from_text(result->names[i]), reader->arena,
                              &path, &kind) &&
-            fence_concerns(path, reading->path)) {
+            fence_overlaps_path(path, reader->path)) {
             list->items[list->count++] =
-                (struct listed_fence){.path = text_of(path), .kind = kind};
+                (struct listed_fence){.path = copy_slice_to_string(path), .kind = kind};
         }
     }
     qsort(list->items, list->count, sizeof(*list->items), compare_fences);
-    read_next(reading);
+    read_next_acl(reader);
 }
 
 static void on_report(void *arg, const struct corral_result *result)
 {
-    struct reading *reading = arg;
+    struct fence_reader *reader = arg;
 
-    end_on_error(reading, result->code != CORRAL_OK
+    complete_on_error(reader, result->code != CORRAL_OK
                               ? result->code
-                              : corral_children(reading->client, FENCES_PATH,
-                                                NULL, on_names, reading));
+                              : corral_children(reader->client, FENCES_PATH,
+                                                NULL, on_fence_names, reader));
 }
 
 /* Returns true if /zookeeper/fences has the ACL that marks it as the parent of
  * fences, rather than as an application's znode. */
-static bool is_ours(const struct corral_result *parent)
+static bool is_fences_parent(const struct corral_result *parent)
 {
     return parent->acl_count == 1 &&
            fence_is_parent_acl(
@@ -153,22 +153,22 @@ static bool is_ours(const struct corral_result *parent)
                1);
 }
 
-static void on_parent(void *arg, const struct corral_result *result)
+static void on_parent_acl(void *arg, const struct corral_result *result)
 {
-    struct reading *reading = arg;
+    struct fence_reader *reader = arg;
 
     if (result->code != CORRAL_OK) {
-        end(reading, result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code);
-    } else if (!is_ours(result)) {
-        reading->list->parent = FENCES_PARENT_FOREIGN;
-        end(reading, CORRAL_OK);
+        complete_read(reader, result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code);
+    } else if (!is_fences_parent(result)) {
+        reader->list->parent = FENCES_PARENT_FOREIGN;
+        complete_read(reader, CORRAL_OK);
     } else {
         /* After an export or a downgrade, the fence znodes can exist on servers
          * that do not enforce them. Request the fence report to detect this,
          * because such servers do not support it. */
-        reading->list->parent = FENCES_PARENT_OURS;
-        end_on_error(reading, client_report(reading->client, ZK_OP_LOAD,
-                                            FENCES_QUERY, on_report, reading));
+        reader->list->parent = FENCES_PARENT_OURS;
+        complete_on_error(reader, client_report(reader->client, ZK_OP_LOAD,
+                                            FENCES_QUERY, on_report, reader));
     }
 }
 
@@ -176,32 +176,32 @@ static void on_parent(void *arg, const struct corral_result *result)
  * its fences, so that error is ignored. */
 static void on_synced(void *arg, const struct corral_result *result)
 {
-    struct reading *reading = arg;
+    struct fence_reader *reader = arg;
 
-    end_on_error(
-        reading,
+    complete_on_error(
+        reader,
         result->code != CORRAL_OK && result->code != CORRAL_NOT_READ_ONLY
             ? result->code
-            : corral_get_acl(reading->client, FENCES_PATH, on_parent, reading));
+            : corral_get_acl(reader->client, FENCES_PATH, on_parent_acl, reader));
 }
 
 int fence_list_read(struct corral *client, const char *path,
                     struct fence_list *list, corral_done_fn *done, void *arg)
 {
-    struct reading *reading = MEM_NEW(struct reading);
+    struct fence_reader *reader = MEM_NEW(struct fence_reader);
     int code;
 
-    *reading = (struct reading){.client = client,
+    *reader = (struct fence_reader){.client = client,
                                 .list = list,
                                 .arena = arena_create(4096),
                                 .done = done,
                                 .arg = arg};
-    reading->path = arena_copy(reading->arena, slice_from_text(path));
+    reader->path = arena_copy(reader->arena, slice_from_text(path));
     /* Sync first, because the latest change may have been made through another
      * server. */
-    code = corral_sync(client, FENCES_PATH, on_synced, reading);
+    code = corral_sync(client, FENCES_PATH, on_synced, reader);
     if (code != CORRAL_OK) {
-        free_reading(reading);
+        free_reader(reader);
     }
     return code;
 }
@@ -241,7 +241,7 @@ struct listed_fence *fence_list_find(const struct fence_list *list,
 
 /* ---- Counts of denied requests ---- */
 
-static void count_client(struct listed_fence *fence, const char *name,
+static void add_client_denials(struct listed_fence *fence, const char *name,
                          int64_t requests)
 {
     for (size_t i = 0; i < fence->clients_count; i++) {
@@ -258,7 +258,7 @@ static void count_client(struct listed_fence *fence, const char *name,
 }
 
 /* Adds one line of a server's report to the counts of the matching fence. */
-static void count_line(struct fence_list *list, const cJSON *line)
+static void add_report_line(struct fence_list *list, const cJSON *line)
 {
     const char *path = json_get_text(line, "path");
     enum fence_kind kind =
@@ -276,7 +276,7 @@ static void count_line(struct fence_list *list, const cJSON *line)
         const char *name = json_get_text(client, "client");
 
         if (name != NULL) {
-            count_client(fence, name,
+            add_client_denials(fence, name,
                          (int64_t)json_get_number(client, "requests", 0));
         }
     }
@@ -291,7 +291,7 @@ static int compare_clients(const void *a, const void *b)
                                        : 1;
 }
 
-void fence_list_count(struct fence_list *list, struct reports *reports)
+void fence_list_add_denials(struct fence_list *list, struct reports *reports)
 {
     for (size_t i = 0; i < reports->count; i++) {
         char *rest = buf_text(&reports->items[i].lines);
@@ -300,7 +300,7 @@ void fence_list_count(struct fence_list *list, struct reports *reports)
         while ((text = strsep(&rest, "\n")) != NULL) {
             cJSON *line = cJSON_Parse(text);
 
-            count_line(list, line);
+            add_report_line(list, line);
             cJSON_Delete(line);
         }
     }

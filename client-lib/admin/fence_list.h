@@ -23,7 +23,7 @@ struct listed_fence {
     char *path;
     enum fence_kind kind;
     struct corral_result *node; /* the ACL and stat of the fence's znode */
-    /* The denied requests, set by fence_list_count(). Clients are sorted by
+    /* The denied requests, set by fence_list_add_denials(). Clients are sorted by
      * their number of denied requests, highest first. */
     int64_t refused;
     struct refused_client *clients;
@@ -50,7 +50,7 @@ struct fence_list {
 
 /* Returns true if fenced is path itself, an ancestor of path or a descendant of
  * path. */
-bool fence_concerns(struct slice fenced, struct slice path);
+bool fence_overlaps_path(struct slice fenced, struct slice path);
 /* Reads the fences on path, its ancestors and its descendants into list, which
  * must be zeroed. The caller must call fence_list_finish() even after an error.
  *
@@ -66,7 +66,7 @@ struct listed_fence *fence_list_find(const struct fence_list *list,
                                      const char *path, enum fence_kind kind);
 /* Adds the counts of denied requests from the servers' replies to FENCES_QUERY
  * to the list. */
-void fence_list_count(struct fence_list *list, struct reports *reports);
+void fence_list_add_denials(struct fence_list *list, struct reports *reports);
 
 /* Returns true if a newer release created the fence. Such a fence denies access
  * to everyone except the superuser. */

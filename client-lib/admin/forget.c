@@ -7,7 +7,7 @@
 /* Returns true if the live tree still has data at the path, or if the check
  * fails. For a non-recursive request, also limits options to older versions, so
  * that the current value, which has replaced the secret, is not redacted. */
-static bool look_at_tree(struct corral *client,
+static bool check_live_tree(struct corral *client,
                          const struct forget_request *request,
                          struct corral_history_options *options)
 {
@@ -29,7 +29,7 @@ static bool look_at_tree(struct corral *client,
     return has;
 }
 
-static int forget(struct corral *client, const void *arg, struct report *report)
+static int redact_on_server(struct corral *client, const void *arg, struct report *report)
 {
     const struct forget_request *request = arg;
     struct corral_history_options options = {
@@ -44,7 +44,7 @@ static int forget(struct corral *client, const void *arg, struct report *report)
     if (code != CORRAL_OK) {
         return code;
     }
-    in_tree = look_at_tree(client, request, &options);
+    in_tree = check_live_tree(client, request, &options);
     code = corral_history_wait(client, request->path, &options, &page);
     if (code == CORRAL_OK) {
         report->notes = page->notes | (in_tree ? FORGET_STILL_IN_TREE : 0);
@@ -53,11 +53,11 @@ static int forget(struct corral *client, const void *arg, struct report *report)
     return code;
 }
 
-int forget_everywhere(const struct server_access *access,
+int forget_on_all_servers(const struct server_access *access,
                       const struct forget_request *request,
                       struct reports *reports, const char **why)
 {
-    return reports_ask_each(access, forget, request, reports, why);
+    return reports_collect_with(access, redact_on_server, request, reports, why);
 }
 
 bool forget_is_replicated(const struct reports *reports)
@@ -72,7 +72,7 @@ bool forget_is_replicated(const struct reports *reports)
 }
 
 /* Writes an array of the servers whose report has the given flag. */
-static void put_servers(const struct reports *reports, int note,
+static void write_servers_with_flag(const struct reports *reports, int note,
                         const char *key, struct json *json)
 {
     json_open(json, key, '[');
@@ -94,7 +94,7 @@ void forget_json(const struct reports *reports, struct json *json)
     reports_json(reports, json);
     json_bool(json, "still_in_tree", (notes & FORGET_STILL_IN_TREE) != 0);
     json_bool(json, "replicated", forget_is_replicated(reports));
-    put_servers(reports, CORRAL_PAGE_STILL_ON_DISK, "still_on_disk", json);
-    put_servers(reports, CORRAL_PAGE_HAS_ARCHIVE, "archives", json);
+    write_servers_with_flag(reports, CORRAL_PAGE_STILL_ON_DISK, "still_on_disk", json);
+    write_servers_with_flag(reports, CORRAL_PAGE_HAS_ARCHIVE, "archives", json);
     json_text(json, "backups", FORGET_BACKUPS);
 }

@@ -17,9 +17,9 @@ struct forget_request {
 };
 
 /* Redacts the values on all servers, and returns one report per server. Errors
- * are the same as for reports_ask(). A server whose history is disabled counts
+ * are the same as for reports_collect(). A server whose history is disabled counts
  * as a failure, because it may still have history files. */
-int forget_everywhere(const struct server_access *access,
+int forget_on_all_servers(const struct server_access *access,
                       const struct forget_request *request,
                       struct reports *reports, const char **why);
 /* Returns true if any server has replicated the redaction. */

@@ -51,7 +51,7 @@ bool found_kinds_parse(const char *text, int32_t *kinds)
     }
 }
 
-enum zk_find_kind found_kind_of(const struct corral_stat *stat)
+enum zk_find_kind found_kind_from_stat(const struct corral_stat *stat)
 {
     return stat->ephemeral_owner != 0 ? ZK_FIND_EPHEMERAL : ZK_FIND_PERSISTENT;
 }
@@ -68,7 +68,7 @@ bool found_matches(const struct zk_find_request *request, const char *path,
     };
 
     return find_matches(request, slice_from_text(strrchr(path, '/') + 1),
-                        found_kind_of(stat), &seen) &&
+                        found_kind_from_stat(stat), &seen) &&
            find_has_text(request, data);
 }
 
@@ -100,7 +100,7 @@ void found_sums_add(struct found_sums *to, struct found_sums more)
     to->name_bytes += more.name_bytes;
 }
 
-int64_t found_memory(const struct found_sums *sums)
+int64_t found_estimate_memory(const struct found_sums *sums)
 {
     return sums->bytes + sums->name_bytes + sums->nodes * ZNODE_MEMORY;
 }
@@ -126,10 +126,10 @@ void found_json_sums(struct json *json, const struct found_sums *sums)
 {
     json_int(json, "nodes", sums->nodes);
     json_int(json, "data_bytes", sums->bytes);
-    json_int(json, "memory_bytes", found_memory(sums));
+    json_int(json, "memory_bytes", found_estimate_memory(sums));
 }
 
-void found_json_end(struct json *json, const struct search_request *asked,
+void found_json_summary(struct json *json, const struct search_request *asked,
                     const struct found_totals *totals)
 {
     if (asked->sums) {

@@ -34,7 +34,7 @@ bool found_kinds_parse(const char *text, int32_t *kinds);
 /* Derives a znode's kind from its stat, for servers that do not support find.
  * Container and TTL znodes are reported as persistent, because the stat does
  * not distinguish them. */
-enum zk_find_kind found_kind_of(const struct corral_stat *stat);
+enum zk_find_kind found_kind_from_stat(const struct corral_stat *stat);
 /* Returns true if the znode meets all conditions of the request. data is used
  * only if the request searches for text. */
 bool found_matches(const struct zk_find_request *request, const char *path,
@@ -48,7 +48,7 @@ struct found_sums found_sums_of_part(const struct zk_find_request *request,
                                      const struct corral_result *part);
 void found_sums_add(struct found_sums *to, struct found_sums more);
 /* Estimates the memory that each server needs for the znodes. */
-int64_t found_memory(const struct found_sums *sums);
+int64_t found_estimate_memory(const struct found_sums *sums);
 /* Falls back for a server that does not support ZK_FIND_NAME_BYTES, by changing
  * the request to list every znode so that the caller can measure the names.
  * Returns true if the caller must send the request again. */
@@ -60,7 +60,7 @@ void found_json(struct json *json, int32_t kind,
 /* Writes the JSON fields "nodes", "data_bytes" and "memory_bytes". */
 void found_json_sums(struct json *json, const struct found_sums *sums);
 /* Writes the JSON fields of the summary line that ends the output. */
-void found_json_end(struct json *json, const struct search_request *asked,
+void found_json_summary(struct json *json, const struct search_request *asked,
                     const struct found_totals *totals);
 
 #endif

@@ -41,7 +41,7 @@ void json_entry_node(struct json *json, const struct corral_entry *entry,
     json_stat(json, &entry->stat);
 }
 
-static void put_author(struct json *json, const struct corral_entry *entry)
+static void write_author(struct json *json, const struct corral_entry *entry)
 {
     if (entry->session != 0) {
         json_hex(json, "session", entry->session);
@@ -63,12 +63,12 @@ void json_entry(struct json *json, const struct corral_entry *entry,
     json_int(json, "time", entry->time);
     if (entry->kind != CORRAL_ENTRY_GAP) {
         json_text(json, "path", entry->path);
-        put_author(json, entry);
+        write_author(json, entry);
         json_entry_node(json, entry, with_data);
     }
 }
 
-void json_moment(struct json *json, int64_t zxid, int notes)
+void json_point_in_time(struct json *json, int64_t zxid, int notes)
 {
     json_hex(json, "zxid", zxid);
     json_bool(json, "clock_went_back",
@@ -105,7 +105,7 @@ void json_page_error(struct json *json, const struct corral_page *page,
                      const char *about)
 {
     if (page->reason[0] != '\0') {
-        json_error_as(json, page->code, page->reason);
+        json_error_with_message(json, page->code, page->reason);
     } else {
         json_error(json, page->code, about);
     }
@@ -123,7 +123,7 @@ void json_feed_event(struct json *json, const struct corral_feed_event *event)
         json_entry(json, event->entry, true);
     }
     if (event->type == CORRAL_FEED_END) {
-        json_error_as(json, event->code,
+        json_error_with_message(json, event->code,
                       event->reason[0] != '\0' ? event->reason
                                                : corral_code_text(event->code));
     }

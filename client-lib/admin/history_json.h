@@ -23,7 +23,7 @@ void json_entry(struct json *json, const struct corral_entry *entry,
                 bool with_data);
 /* Writes the point in time that a query resolved to, as "zxid" and
  * "clock_went_back". notes is a mask of enum corral_page_note. */
-void json_moment(struct json *json, int64_t zxid, int notes);
+void json_point_in_time(struct json *json, int64_t zxid, int notes);
 /* Writes the array "chapters", which lists the zxid ranges that the history
  * retains. */
 void json_chapters(struct json *json, const struct corral_page *page);

@@ -86,7 +86,7 @@ void json_acl(struct json *json, const char *key, const struct corral_acl *acl,
     json_close(json, ']');
 }
 
-static void put_limit(struct json *json, const char *key, int64_t value)
+static void write_limit_if_set(struct json *json, const char *key, int64_t value)
 {
     if (value >= 0) {
         json_int(json, key, value);
@@ -95,10 +95,10 @@ static void put_limit(struct json *json, const char *key, int64_t value)
 
 void json_quota(struct json *json, const struct quota *quota)
 {
-    put_limit(json, "count", quota->count);
-    put_limit(json, "bytes", quota->bytes);
-    put_limit(json, "hard_count", quota->hard_count);
-    put_limit(json, "hard_bytes", quota->hard_bytes);
+    write_limit_if_set(json, "count", quota->count);
+    write_limit_if_set(json, "bytes", quota->bytes);
+    write_limit_if_set(json, "hard_count", quota->hard_count);
+    write_limit_if_set(json, "hard_bytes", quota->hard_bytes);
 }
 
 int64_t next_sequence(const struct corral_stat *stat)
@@ -108,7 +108,7 @@ int64_t next_sequence(const struct corral_stat *stat)
     return ((uint32_t)stat->cversion + (uint32_t)stat->children_count) / 2;
 }
 
-void json_error_as(struct json *json, int code, const char *message)
+void json_error_with_message(struct json *json, int code, const char *message)
 {
     const char *name = corral_code_name(code);
 
@@ -130,17 +130,17 @@ void json_error(struct json *json, int code, const char *about)
     if (about != NULL) {
         buf_printf(&message, ": %s", about);
     }
-    json_error_as(json, code, buf_text(&message));
+    json_error_with_message(json, code, buf_text(&message));
     buf_finish(&message);
 }
 
-int status_of(int code)
+int http_status_for_code(int code)
 {
     switch (code) {
         case CORRAL_OK:
             return 200;
         case CORRAL_BAD_ARGUMENTS:
-            return reason_is_size() ? 413 : 400;
+            return reason_is_too_big() ? 413 : 400;
         case CORRAL_INVALID_ACL:
             return 400;
         case CORRAL_AUTH_FAILED:

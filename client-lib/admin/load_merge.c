@@ -15,10 +15,10 @@
  * client. */
 #define SLOW_MS 100
 #define VERY_SLOW_MS 1000
-#define LOUD_SHARE 0.5
-#define LOUD_PER_SECOND 50
+#define DOMINANT_SHARE 0.5
+#define BUSY_REQUESTS_PER_SECOND 50
 
-enum { SLOWEST_MAX = 20, LOUDEST_MAX = 10 };
+enum { SLOWEST_MAX = 20, TOP_CLIENTS_MAX = 10 };
 
 /* The request rate of one client, subtree or operation type. */
 struct rate {
@@ -31,7 +31,7 @@ struct rates {
     size_t count, capacity;
 };
 
-struct slow {
+struct slow_request {
     const char *server;
     const cJSON *request;
 };
@@ -42,35 +42,35 @@ struct merge {
     cJSON **read;
     double requests; /* requests per second on all servers */
     struct rates operations, addresses, identities, subtrees;
-    bool whose; /* At least one server reported its top clients. */
+    bool has_clients; /* At least one server reported its top clients. */
 };
 
-static double number(const cJSON *object, const char *key)
+static double get_number(const cJSON *object, const char *key)
 {
     return json_get_number(object, key, 0);
 }
 
 /* Returns true if name consists only of letters, digits and underscores, as all
  * field names from a valid server do. */
-static bool is_key(const char *name)
+static bool is_valid_key(const char *name)
 {
     return name[strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
                              "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0';
 }
 
-static bool is_same(const char *a, const char *b)
+static bool names_equal(const char *a, const char *b)
 {
     return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
 }
 
 /* Adds requests and bytes to the entry with the given name, and creates the
  * entry if necessary. */
-static void add(struct rates *rates, const char *name, double requests,
+static void add_rate(struct rates *rates, const char *name, double requests,
                 double bytes)
 {
     size_t i = 0;
 
-    while (i < rates->count && !is_same(rates->items[i].name, name)) {
+    while (i < rates->count && !names_equal(rates->items[i].name, name)) {
         i++;
     }
     if (i == rates->count) {
@@ -84,27 +84,27 @@ static void add(struct rates *rates, const char *name, double requests,
 
 /* Returns the load that a rate represents. One kilobyte counts as much as one
  * request, as it does on the servers. */
-static double weight_of(const struct rate *rate)
+static double rate_weight(const struct rate *rate)
 {
     return rate->requests + rate->bytes / 1024;
 }
 
-static int by_rate(const void *a, const void *b)
+static int compare_by_weight(const void *a, const void *b)
 {
-    double more = weight_of(b) - weight_of(a);
+    double more = rate_weight(b) - rate_weight(a);
 
     return more > 0 ? 1 : more < 0 ? -1 : 0;
 }
 
-static int by_time(const void *a, const void *b)
+static int compare_by_latency(const void *a, const void *b)
 {
-    double left = number(((const struct slow *)a)->request, "ms");
-    double right = number(((const struct slow *)b)->request, "ms");
+    double left = get_number(((const struct slow_request *)a)->request, "ms");
+    double right = get_number(((const struct slow_request *)b)->request, "ms");
 
     return left < right ? 1 : left > right ? -1 : 0;
 }
 
-static void add_list(struct rates *rates, const cJSON *server, const char *list,
+static void add_top_list(struct rates *rates, const cJSON *server, const char *list,
                      const char *key, double seconds)
 {
     const cJSON *loudest = json_get(server, "loudest");
@@ -112,30 +112,30 @@ static void add_list(struct rates *rates, const cJSON *server, const char *list,
 
     cJSON_ArrayForEach(item, json_get(loudest, list))
     {
-        add(rates, json_get_text(item, key), number(item, "requests") / seconds,
-            number(item, "bytes") / seconds);
+        add_rate(rates, json_get_text(item, key), get_number(item, "requests") / seconds,
+            get_number(item, "bytes") / seconds);
     }
 }
 
-static void add_server(struct merge *merge, const cJSON *server)
+static void add_server_report(struct merge *merge, const cJSON *server)
 {
-    double seconds = number(server, "period_ms") / 1000;
+    double seconds = get_number(server, "period_ms") / 1000;
     const cJSON *item;
 
     /* Avoid inflated rates for a server that has just started. */
     seconds = seconds < 1 ? 1 : seconds;
-    merge->requests += number(server, "requests") / seconds;
+    merge->requests += get_number(server, "requests") / seconds;
     cJSON_ArrayForEach(item, json_get(server, "operations"))
     {
-        if (is_key(item->string) && cJSON_IsNumber(item)) {
-            add(&merge->operations, item->string, item->valuedouble / seconds,
+        if (is_valid_key(item->string) && cJSON_IsNumber(item)) {
+            add_rate(&merge->operations, item->string, item->valuedouble / seconds,
                 0);
         }
     }
-    add_list(&merge->addresses, server, "addresses", "address", seconds);
-    add_list(&merge->identities, server, "identities", "identity", seconds);
-    add_list(&merge->subtrees, server, "subtrees", "path", seconds);
-    merge->whose |= cJSON_IsObject(json_get(server, "loudest"));
+    add_top_list(&merge->addresses, server, "addresses", "address", seconds);
+    add_top_list(&merge->identities, server, "identities", "identity", seconds);
+    add_top_list(&merge->subtrees, server, "subtrees", "path", seconds);
+    merge->has_clients |= cJSON_IsObject(json_get(server, "loudest"));
 }
 
 /* Removes client identities and paths from a report, as a server does when the
@@ -159,7 +159,7 @@ static void hide_clients(cJSON *server)
 }
 
 static void merge_begin(struct merge *merge, const struct reports *reports,
-                        bool whose)
+                        bool show_clients)
 {
     struct rates *const lists[] = {&merge->operations, &merge->addresses,
                                    &merge->identities, &merge->subtrees};
@@ -173,17 +173,17 @@ static void merge_begin(struct merge *merge, const struct reports *reports,
             merge->read[i] = cJSON_ParseWithLength(
                 (const char *)report->lines.data, report->lines.len);
         }
-        if (merge->read[i] != NULL && !whose) {
+        if (merge->read[i] != NULL && !show_clients) {
             hide_clients(merge->read[i]);
         }
         if (merge->read[i] != NULL) {
-            add_server(merge, merge->read[i]);
+            add_server_report(merge, merge->read[i]);
         }
     }
     for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
         if (lists[i]->count > 0) {
             qsort(lists[i]->items, lists[i]->count, sizeof(*lists[i]->items),
-                  by_rate);
+                  compare_by_weight);
         }
     }
 }
@@ -203,7 +203,7 @@ static void merge_end(struct merge *merge)
 /* ---- Summary ---- */
 
 /* Lists the servers that supplied no report. Returns true if there are any. */
-static bool say_missing(const struct merge *merge, struct buf *out)
+static bool describe_missing_servers(const struct merge *merge, struct buf *out)
 {
     size_t missing = 0, unable = 0;
 
@@ -226,14 +226,14 @@ static bool say_missing(const struct merge *merge, struct buf *out)
 
 /* Returns the index of the server with the highest p99 latency for kind, which
  * is "reads" or "writes". */
-static size_t find_slowest(const struct merge *merge, const char *kind,
+static size_t find_slowest_server(const struct merge *merge, const char *kind,
                            double *p99_ms)
 {
     size_t found = 0;
 
     *p99_ms = 0;
     for (size_t i = 0; i < merge->reports->count; i++) {
-        double ms = number(json_get(merge->read[i], kind), "p99_ms");
+        double ms = get_number(json_get(merge->read[i], kind), "p99_ms");
 
         if (ms > *p99_ms) {
             *p99_ms = ms;
@@ -245,7 +245,7 @@ static size_t find_slowest(const struct merge *merge, const char *kind,
 
 /* Returns a phrase that names the slowest stage of a write and suggests a
  * remedy. Returns an empty string if the stage is unknown. */
-static const char *reason_of(const cJSON *steps)
+static const char *explain_write_latency(const cJSON *steps)
 {
     static const struct {
         const char *key, *reason;
@@ -262,32 +262,32 @@ static const char *reason_of(const cJSON *steps)
     double most_ms = 0;
 
     for (size_t i = 0; i < ARRAY_SIZE(reasons); i++) {
-        if (number(steps, reasons[i].key) > most_ms) {
-            most_ms = number(steps, reasons[i].key);
+        if (get_number(steps, reasons[i].key) > most_ms) {
+            most_ms = get_number(steps, reasons[i].key);
             reason = reasons[i].reason;
         }
     }
     return reason;
 }
 
-static bool say_slow_writes(const struct merge *merge, struct buf *out)
+static bool describe_slow_writes(const struct merge *merge, struct buf *out)
 {
     double p99_ms;
-    size_t at = find_slowest(merge, "writes", &p99_ms);
+    size_t at = find_slowest_server(merge, "writes", &p99_ms);
 
     if (p99_ms < SLOW_MS) {
         return false;
     }
     buf_printf(out, "Writes at %s take up to %.0f ms%s.",
                merge->reports->items[at].server, p99_ms,
-               reason_of(json_get(merge->read[at], "writes")));
+               explain_write_latency(json_get(merge->read[at], "writes")));
     return true;
 }
 
 /* Describes the slowest request if it took at least VERY_SLOW_MS, because a
  * single outlier does not show in the percentiles. Returns true if there was
  * such a request. */
-static bool say_slow_request(const struct merge *merge, struct buf *out)
+static bool describe_slowest_request(const struct merge *merge, struct buf *out)
 {
     const cJSON *slowest = NULL, *request;
     size_t at = 0;
@@ -295,9 +295,9 @@ static bool say_slow_request(const struct merge *merge, struct buf *out)
     for (size_t i = 0; i < merge->reports->count; i++) {
         cJSON_ArrayForEach(request, json_get(merge->read[i], "slowest"))
         {
-            if (number(request, "ms") >= VERY_SLOW_MS &&
+            if (get_number(request, "ms") >= VERY_SLOW_MS &&
                 (slowest == NULL ||
-                 number(request, "ms") > number(slowest, "ms"))) {
+                 get_number(request, "ms") > get_number(slowest, "ms"))) {
                 slowest = request;
                 at = i;
             }
@@ -306,15 +306,15 @@ static bool say_slow_request(const struct merge *merge, struct buf *out)
     if (slowest != NULL) {
         buf_printf(out, "One request at %s took %.1f s%s.",
                    merge->reports->items[at].server,
-                   number(slowest, "ms") / 1000, reason_of(slowest));
+                   get_number(slowest, "ms") / 1000, explain_write_latency(slowest));
     }
     return slowest != NULL;
 }
 
-static bool say_slow_reads(const struct merge *merge, struct buf *out)
+static bool describe_slow_reads(const struct merge *merge, struct buf *out)
 {
     double p99_ms;
-    size_t at = find_slowest(merge, "reads", &p99_ms);
+    size_t at = find_slowest_server(merge, "reads", &p99_ms);
 
     if (p99_ms < SLOW_MS) {
         return false;
@@ -329,12 +329,12 @@ static bool say_slow_reads(const struct merge *merge, struct buf *out)
 /* Returns the entry that accounts for most of the requests on a busy ensemble,
  * or NULL if there is none. A list with a single entry has no dominant
  * entry. */
-static const struct rate *find_loud(const struct merge *merge,
+static const struct rate *find_dominant_by_requests(const struct merge *merge,
                                     const struct rates *rates)
 {
-    return rates->count > 1 && merge->requests >= LOUD_PER_SECOND &&
+    return rates->count > 1 && merge->requests >= BUSY_REQUESTS_PER_SECOND &&
                    rates->items[0].name != NULL &&
-                   rates->items[0].requests > merge->requests * LOUD_SHARE
+                   rates->items[0].requests > merge->requests * DOMINANT_SHARE
                ? &rates->items[0]
                : NULL;
 }
@@ -342,7 +342,7 @@ static const struct rate *find_loud(const struct merge *merge,
 /* Returns the fraction of all requests that rate accounts for. The rates are
  * sampled, so their sum can exceed the total, in which case the sum is used as
  * the total. */
-static double share_of(const struct merge *merge, const struct rates *rates,
+static double request_share(const struct merge *merge, const struct rates *rates,
                        const struct rate *rate)
 {
     double all = 0;
@@ -354,18 +354,18 @@ static double share_of(const struct merge *merge, const struct rates *rates,
     return all > 0 ? rate->requests / all : 0;
 }
 
-static bool say_loud(const struct merge *merge, struct buf *out)
+static bool describe_dominant_client(const struct merge *merge, struct buf *out)
 {
-    const struct rate *address = find_loud(merge, &merge->addresses);
-    const struct rate *identity = find_loud(merge, &merge->identities);
-    const struct rate *subtree = find_loud(merge, &merge->subtrees);
+    const struct rate *address = find_dominant_by_requests(merge, &merge->addresses);
+    const struct rate *identity = find_dominant_by_requests(merge, &merge->identities);
+    const struct rate *subtree = find_dominant_by_requests(merge, &merge->subtrees);
 
     if (address != NULL) {
         buf_printf(
             out,
             "%s makes %.0f %% of all requests: corral sessions --address "
             "%s",
-            address->name, share_of(merge, &merge->addresses, address) * 100,
+            address->name, request_share(merge, &merge->addresses, address) * 100,
             address->name);
     } else if (identity != NULL) {
         /* Keep the identity out of the suggested command, because the client
@@ -374,10 +374,10 @@ static bool say_loud(const struct merge *merge, struct buf *out)
         buf_printf(out,
                    "%s makes %.0f %% of all requests: corral sessions --by who",
                    identity->name,
-                   share_of(merge, &merge->identities, identity) * 100);
+                   request_share(merge, &merge->identities, identity) * 100);
     } else if (subtree != NULL) {
         buf_printf(out, "%.0f %% of all requests are for %s.",
-                   share_of(merge, &merge->subtrees, subtree) * 100,
+                   request_share(merge, &merge->subtrees, subtree) * 100,
                    subtree->name);
     }
     return out->len > 0;
@@ -385,25 +385,25 @@ static bool say_loud(const struct merge *merge, struct buf *out)
 
 /* Returns the entry whose load exceeds that of all other entries combined, or
  * NULL if there is none. */
-static const struct rate *find_heavy(const struct rates *rates)
+static const struct rate *find_dominant_by_weight(const struct rates *rates)
 {
     double all = 0;
 
     for (size_t i = 0; i < rates->count; i++) {
-        all += weight_of(&rates->items[i]);
+        all += rate_weight(&rates->items[i]);
     }
     return rates->count > 1 && rates->items[0].name != NULL &&
-                   weight_of(&rates->items[0]) > all * LOUD_SHARE
+                   rate_weight(&rates->items[0]) > all * DOMINANT_SHARE
                ? &rates->items[0]
                : NULL;
 }
 
 /* Names the subtree and the address that cause most of the load. Bytes count
  * too, because a few large requests can cause high latency. */
-static void say_heavy(const struct merge *merge, struct buf *out)
+static void describe_load_source(const struct merge *merge, struct buf *out)
 {
-    const struct rate *address = find_heavy(&merge->addresses);
-    const struct rate *subtree = find_heavy(&merge->subtrees);
+    const struct rate *address = find_dominant_by_weight(&merge->addresses);
+    const struct rate *subtree = find_dominant_by_weight(&merge->subtrees);
 
     if (subtree != NULL) {
         buf_printf(out, " Most of the load is for %s.", subtree->name);
@@ -415,20 +415,20 @@ static void say_heavy(const struct merge *merge, struct buf *out)
     }
 }
 
-static void say(const struct merge *merge, struct buf *out)
+static void build_summary(const struct merge *merge, struct buf *out)
 {
-    if (say_missing(merge, out)) {
+    if (describe_missing_servers(merge, out)) {
         return;
     }
-    if (say_slow_writes(merge, out) || say_slow_reads(merge, out)) {
-        say_heavy(merge, out);
+    if (describe_slow_writes(merge, out) || describe_slow_reads(merge, out)) {
+        describe_load_source(merge, out);
         return;
     }
-    if (say_loud(merge, out) || say_slow_request(merge, out)) {
+    if (describe_dominant_client(merge, out) || describe_slowest_request(merge, out)) {
         return;
     }
     buf_append_text(out, "Nothing stands out.");
-    if (!merge->whose) {
+    if (!merge->has_clients) {
         buf_append_text(out, " Who asks is shown to administrators only: "
                              "corral --auth-file DATADIR/operator.auth top");
     }
@@ -437,12 +437,12 @@ static void say(const struct merge *merge, struct buf *out)
 /* ---- JSON output ---- */
 
 /* Writes a rate, rounded to one decimal place. */
-static void put_rate(struct json *json, const char *key, double value)
+static void write_rate(struct json *json, const char *key, double value)
 {
     json_double(json, key, (double)(int64_t)(value * 10 + 0.5) / 10);
 }
 
-static void put_value(struct json *json, const char *key, const cJSON *value)
+static void copy_json_value(struct json *json, const char *key, const cJSON *value)
 {
     const cJSON *item;
 
@@ -452,8 +452,8 @@ static void put_value(struct json *json, const char *key, const cJSON *value)
         json_open(json, key, object ? '{' : '[');
         cJSON_ArrayForEach(item, value)
         {
-            if (!object || is_key(item->string)) {
-                put_value(json, object ? item->string : NULL, item);
+            if (!object || is_valid_key(item->string)) {
+                copy_json_value(json, object ? item->string : NULL, item);
             }
         }
         json_close(json, object ? '}' : ']');
@@ -468,7 +468,7 @@ static void put_value(struct json *json, const char *key, const cJSON *value)
     }
 }
 
-static void put_loudest(const struct merge *merge, struct json *json)
+static void write_top_clients(const struct merge *merge, struct json *json)
 {
     const struct {
         const char *list, *key;
@@ -477,22 +477,22 @@ static void put_loudest(const struct merge *merge, struct json *json)
                  {"identities", "identity", &merge->identities},
                  {"subtrees", "path", &merge->subtrees}};
 
-    if (!merge->whose) {
+    if (!merge->has_clients) {
         json_null(json, "loudest");
         return;
     }
     json_open(json, "loudest", '{');
     for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
         json_open(json, lists[i].list, '[');
-        for (size_t k = 0; k < lists[i].rates->count && k < LOUDEST_MAX; k++) {
+        for (size_t k = 0; k < lists[i].rates->count && k < TOP_CLIENTS_MAX; k++) {
             const struct rate *rate = &lists[i].rates->items[k];
-            double share = share_of(merge, lists[i].rates, rate);
+            double share = request_share(merge, lists[i].rates, rate);
 
             json_open(json, NULL, '{');
             json_text(json, lists[i].key, rate->name);
             json_double(json, "share", (double)(int)(share * 1000) / 1000);
-            put_rate(json, "requests_per_second", rate->requests);
-            put_rate(json, "bytes_per_second", rate->bytes);
+            write_rate(json, "requests_per_second", rate->requests);
+            write_rate(json, "bytes_per_second", rate->bytes);
             json_close(json, '}');
         }
         json_close(json, ']');
@@ -502,24 +502,24 @@ static void put_loudest(const struct merge *merge, struct json *json)
 
 /* Copies the fields of object to the output, except those that are merged
  * across servers or written separately. */
-static void put_fields(struct json *json, const cJSON *object)
+static void copy_unmerged_fields(struct json *json, const cJSON *object)
 {
     const cJSON *field;
 
     cJSON_ArrayForEach(field, object)
     {
-        if (is_key(field->string) && strcmp(field->string, "server") != 0 &&
+        if (is_valid_key(field->string) && strcmp(field->string, "server") != 0 &&
             strcmp(field->string, "problem") != 0 &&
             strcmp(field->string, "slowest") != 0 &&
             strcmp(field->string, "loudest") != 0) {
-            put_value(json, field->string, field);
+            copy_json_value(json, field->string, field);
         }
     }
 }
 
-static void put_slowest(const struct merge *merge, struct json *json)
+static void write_slowest_requests(const struct merge *merge, struct json *json)
 {
-    struct slow *all = NULL;
+    struct slow_request *all = NULL;
     size_t count = 0, capacity = 0;
 
     for (size_t i = 0; i < merge->reports->count; i++) {
@@ -529,24 +529,24 @@ static void put_slowest(const struct merge *merge, struct json *json)
         {
             all = mem_grow(all, &capacity, count + 1, sizeof(*all));
             all[count++] =
-                (struct slow){merge->reports->items[i].server, request};
+                (struct slow_request){merge->reports->items[i].server, request};
         }
     }
     if (count > 0) {
-        qsort(all, count, sizeof(*all), by_time);
+        qsort(all, count, sizeof(*all), compare_by_latency);
     }
     json_open(json, "slowest", '[');
     for (size_t i = 0; i < count && i < SLOWEST_MAX; i++) {
         json_open(json, NULL, '{');
         json_text(json, "server", all[i].server);
-        put_fields(json, all[i].request);
+        copy_unmerged_fields(json, all[i].request);
         json_close(json, '}');
     }
     json_close(json, ']');
     mem_free(all);
 }
 
-static void put_server(const struct report *report, const cJSON *read,
+static void write_server_report(const struct report *report, const cJSON *read,
                        struct json *json)
 {
     json_open(json, NULL, '{');
@@ -555,36 +555,36 @@ static void put_server(const struct report *report, const cJSON *read,
               report->code != CORRAL_OK ? report->why
               : read == NULL            ? "its answer is not JSON"
                                         : NULL);
-    put_fields(json, read);
+    copy_unmerged_fields(json, read);
     json_close(json, '}');
 }
 
-void load_merge(const struct reports *reports, bool whose, struct json *json)
+void load_merge(const struct reports *reports, bool show_clients, struct json *json)
 {
     struct buf summary = {0};
     struct merge merge;
-    bool whole = true;
+    bool complete = true;
 
-    merge_begin(&merge, reports, whose);
+    merge_begin(&merge, reports, show_clients);
     for (size_t i = 0; i < reports->count; i++) {
-        whole &= merge.read[i] != NULL;
+        complete &= merge.read[i] != NULL;
     }
-    say(&merge, &summary);
+    build_summary(&merge, &summary);
     json_open(json, NULL, '{');
-    json_bool(json, "whole", whole);
+    json_bool(json, "whole", complete);
     json_slice(json, "summary", buf_bytes(&summary));
-    put_rate(json, "requests_per_second", merge.requests);
+    write_rate(json, "requests_per_second", merge.requests);
     json_open(json, "operations_per_second", '{');
     for (size_t i = 0; i < merge.operations.count; i++) {
-        put_rate(json, merge.operations.items[i].name,
+        write_rate(json, merge.operations.items[i].name,
                  merge.operations.items[i].requests);
     }
     json_close(json, '}');
-    put_loudest(&merge, json);
-    put_slowest(&merge, json);
+    write_top_clients(&merge, json);
+    write_slowest_requests(&merge, json);
     json_open(json, "servers", '[');
     for (size_t i = 0; i < reports->count; i++) {
-        put_server(&reports->items[i], merge.read[i], json);
+        write_server_report(&reports->items[i], merge.read[i], json);
     }
     json_close(json, ']');
     json_close(json, '}');

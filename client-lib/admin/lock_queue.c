@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "client-lib/admin/json.h"
 
-int64_t lock_line_age_ms(const struct corral_result *node)
+int64_t lock_queue_node_age_ms(const struct corral_result *node)
 {
     int64_t age;
 
@@ -18,7 +18,7 @@ int64_t lock_line_age_ms(const struct corral_result *node)
     return age < 0 ? 0 : age;
 }
 
-const struct listed_session *lock_line_session(const struct corral_result *node,
+const struct listed_session *lock_queue_find_session(const struct corral_result *node,
                                                const struct session_list *list)
 {
     for (size_t i = 0; list != NULL && i < list->count; i++) {
@@ -30,7 +30,7 @@ const struct listed_session *lock_line_session(const struct corral_result *node,
     return NULL;
 }
 
-void lock_line_json(const struct corral_result *node,
+void lock_queue_node_json(const struct corral_result *node,
                     const struct listed_session *session, struct json *json)
 {
     const struct corral_stat *stat = node->stat;
@@ -45,7 +45,7 @@ void lock_line_json(const struct corral_result *node,
     if (stat == NULL) {
         json_null(json, "age_ms");
     } else {
-        json_int(json, "age_ms", lock_line_age_ms(node));
+        json_int(json, "age_ms", lock_queue_node_age_ms(node));
     }
     session_list_client_json(session, json);
 }

@@ -10,14 +10,14 @@
 
 /* Returns the age of the znode, or SESSION_UNKNOWN if the client may not read
  * it. */
-int64_t lock_line_age_ms(const struct corral_result *node);
+int64_t lock_queue_node_age_ms(const struct corral_result *node);
 /* Returns the session in list that owns the znode, or NULL if it is not listed.
  * list may be NULL. */
-const struct listed_session *lock_line_session(const struct corral_result *node,
+const struct listed_session *lock_queue_find_session(const struct corral_result *node,
                                                const struct session_list *list);
 /* Writes the znode and its client to the current JSON object. session may be
  * NULL. */
-void lock_line_json(const struct corral_result *node,
+void lock_queue_node_json(const struct corral_result *node,
                     const struct listed_session *session, struct json *json);
 
 #endif

@@ -13,7 +13,7 @@
 
 /* Returns the length of the line's prefix "server.", "group." or "weight.", or
  * 0 if the line has none of these prefixes. */
-static size_t kind_length(const char *line)
+static size_t member_prefix_length(const char *line)
 {
     static const char *const kinds[] = {"server.", "group.", "weight."};
 
@@ -28,7 +28,7 @@ static size_t kind_length(const char *line)
 /* Returns true if the line looks like a misspelled member, such as
  * "sever.3=..." or "server3=...". Apart from authProvider, only membership keys
  * end in a digit. */
-static bool is_misspelt(const char *line)
+static bool is_misspelled_member(const char *line)
 {
     size_t len = strcspn(line, "=: \t");
 
@@ -38,7 +38,7 @@ static bool is_misspelt(const char *line)
            strncmp(line, "zookeeper.authProvider.", 23) != 0;
 }
 
-const char *members_join(char *text)
+const char *members_text_to_list(char *text)
 {
     size_t used = 0;
     char *rest = text;
@@ -49,8 +49,8 @@ const char *members_join(char *text)
         size_t kind;
 
         line += strspn(line, " \t");
-        kind = kind_length(line);
-        if (kind == 0 && is_misspelt(line)) {
+        kind = member_prefix_length(line);
+        if (kind == 0 && is_misspelled_member(line)) {
             return line;
         }
         if (kind == 0) {
@@ -72,14 +72,14 @@ const char *members_join(char *text)
 
 /* Returns the host at the start of text. The host ends at the first colon that
  * is not inside IPv6 brackets. */
-static struct slice take_host(const char *text)
+static struct slice parse_host(const char *text)
 {
     size_t len = text[0] == '[' ? strcspn(text, "]") + 1 : strcspn(text, ":");
 
     return slice_make(text, len);
 }
 
-static bool is_any_address(struct slice host)
+static bool is_wildcard_address(struct slice host)
 {
     return slice_equal_text(host, "0.0.0.0") ||
            slice_equal_text(host, "[::]") ||
@@ -115,7 +115,7 @@ static void append_address(struct buf *out, struct slice host,
 
 /* The address at which a member accepts clients. port is empty if the member's
  * line has no client port. */
-struct client_end {
+struct client_endpoint {
     struct slice host, port;
     uint64_t number;
     bool observer;
@@ -123,12 +123,12 @@ struct client_end {
 
 /* Parses a line such as "server.1=host:2888:3888:participant;2181". The part
  * after the semicolon may also be "address:2181". */
-static struct client_end read_end(const char *line, size_t len)
+static struct client_endpoint parse_server_line(const char *line, size_t len)
 {
     const char *host = memchr(line, '=', len);
     const char *client = memchr(line, ';', len);
     const char *port, *end = line + len;
-    struct client_end found = {0};
+    struct client_endpoint found = {0};
 
     if (host == NULL) {
         return found;
@@ -136,14 +136,14 @@ static struct client_end read_end(const char *line, size_t len)
     found.number = strtoull(line + strlen("server."), NULL, 10);
     found.observer = memmem(host, len - (size_t)(host - line), ":observer",
                             strlen(":observer")) != NULL;
-    found.host = take_host(host + 1);
+    found.host = parse_host(host + 1);
     if (client == NULL || client < host) {
         return found;
     }
     client++;
     port = memrchr(client, ':', (size_t)(end - client));
-    if (port != NULL && !is_any_address(take_host(client))) {
-        found.host = take_host(client);
+    if (port != NULL && !is_wildcard_address(parse_host(client))) {
+        found.host = parse_host(client);
     }
     port = port == NULL ? client : port + 1;
     found.port = slice_make(port, (size_t)(end - port));
@@ -152,7 +152,7 @@ static struct client_end read_end(const char *line, size_t len)
 
 /* Parses the next "server." line and advances *text past it. Returns false if
  * there are no more such lines. */
-static bool next_server(const char **text, struct client_end *end)
+static bool parse_next_server(const char **text, struct client_endpoint *end)
 {
     while (**text != '\0') {
         const char *line = *text;
@@ -161,7 +161,7 @@ static bool next_server(const char **text, struct client_end *end)
         *text += len;
         *text += strspn(*text, "\r\n");
         if (strncmp(line, "server.", 7) == 0) {
-            *end = read_end(line, len);
+            *end = parse_server_line(line, len);
             if (end->host.len > 0) {
                 return true;
             }
@@ -188,13 +188,13 @@ static uint16_t find_port(const struct host_name *names, size_t count,
 
 /* Returns true if the client port of any member is one of the ports in
  * names. */
-static bool has_given_port(const char *text, const struct host_name *names,
+static bool any_member_uses_port(const char *text, const struct host_name *names,
                            size_t count)
 {
-    struct client_end end;
+    struct client_endpoint end;
     char port[8];
 
-    while (next_server(&text, &end)) {
+    while (parse_next_server(&text, &end)) {
         for (size_t i = 0; i < count; i++) {
             (void)snprintf(port, sizeof(port), "%u", (unsigned)names[i].port);
             if (slice_equal_text(end.port, port)) {
@@ -215,45 +215,45 @@ static size_t count_hosts(struct slice hosts)
     return count;
 }
 
-size_t members_clients(const char *text, const char *given, bool tls,
+size_t members_client_addresses(const char *text, const char *given, bool tls,
                        struct buf *out)
 {
     const struct host_name *names;
-    struct client_end end;
+    struct client_endpoint end;
     struct hosts *hosts;
     const char *reason;
     char here[300];
     size_t count, members = 0;
-    bool whole = true, own_ports;
+    bool all_ports_known = true, own_ports;
 
     if (hosts_create(given, true, 0, &hosts, &reason) != 0) {
         buf_append_text(out, given);
         return 0;
     }
     names = hosts_names(hosts, &count);
-    own_ports = !tls || has_given_port(text, names, count);
+    own_ports = !tls || any_member_uses_port(text, names, count);
     (void)snprintf(here, sizeof(here),
                    strchr(names[0].name, ':') != NULL ? "[%s]" : "%s",
                    names[0].name);
-    for (; next_server(&text, &end); members++) {
+    for (; parse_next_server(&text, &end); members++) {
         char port[8];
 
         if (end.port.len == 0 || !own_ports) {
             (void)snprintf(port, sizeof(port), "%u",
                            (unsigned)find_port(names, count, end.host));
             end.port = slice_from_text(port);
-            whole = false;
+            all_ports_known = false;
         }
         /* A wildcard address such as 0.0.0.0 is not reachable from other
          * machines. Assume that it belongs to the server that replied, because
          * no better address is known. */
         append_address(
-            out, is_any_address(end.host) ? slice_from_text(here) : end.host,
+            out, is_wildcard_address(end.host) ? slice_from_text(here) : end.host,
             end.port);
     }
     /* Fall back to the given servers if no additional members were found. A
      * standalone server has no member list, and a chroot hides the list. */
-    if (out->len == 0 || (!whole && count_hosts(buf_bytes(out)) <= count)) {
+    if (out->len == 0 || (!all_ports_known && count_hosts(buf_bytes(out)) <= count)) {
         buf_clear(out);
         buf_append_text(out, given);
     }
@@ -261,14 +261,14 @@ size_t members_clients(const char *text, const char *given, bool tls,
     return members;
 }
 
-uint64_t members_number(const char *text, const char *address)
+uint64_t members_find_server_id(const char *text, const char *address)
 {
     const char *colon = strrchr(address, ':');
     size_t same_host = 0;
     uint64_t number = 0;
-    struct client_end end;
+    struct client_endpoint end;
 
-    while (colon != NULL && next_server(&text, &end)) {
+    while (colon != NULL && parse_next_server(&text, &end)) {
         if (!slice_equal(end.host,
                          slice_make(address, (size_t)(colon - address)))) {
             continue;
@@ -285,11 +285,11 @@ uint64_t members_number(const char *text, const char *address)
 bool members_have_address(const char *text, const char *address)
 {
     const char *colon = strrchr(address, ':');
-    struct client_end end;
+    struct client_endpoint end;
 
-    while (colon != NULL && next_server(&text, &end)) {
+    while (colon != NULL && parse_next_server(&text, &end)) {
         if (slice_equal_text(end.port, colon + 1) &&
-            (is_any_address(end.host) ||
+            (is_wildcard_address(end.host) ||
              slice_equal(end.host,
                          slice_make(address, (size_t)(colon - address))))) {
             return true;
@@ -298,15 +298,15 @@ bool members_have_address(const char *text, const char *address)
     return false;
 }
 
-size_t members_voters(const char *text)
+size_t members_count_voters(const char *text)
 {
     size_t voters = 0;
-    struct client_end end;
+    struct client_endpoint end;
 
     if (strstr(text, "group.") != NULL || strstr(text, "weight.") != NULL) {
         return 0;
     }
-    while (next_server(&text, &end)) {
+    while (parse_next_server(&text, &end)) {
         voters += !end.observer;
     }
     return voters;

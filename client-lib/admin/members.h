@@ -9,7 +9,7 @@
  * server, group and weight lines. Returns NULL on success. If a line looks like
  * a misspelled member, returns that line instead, because ignoring it would
  * remove the member from the ensemble. */
-const char *members_join(char *text);
+const char *members_text_to_list(char *text);
 /* Appends the members' client addresses to out as "host:port,...", and returns
  * the number of members. given is the connect string of the servers that are
  * already known.
@@ -19,14 +19,14 @@ const char *members_join(char *text);
  * given server. If tls is true, this applies to all members, because their
  * listed ports are plaintext ports, unless one of those ports appears in given.
  * If this finds no additional servers, given itself is appended. */
-size_t members_clients(const char *text, const char *given, bool tls,
+size_t members_client_addresses(const char *text, const char *given, bool tls,
                        struct buf *out);
 /* Returns the server ID of the member whose client address is "host:port", or 0
  * if it cannot be determined. */
-uint64_t members_number(const char *text, const char *address);
+uint64_t members_find_server_id(const char *text, const char *address);
 /* Returns the number of voters. Returns 0 if the number is unknown, or if
  * groups and weights define the quorum. */
-size_t members_voters(const char *text);
+size_t members_count_voters(const char *text);
 /* Returns true if any member in the membership text has this "host:port" as its
  * client address. */
 bool members_have_address(const char *text, const char *address);

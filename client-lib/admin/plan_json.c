@@ -8,14 +8,14 @@
 
 #define ARENA_SIZE 256
 
-typedef void put_fn(struct json *json, const struct corral_entry *entry,
+typedef void write_entry_fn(struct json *json, const struct corral_entry *entry,
                     bool with_data);
 
 /* Writes an entry as an object under key, with the password hashes in its ACL
  * masked. Writes null if entry is NULL. */
-static void put_entry(struct json *json, const char *key,
+static void write_masked_entry(struct json *json, const char *key,
                       const struct corral_entry *entry, bool with_data,
-                      put_fn *put)
+                      write_entry_fn *put)
 {
     struct corral_entry shown;
     struct arena *arena;
@@ -40,12 +40,12 @@ void json_difference(struct json *json, const struct corral_difference *item,
     json_open(json, "differs", '[');
     for (int bit = 1; bit <= CORRAL_DIFFERS_UNREADABLE; bit <<= 1) {
         if ((item->differs & bit) != 0) {
-            json_text(json, NULL, entries_differs_word(bit));
+            json_text(json, NULL, entries_difference_name(bit));
         }
     }
     json_close(json, ']');
-    put_entry(json, "from", item->from, with_data, json_entry_node);
-    put_entry(json, "to", item->to, with_data, json_entry_node);
+    write_masked_entry(json, "from", item->from, with_data, json_entry_node);
+    write_masked_entry(json, "to", item->to, with_data, json_entry_node);
 }
 
 void json_diff(struct json *json, const struct corral_diff *diff,
@@ -64,7 +64,7 @@ void json_diff(struct json *json, const struct corral_diff *diff,
     json_close(json, ']');
 }
 
-static void put_step(struct json *json, const struct corral_step *step,
+static void write_plan_step(struct json *json, const struct corral_step *step,
                      bool with_data)
 {
     bool has_why = step->why != CORRAL_WHY_NONE;
@@ -74,8 +74,8 @@ static void put_step(struct json *json, const struct corral_step *step,
     json_text(json, "path", step->path);
     json_text(json, "why", has_why ? corral_why_word(step->why) : NULL);
     json_text(json, "because", has_why ? corral_why_text(step->why) : NULL);
-    put_entry(json, "then", step->then, with_data, json_entry_node);
-    put_entry(json, "now", step->now, with_data, json_entry_node);
+    write_masked_entry(json, "then", step->then, with_data, json_entry_node);
+    write_masked_entry(json, "now", step->now, with_data, json_entry_node);
     json_bool(json, "done", step->done);
     if (step->code != CORRAL_OK) {
         json_text(json, "failed", corral_code_name(step->code));
@@ -86,9 +86,9 @@ static void put_step(struct json *json, const struct corral_step *step,
 void json_plan(struct json *json, const struct corral_plan *plan,
                bool with_data)
 {
-    json_moment(json, plan->zxid, plan->notes);
+    json_point_in_time(json, plan->zxid, plan->notes);
     json_hex(json, "base", plan->base);
-    put_entry(json, "cause", plan->cause, false, json_entry);
+    write_masked_entry(json, "cause", plan->cause, false, json_entry);
     json_int(json, "changes", (int64_t)plan->changes);
     if (plan->applied != 0) {
         json_hex(json, "applied", plan->applied);
@@ -101,7 +101,7 @@ void json_plan(struct json *json, const struct corral_plan *plan,
                                         : corral_code_text(plan->code));
     json_open(json, "steps", '[');
     for (size_t i = 0; i < plan->steps_count; i++) {
-        put_step(json, &plan->steps[i], with_data);
+        write_plan_step(json, &plan->steps[i], with_data);
     }
     json_close(json, ']');
 }

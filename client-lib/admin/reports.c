@@ -13,23 +13,23 @@
 #define TRIES 5
 
 /* The arguments of the thread that queries one server. */
-struct question {
+struct report_task {
     const struct server_access *access;
     report_fn *ask;
     const void *arg;
     struct report *report;
 };
 
-struct query {
+struct report_query {
     enum zk_op op;
     const char *text;
 };
 
 /* Requests all pages of a report and appends them to report->lines. */
-static int ask_pages(struct corral *client, const void *arg,
+static int fetch_report_pages(struct corral *client, const void *arg,
                      struct report *report)
 {
-    const struct query *query = arg;
+    const struct report_query *query = arg;
     struct buf *lines = &report->lines;
     char *after = NULL;
     int code;
@@ -52,7 +52,7 @@ static int ask_pages(struct corral *client, const void *arg,
 
 /* Sets report->why to a message that explains the report's code. warning is the
  * last warning that the client logged. */
-static void explain(struct report *report, const char *warning)
+static void set_failure_reason(struct report *report, const char *warning)
 {
     const char *why = warning;
 
@@ -76,16 +76,16 @@ static void explain(struct report *report, const char *warning)
     (void)snprintf(report->why, sizeof(report->why), "%s", why);
 }
 
-static void *ask_server(void *arg)
+static void *fetch_server_report(void *arg)
 {
-    const struct question *question = arg;
-    struct report *report = question->report;
+    const struct report_task *task = arg;
+    struct report *report = task->report;
     struct server_client opened;
 
     if (report->code != CORRAL_OK) {
         return NULL;
     }
-    server_client_open(question->access, report->server, &opened);
+    server_client_open(task->access, report->server, &opened);
     report->code = opened.code;
     if (opened.code == CORRAL_OK) {
         int tries = 0;
@@ -93,11 +93,11 @@ static void *ask_server(void *arg)
         report->session = corral_session(opened.client).id;
         do {
             buf_clear(&report->lines);
-            report->code = question->ask(opened.client, question->arg, report);
+            report->code = task->ask(opened.client, task->arg, report);
         } while (report->code == CORRAL_OPERATION_TIMEOUT && ++tries < TRIES);
     }
     server_client_close(&opened);
-    explain(report, opened.why);
+    set_failure_reason(report, opened.why);
     return NULL;
 }
 
@@ -114,12 +114,12 @@ static void begin_report(struct report *report, const struct server *server)
     }
 }
 
-int reports_ask_each(const struct server_access *access, report_fn *ask,
+int reports_collect_with(const struct server_access *access, report_fn *ask,
                      const void *arg, struct reports *reports, const char **why)
 {
-    struct question *questions;
+    struct report_task *tasks;
     struct servers servers;
-    int err = servers_ask(access, NULL, &servers, why);
+    int err = servers_query_status(access, NULL, &servers, why);
 
     *reports = (struct reports){0};
     if (err != 0) {
@@ -128,24 +128,24 @@ int reports_ask_each(const struct server_access *access, report_fn *ask,
     reports->count = servers.count - servers.newcomers;
     reports->missing = servers.missing;
     reports->items = MEM_ARRAY(struct report, reports->count + 1);
-    questions = MEM_ARRAY(struct question, reports->count + 1);
+    tasks = MEM_ARRAY(struct report_task, reports->count + 1);
     for (size_t i = 0; i < reports->count; i++) {
         begin_report(&reports->items[i], &servers.items[i]);
-        questions[i] = (struct question){.access = access,
+        tasks[i] = (struct report_task){.access = access,
                                          .ask = ask,
                                          .arg = arg,
                                          .report = &reports->items[i]};
     }
-    thread_each(ask_server, questions, reports->count, sizeof(*questions));
-    mem_free(questions);
+    thread_run_parallel(fetch_server_report, tasks, reports->count, sizeof(*tasks));
+    mem_free(tasks);
     servers_finish(&servers);
     return 0;
 }
 
-int reports_ask(const struct server_access *access, enum zk_op op,
+int reports_collect(const struct server_access *access, enum zk_op op,
                 const char *query, struct reports *reports, const char **why)
 {
-    return reports_ask_each(access, ask_pages, &(struct query){op, query},
+    return reports_collect_with(access, fetch_report_pages, &(struct report_query){op, query},
                             reports, why);
 }
 
@@ -158,7 +158,7 @@ void reports_finish(struct reports *reports)
     *reports = (struct reports){0};
 }
 
-int reports_code(const struct reports *reports)
+int reports_overall_code(const struct reports *reports)
 {
     int code = CORRAL_CONNECTION_LOSS;
 
@@ -175,7 +175,7 @@ int reports_code(const struct reports *reports)
     return code;
 }
 
-bool reports_are_whole(const struct reports *reports)
+bool reports_are_complete(const struct reports *reports)
 {
     bool whole = reports->missing == 0;
 
@@ -187,7 +187,7 @@ bool reports_are_whole(const struct reports *reports)
 
 void reports_json(const struct reports *reports, struct json *json)
 {
-    json_bool(json, "whole", reports_are_whole(reports));
+    json_bool(json, "whole", reports_are_complete(reports));
     json_int(json, "missing", (int64_t)reports->missing);
     json_open(json, "servers", '[');
     for (size_t i = 0; i < reports->count; i++) {

@@ -9,7 +9,7 @@
 
 #define SESSION_MS 10000
 
-void own_access_init(struct own_access *own,
+void owned_access_init(struct owned_access *own,
                      const struct corral_options *options, int timeout_ms)
 {
     struct corral_options *client = &own->access.client;
@@ -22,7 +22,7 @@ void own_access_init(struct own_access *own,
 
     _Static_assert(ARRAY_SIZE(texts) == ARRAY_SIZE(own->texts),
                    "one place for each");
-    *own = (struct own_access){
+    *own = (struct owned_access){
         .access = {.client = *options, .timeout_ms = timeout_ms}};
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         if (*texts[i] != NULL) {
@@ -32,7 +32,7 @@ void own_access_init(struct own_access *own,
     }
 }
 
-void own_access_finish(struct own_access *own)
+void owned_access_finish(struct owned_access *own)
 {
     for (size_t i = 0; i < ARRAY_SIZE(own->texts); i++) {
         mem_free(own->texts[i]);
@@ -40,7 +40,7 @@ void own_access_finish(struct own_access *own)
 }
 
 /* Keeps the client's last warning, up to the first semicolon. */
-static void keep_why(void *arg, enum corral_log_level level, const char *line)
+static void save_last_warning(void *arg, enum corral_log_level level, const char *line)
 {
     struct server_client *opened = arg;
 
@@ -60,12 +60,12 @@ void server_client_open(const struct server_access *access, const char *hosts,
     options.base = NULL;
     options.listener = NULL;
     options.read_only = true;
-    options.log = keep_why;
+    options.log = save_last_warning;
     options.log_arg = opened;
     opened->code = corral_open(&options, &opened->client);
     if (opened->code != CORRAL_OK) {
         opened->client = NULL;
-        keep_why(opened, CORRAL_LOG_ERROR, corral_reason());
+        save_last_warning(opened, CORRAL_LOG_ERROR, corral_reason());
         return;
     }
     for (size_t i = 0; i < access->logins_count; i++) {

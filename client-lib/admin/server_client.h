@@ -21,7 +21,7 @@ struct server_access {
 
 /* A server_access that owns copies of its strings, for use by a thread that may
  * outlive the original options. */
-struct own_access {
+struct owned_access {
     struct server_access access;
     char *texts[10]; /* the copied strings that access.client points to */
 };
@@ -33,10 +33,10 @@ struct server_client {
 };
 
 /* Initializes own with a copy of options and of its strings. The caller must
- * call own_access_finish(). */
-void own_access_init(struct own_access *own,
+ * call owned_access_finish(). */
+void owned_access_init(struct owned_access *own,
                      const struct corral_options *options, int timeout_ms);
-void own_access_finish(struct own_access *own);
+void owned_access_finish(struct owned_access *own);
 
 /* Connects to one of hosts, and accepts a read-only server that has no quorum.
  * Blocks until the client connects or the timeout expires. *opened must remain

@@ -21,7 +21,7 @@
 
 /* The arguments of the thread that queries one server. Each server has its own
  * thread, so that unreachable servers do not delay the other queries. */
-struct question {
+struct status_query {
     struct server *server;
     const struct host_name *name;
     const struct secure *secure;
@@ -30,11 +30,11 @@ struct question {
 
 /* Sends a four-letter command and stores the NUL-terminated reply in answer. On
  * failure, returns false and sets *why. */
-static bool ask(const struct question *question, const char *word,
+static bool send_four_letter_command(const struct status_query *query, const char *word,
                 struct buf *answer, const char **why)
 {
-    bool came = word_ask_host(question->name, question->secure, word,
-                              question->timeout_ms, answer, why) == 0;
+    bool came = four_letter_send_to_host(query->name, query->secure, word,
+                              query->timeout_ms, answer, why) == 0;
 
     buf_append(answer, slice_make("", 1));
     return came;
@@ -42,7 +42,7 @@ static bool ask(const struct question *question, const char *word,
 
 /* Returns the recommended action for a server that did not reply. why is the
  * connection error. */
-static const char *advice_for_silence(const char *why)
+static const char *advice_for_no_reply(const char *why)
 {
     if (strncmp(why, "TLS: ", 5) != 0) {
         return "see whether it runs (systemctl status corral) and how its log "
@@ -68,45 +68,45 @@ static char *copy_members(const char *hlth)
 /* Returns true if the server supports the four-letter command hlth. Other
  * servers would interpret the command as the length of a huge packet and log a
  * warning. */
-static bool knows_hlth(const struct question *question, const char *srvr)
+static bool supports_hlth(const struct status_query *query, const char *srvr)
 {
     struct buf envi = {0};
     const char *ignored;
     bool knows;
 
     if (strstr(srvr, "version: ") != NULL) {
-        return state_knows_hlth(srvr);
+        return diagnose_supports_hlth(srvr);
     }
     /* A server that does not serve clients reports its version only in envi. */
-    knows = ask(question, FRAME_VERSION_QUERY, &envi, &ignored) &&
-            state_knows_hlth((char *)envi.data);
+    knows = send_four_letter_command(query, FRAME_VERSION_QUERY, &envi, &ignored) &&
+            diagnose_supports_hlth((char *)envi.data);
     buf_finish(&envi);
     return knows;
 }
 
-static void *ask_server(void *arg)
+static void *query_server_status(void *arg)
 {
-    const struct question *question = arg;
-    struct server *server = question->server;
+    const struct status_query *query = arg;
+    struct server *server = query->server;
     struct buf srvr = {0}, mntr = {0}, hlth = {0};
     const char *why = "", *ignored;
 
-    if (!ask(question, "srvr", &srvr, &why)) {
-        state_read(&server->state, "", NULL, NULL);
+    if (!send_four_letter_command(query, "srvr", &srvr, &why)) {
+        diagnose_parse_replies(&server->state, "", NULL, NULL);
         server->state.answered = false;
         (void)snprintf(
             server->state.problem, sizeof(server->state.problem), "%s%s",
             strncmp(why, "no answer", 9) == 0 ? "" : "no answer: ", why);
-        server->state.advice = advice_for_silence(why);
+        server->state.advice = advice_for_no_reply(why);
         server->refused = strstr(why, errno_text(ECONNREFUSED)) != NULL;
     } else {
-        bool more = ask(question, "mntr", &mntr, &ignored) &&
+        bool more = send_four_letter_command(query, "mntr", &mntr, &ignored) &&
                     strncmp((char *)mntr.data, "zk_", 3) == 0;
-        bool health = knows_hlth(question, (char *)srvr.data) &&
-                      ask(question, "hlth", &hlth, &ignored) &&
+        bool health = supports_hlth(query, (char *)srvr.data) &&
+                      send_four_letter_command(query, "hlth", &hlth, &ignored) &&
                       strncmp((char *)hlth.data, "server\t", 7) == 0;
 
-        state_read(&server->state, (char *)srvr.data,
+        diagnose_parse_replies(&server->state, (char *)srvr.data,
                    more ? (char *)mntr.data : NULL,
                    health ? (char *)hlth.data : NULL);
         server->mntr_refused =
@@ -121,7 +121,7 @@ static void *ask_server(void *arg)
 
 /* Copies the server's status from an earlier round of queries. Returns false if
  * the server was not queried in that round. */
-static bool take_answer(struct servers *earlier, struct server *server)
+static bool reuse_earlier_status(struct servers *earlier, struct server *server)
 {
     for (size_t i = 0; i < earlier->count; i++) {
         struct server *asked = &earlier->items[i];
@@ -146,11 +146,11 @@ static void format_address(const struct host_name *name, char *text,
 
 /* Queries the servers in the connect string hosts concurrently. Servers that
  * appear in earlier are not queried again. */
-static int ask_hosts(const char *hosts, const struct secure *secure,
+static int query_hosts(const char *hosts, const struct secure *secure,
                      int timeout_ms, struct servers *earlier,
                      struct servers *servers, const char **why)
 {
-    struct question *questions;
+    struct status_query *queries;
     const struct host_name *names;
     struct hosts *parsed;
     size_t count = 0;
@@ -162,20 +162,20 @@ static int ask_hosts(const char *hosts, const struct secure *secure,
     }
     names = hosts_names(parsed, &servers->count);
     servers->items = MEM_ARRAY(struct server, servers->count + 1);
-    questions = MEM_ARRAY(struct question, servers->count + 1);
+    queries = MEM_ARRAY(struct status_query, servers->count + 1);
     for (size_t i = 0; i < servers->count; i++) {
         struct server *server = &servers->items[i];
 
         format_address(&names[i], server->address, sizeof(server->address));
-        if (!take_answer(earlier, server)) {
-            questions[count++] = (struct question){.server = server,
+        if (!reuse_earlier_status(earlier, server)) {
+            queries[count++] = (struct status_query){.server = server,
                                                    .name = &names[i],
                                                    .secure = secure,
                                                    .timeout_ms = timeout_ms};
         }
     }
-    thread_each(ask_server, questions, count, sizeof(*questions));
-    mem_free(questions);
+    thread_run_parallel(query_server_status, queries, count, sizeof(*queries));
+    mem_free(queries);
     hosts_destroy(parsed);
     return 0;
 }
@@ -191,7 +191,7 @@ static uint64_t members_version(const char *members)
 
 /* Returns the newest membership that any server reported, or NULL if no server
  * reported one. */
-static const char *find_members(const struct servers *servers)
+static const char *find_newest_membership(const struct servers *servers)
 {
     const char *found = NULL;
 
@@ -246,7 +246,7 @@ static bool has_server(const struct servers *servers,
 /* Moves the servers that are in the connect string and replied, but are not
  * members, from named to the end of servers. These are new machines that will
  * be added or will replace a member. Returns the number of servers moved. */
-static size_t take_newcomers(struct servers *named, struct servers *servers)
+static size_t append_non_members(struct servers *named, struct servers *servers)
 {
     struct server *all =
         MEM_ARRAY(struct server, servers->count + named->count + 1);
@@ -275,7 +275,7 @@ static size_t take_newcomers(struct servers *named, struct servers *servers)
 }
 
 /* Returns true if the connect string contains the address. */
-static bool is_named(const char *hosts, const char *address)
+static bool is_in_connect_string(const char *hosts, const char *address)
 {
     const struct host_name *names;
     struct hosts *parsed;
@@ -301,20 +301,20 @@ static bool is_named(const char *hosts, const char *address)
  * guessed when a member's configuration line has no client port. If the
  * connection is refused although all members are running, the guess was wrong,
  * and the member must be reported as unknown instead of failed. */
-static void drop_wrong_guesses(struct servers *servers, const char *hosts,
+static void drop_wrong_port_guesses(struct servers *servers, const char *hosts,
                                const char *members)
 {
     bool all_running = false;
     size_t kept = 0;
 
     for (size_t i = 0; i < servers->count; i++) {
-        all_running |= state_sees_all_members(&servers->items[i].state);
+        all_running |= diagnose_sees_all_members(&servers->items[i].state);
     }
     for (size_t i = 0; i < servers->count; i++) {
         const struct server *server = &servers->items[i];
 
         if (!all_running || !server->refused ||
-            is_named(hosts, server->address) ||
+            is_in_connect_string(hosts, server->address) ||
             members_have_address(members, server->address)) {
             servers->items[kept++] = *server;
         }
@@ -323,7 +323,7 @@ static void drop_wrong_guesses(struct servers *servers, const char *hosts,
 }
 
 /* Diagnoses each server and computes the status of the ensemble as a whole. */
-static void judge_servers(struct servers *servers, const char *members,
+static void diagnose_servers(struct servers *servers, const char *members,
                           size_t members_count)
 {
     struct server_state *states =
@@ -333,18 +333,18 @@ static void judge_servers(struct servers *servers, const char *members,
         states[i] = servers->items[i].state;
         if (states[i].number == 0) {
             states[i].number =
-                members_number(members, servers->items[i].address);
+                members_find_server_id(members, servers->items[i].address);
         }
     }
-    servers->serves = state_judge(states, servers->count);
-    servers->refuses_writes = state_refuses_writes(states, servers->count);
+    servers->serves = diagnose_ensemble(states, servers->count);
+    servers->refuses_writes = diagnose_writes_refused(states, servers->count);
     servers->missing =
         count_missing(servers, members_count + servers->newcomers);
     if (servers->missing > 0) {
-        state_find_absent(states, servers->count);
+        diagnose_absent_members(states, servers->count);
     }
     servers->healthy = true;
-    servers->voters = members_voters(members);
+    servers->voters = members_count_voters(members);
     for (size_t i = 0; i < servers->count; i++) {
         servers->items[i].state = states[i];
         servers->limits_open |= states[i].limits_open;
@@ -368,9 +368,9 @@ void servers_finish(struct servers *servers)
 
 /* Replaces *known if any server reported a newer membership. Returns true if it
  * was replaced. */
-static bool learn_members(const struct servers *servers, char **known)
+static bool update_known_membership(const struct servers *servers, char **known)
 {
-    const char *found = find_members(servers);
+    const char *found = find_newest_membership(servers);
 
     if (found == NULL || ((*known)[0] != '\0' &&
                           members_version(found) <= members_version(*known))) {
@@ -383,7 +383,7 @@ static bool learn_members(const struct servers *servers, char **known)
 
 /* Returns true if any server is serving clients and none is standalone, which
  * means that /zookeeper/config may list members. */
-static bool may_have_members(const struct servers *servers)
+static bool may_list_members_in_config(const struct servers *servers)
 {
     bool serves = false;
 
@@ -401,7 +401,7 @@ static bool may_have_members(const struct servers *servers)
 /* Reads the membership from the znode /zookeeper/config into *known, because
  * ZooKeeper and older Corral releases do not report it through hlth. Returns
  * true if a membership was found. */
-static bool read_members(const struct server_access *access,
+static bool read_membership_znode(const struct server_access *access,
                          const struct servers *servers, char **known)
 {
     struct corral_result *result = NULL;
@@ -409,7 +409,7 @@ static bool read_members(const struct server_access *access,
     struct buf members = {0};
     char *hosts;
 
-    if (!may_have_members(servers)) {
+    if (!may_list_members_in_config(servers)) {
         return false;
     }
     hosts = mem_copy_text(access->client.hosts);
@@ -431,7 +431,7 @@ static bool read_members(const struct server_access *access,
 
 /* Queries all members, and repeats the discovery whenever a server reports a
  * newer membership. */
-static int ask_all(const struct server_access *access,
+static int discover_and_query_servers(const struct server_access *access,
                    const struct secure *secure, const char *members,
                    struct servers *servers, const char **why)
 {
@@ -448,22 +448,22 @@ static int ask_all(const struct server_access *access,
      * from them. */
     if (by_name) {
         err =
-            ask_hosts(hosts, secure, access->timeout_ms, &named, servers, why);
+            query_hosts(hosts, secure, access->timeout_ms, &named, servers, why);
         learned = err == 0 &&
-                  (learn_members(servers, &known) ||
-                   (members == NULL && read_members(access, servers, &known)));
+                  (update_known_membership(servers, &known) ||
+                   (members == NULL && read_membership_znode(access, servers, &known)));
     }
     while (learned) {
         struct servers earlier = *servers;
         struct buf all = {0};
 
         learned = false;
-        count = members_clients(known, hosts, secure != NULL, &all);
+        count = members_client_addresses(known, hosts, secure != NULL, &all);
         if (earlier.items == NULL ||
             !slice_equal_text(buf_bytes(&all), hosts)) {
-            err = ask_hosts(buf_text(&all), secure, access->timeout_ms,
+            err = query_hosts(buf_text(&all), secure, access->timeout_ms,
                             &earlier, servers, why);
-            learned = err == 0 && learn_members(servers, &known);
+            learned = err == 0 && update_known_membership(servers, &known);
             if (by_name && named.items == NULL) {
                 named = earlier;
             } else {
@@ -473,16 +473,16 @@ static int ask_all(const struct server_access *access,
         buf_finish(&all);
     }
     if (err == 0) {
-        drop_wrong_guesses(servers, hosts, known);
-        servers->newcomers = take_newcomers(&named, servers);
-        judge_servers(servers, known, count);
+        drop_wrong_port_guesses(servers, hosts, known);
+        servers->newcomers = append_non_members(&named, servers);
+        diagnose_servers(servers, known, count);
     }
     servers_finish(&named);
     mem_free(known);
     return err;
 }
 
-int servers_ask(const struct server_access *access, const char *members,
+int servers_query_status(const struct server_access *access, const char *members,
                 struct servers *servers, const char **why)
 {
     struct secure *secure;
@@ -492,19 +492,19 @@ int servers_ask(const struct server_access *access, const char *members,
     if (secure_create(&access->client, &secure) != CORRAL_OK) {
         return ERR_IO;
     }
-    err = ask_all(access, secure, members, servers, why);
+    err = discover_and_query_servers(access, secure, members, servers, why);
     secure_release(secure);
     return err;
 }
 
 /* ---- JSON output ---- */
 
-static void put_text(struct json *json, const char *key, const char *text)
+static void write_text_or_null(struct json *json, const char *key, const char *text)
 {
     json_text(json, key, text[0] == '\0' ? NULL : text);
 }
 
-static void put_number(struct json *json, const char *key, int64_t value)
+static void write_number_or_null(struct json *json, const char *key, int64_t value)
 {
     if (value == STATE_UNKNOWN) {
         json_null(json, key);
@@ -513,7 +513,7 @@ static void put_number(struct json *json, const char *key, int64_t value)
     }
 }
 
-static void put_history(struct json *json, const struct server_history *history)
+static void write_history_status(struct json *json, const struct server_history *history)
 {
     if (history->state[0] == '\0') {
         json_null(json, "history");
@@ -521,10 +521,10 @@ static void put_history(struct json *json, const struct server_history *history)
     }
     json_open(json, "history", '{');
     json_text(json, "state", history->state);
-    put_text(json, "reason", history->reason);
-    put_number(json, "bytes", history->bytes);
-    put_number(json, "max_bytes", history->bytes_max);
-    put_number(json, "since", history->since);
+    write_text_or_null(json, "reason", history->reason);
+    write_number_or_null(json, "bytes", history->bytes);
+    write_number_or_null(json, "max_bytes", history->bytes_max);
+    write_number_or_null(json, "since", history->since);
     if (history->since == STATE_UNKNOWN) {
         json_null(json, "first");
     } else {
@@ -542,7 +542,7 @@ static void put_history(struct json *json, const struct server_history *history)
     json_close(json, '}');
 }
 
-static void put_server(struct json *json, const struct server *server)
+static void write_server_status(struct json *json, const struct server *server)
 {
     const struct server_state *state = &server->state;
     char zxid[24] = "";
@@ -553,31 +553,31 @@ static void put_server(struct json *json, const struct server *server)
     }
     json_open(json, NULL, '{');
     json_text(json, "server", server->address);
-    put_number(json, "number",
+    write_number_or_null(json, "number",
                state->number == 0 ? STATE_UNKNOWN : (int64_t)state->number);
-    put_text(json, "role", state->role);
-    put_text(json, "problem", state->problem);
-    put_text(json, "warning", state->warning);
+    write_text_or_null(json, "role", state->role);
+    write_text_or_null(json, "problem", state->problem);
+    write_text_or_null(json, "warning", state->warning);
     json_text(json, "advice", state->advice);
-    put_text(json, "version", state->version);
-    put_text(json, "zxid", zxid);
-    put_number(json, "lag", state->lag);
-    put_number(json, "voters", state->voters);
-    put_number(json, "connections", state->connections);
-    put_number(json, "outstanding", state->outstanding);
-    put_number(json, "received", state->received);
-    put_number(json, "nodes", state->nodes);
-    put_number(json, "watches", state->watches);
-    put_number(json, "ephemerals", state->ephemerals);
-    put_number(json, "data_bytes", state->data_bytes);
-    put_number(json, "disk_free_bytes", state->disk_free_bytes);
-    put_number(json, "certificate_days", state->certificate_days);
+    write_text_or_null(json, "version", state->version);
+    write_text_or_null(json, "zxid", zxid);
+    write_number_or_null(json, "lag", state->lag);
+    write_number_or_null(json, "voters", state->voters);
+    write_number_or_null(json, "connections", state->connections);
+    write_number_or_null(json, "outstanding", state->outstanding);
+    write_number_or_null(json, "received", state->received);
+    write_number_or_null(json, "nodes", state->nodes);
+    write_number_or_null(json, "watches", state->watches);
+    write_number_or_null(json, "ephemerals", state->ephemerals);
+    write_number_or_null(json, "data_bytes", state->data_bytes);
+    write_number_or_null(json, "disk_free_bytes", state->disk_free_bytes);
+    write_number_or_null(json, "certificate_days", state->certificate_days);
     if (state->latency_ms < 0) {
         json_null(json, "latency_ms");
     } else {
         json_double(json, "latency_ms", state->latency_ms);
     }
-    put_history(json, &state->history);
+    write_history_status(json, &state->history);
     json_close(json, '}');
 }
 
@@ -587,14 +587,14 @@ void servers_json(const struct servers *servers, struct json *json)
     json_bool(json, "serves", servers->serves);
     json_bool(json, "whole", servers->whole);
     json_int(json, "missing", (int64_t)servers->missing);
-    put_number(json, "voters",
+    write_number_or_null(json, "voters",
                servers->voters == 0 ? STATE_UNKNOWN : (int64_t)servers->voters);
     json_int(json, "voters_up", (int64_t)servers->voters_up);
     json_bool(json, "refuses_writes", servers->refuses_writes);
     json_bool(json, "limits_open", servers->limits_open);
     json_open(json, "servers", '[');
     for (size_t i = 0; i < servers->count; i++) {
-        put_server(json, &servers->items[i]);
+        write_server_status(json, &servers->items[i]);
     }
     json_close(json, ']');
     json_close(json, '}');

@@ -27,14 +27,14 @@ bool session_id_parse(const char *text, int64_t *id)
     return *id != 0;
 }
 
-static int64_t number_of(const cJSON *object, const char *key)
+static int64_t get_number_or_unknown(const cJSON *object, const char *key)
 {
     return (int64_t)json_get_number(object, key, SESSION_UNKNOWN);
 }
 
 /* Formats a JSON array of identities as "scheme:id scheme:id". The caller must
  * free the result. */
-static char *name_ids(const cJSON *ids)
+static char *format_identities(const cJSON *ids)
 {
     struct buf who = {0};
     const cJSON *id;
@@ -55,7 +55,7 @@ static char *name_ids(const cJSON *ids)
 /* Returns the report of the server with the given ID, or NULL if there is none.
  * A server's ID is derived from the ID of the session that requested its
  * report. */
-static const struct report *find_owner(const struct reports *reports,
+static const struct report *find_report_by_server_id(const struct reports *reports,
                                        int64_t number)
 {
     for (size_t i = 0; i < reports->count; i++) {
@@ -69,7 +69,7 @@ static const struct report *find_owner(const struct reports *reports,
     return NULL;
 }
 
-static void take_session(const struct session_list *list,
+static void parse_session(const struct session_list *list,
                          const struct report *report, const cJSON *object,
                          struct listed_session *session)
 {
@@ -80,22 +80,22 @@ static void take_session(const struct session_list *list,
         .id = id == NULL ? 0 : (int64_t)strtoull(id, NULL, 16),
         .local = cJSON_IsTrue(json_get(object, "local")),
         .address = json_get_text(object, "address"),
-        .port = number_of(object, "port"),
-        .timeout_ms = number_of(object, "timeout_ms"),
-        .ephemerals = number_of(object, "ephemerals"),
-        .watches = number_of(object, "watches"),
-        .connected_ms = number_of(object, "connected_ms"),
-        .heard_ms = number_of(object, "heard_ms"),
-        .ends_ms = number_of(object, "ends_ms"),
+        .port = get_number_or_unknown(object, "port"),
+        .timeout_ms = get_number_or_unknown(object, "timeout_ms"),
+        .ephemerals = get_number_or_unknown(object, "ephemerals"),
+        .watches = get_number_or_unknown(object, "watches"),
+        .connected_ms = get_number_or_unknown(object, "connected_ms"),
+        .heard_ms = get_number_or_unknown(object, "heard_ms"),
+        .ends_ms = get_number_or_unknown(object, "ends_ms"),
         .ids = json_get(object, "ids"),
     };
-    session->who = name_ids(session->ids);
+    session->who = format_identities(session->ids);
     if (owner == NULL) {
         session->server = report->server;
         session->ends_ms = SESSION_UNKNOWN;
     } else if (owner->valuedouble > 0) {
         const struct report *last =
-            find_owner(&list->reports, (int64_t)owner->valuedouble);
+            find_report_by_server_id(&list->reports, (int64_t)owner->valuedouble);
 
         session->maybe_connected = last == NULL || last->code != CORRAL_OK;
     }
@@ -103,7 +103,7 @@ static void take_session(const struct session_list *list,
 
 /* Returns true if the session is one of those that were opened to collect the
  * reports. */
-static bool has_asked(const struct reports *reports, int64_t id)
+static bool is_query_session(const struct reports *reports, int64_t id)
 {
     for (size_t i = 0; i < reports->count; i++) {
         if (reports->items[i].session == id) {
@@ -113,7 +113,7 @@ static bool has_asked(const struct reports *reports, int64_t id)
     return false;
 }
 
-static void take_report(struct session_list *list, struct report *report)
+static void parse_report(struct session_list *list, struct report *report)
 {
     char *rest = buf_text(&report->lines);
     char *line;
@@ -124,9 +124,9 @@ static void take_report(struct session_list *list, struct report *report)
         if (object == NULL) {
             continue;
         }
-        take_session(list, report, object, &list->items[list->count]);
+        parse_session(list, report, object, &list->items[list->count]);
         list->parsed[list->parsed_count++] = object;
-        if (has_asked(&list->reports, list->items[list->count].id)) {
+        if (is_query_session(&list->reports, list->items[list->count].id)) {
             mem_free(list->items[list->count].who);
         } else {
             list->count++;
@@ -137,7 +137,7 @@ static void take_report(struct session_list *list, struct report *report)
 /* Orders sessions by ID. A session that moved during the queries appears more
  * than once, so connected entries sort first, starting with the most recent
  * connection. */
-static int compare(const void *a, const void *b)
+static int compare_sessions(const void *a, const void *b)
 {
     const struct listed_session *x = a, *y = b;
 
@@ -152,12 +152,12 @@ static int compare(const void *a, const void *b)
                                                : 0;
 }
 
-static void drop_doubles(struct session_list *list)
+static void remove_duplicates(struct session_list *list)
 {
     size_t kept = 0;
 
     if (list->count > 0) {
-        qsort(list->items, list->count, sizeof(*list->items), compare);
+        qsort(list->items, list->count, sizeof(*list->items), compare_sessions);
     }
     for (size_t i = 0; i < list->count; i++) {
         if (kept > 0 && list->items[kept - 1].id == list->items[i].id) {
@@ -185,12 +185,12 @@ static size_t count_lines(const struct reports *reports)
 
 void session_list_make(struct reports *reports, struct session_list *list)
 {
-    size_t room = count_lines(reports);
+    size_t capacity = count_lines(reports);
 
     *list = (struct session_list){
         .reports = *reports,
-        .items = MEM_ARRAY(struct listed_session, room),
-        .parsed = MEM_ARRAY(struct cJSON *, room),
+        .items = MEM_ARRAY(struct listed_session, capacity),
+        .parsed = MEM_ARRAY(struct cJSON *, capacity),
         .whole = reports->missing == 0,
     };
     *reports = (struct reports){0};
@@ -198,9 +198,9 @@ void session_list_make(struct reports *reports, struct session_list *list)
         struct report *report = &list->reports.items[i];
 
         list->whole &= report->code == CORRAL_OK;
-        take_report(list, report);
+        parse_report(list, report);
     }
-    drop_doubles(list);
+    remove_duplicates(list);
 }
 
 void session_list_finish(struct session_list *list)
@@ -217,7 +217,7 @@ void session_list_finish(struct session_list *list)
     *list = (struct session_list){0};
 }
 
-static void put_number(struct json *json, const char *key, int64_t value)
+static void write_number_or_null(struct json *json, const char *key, int64_t value)
 {
     if (value == SESSION_UNKNOWN) {
         json_null(json, key);
@@ -240,7 +240,7 @@ void session_list_client_json(const struct listed_session *session,
     }
     json_text(json, "server", session->server);
     json_text(json, "address", session->address);
-    put_number(json, "port", session->port);
+    write_number_or_null(json, "port", session->port);
     json_open(json, "ids", '[');
     cJSON_ArrayForEach(id, session->ids)
     {
@@ -257,12 +257,12 @@ void session_list_json(const struct listed_session *session, struct json *json)
     json_open(json, NULL, '{');
     json_hex(json, "session", session->id);
     session_list_client_json(session, json);
-    put_number(json, "ephemerals", session->ephemerals);
-    put_number(json, "watches", session->watches);
-    put_number(json, "connected_ms", session->connected_ms);
-    put_number(json, "heard_ms", session->heard_ms);
-    put_number(json, "timeout_ms", session->timeout_ms);
-    put_number(json, "ends_ms", session->ends_ms);
+    write_number_or_null(json, "ephemerals", session->ephemerals);
+    write_number_or_null(json, "watches", session->watches);
+    write_number_or_null(json, "connected_ms", session->connected_ms);
+    write_number_or_null(json, "heard_ms", session->heard_ms);
+    write_number_or_null(json, "timeout_ms", session->timeout_ms);
+    write_number_or_null(json, "ends_ms", session->ends_ms);
     json_bool(json, "local", session->local);
     json_close(json, '}');
 }

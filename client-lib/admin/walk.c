@@ -45,7 +45,7 @@ void walk_stop(struct walk *walk)
 
 /* Removes the next path from the queue. The result is valid until the queue
  * changes again. */
-static const char *dequeue(struct walk *walk)
+static const char *dequeue_path(struct walk *walk)
 {
     struct buf *queue = &walk->queue;
     const char *path;
@@ -87,7 +87,7 @@ static void enqueue_children(const struct step *step,
 }
 
 /* Counts a request that the client accepted, or reports the error. */
-static bool sent(struct step *step, int code, bool listing)
+static bool track_request(struct step *step, int code, bool listing)
 {
     if (code == CORRAL_OK) {
         step->pending++;
@@ -99,7 +99,7 @@ static bool sent(struct step *step, int code, bool listing)
 
 /* Returns true if a reply succeeded. Otherwise, reports the error unless it
  * only means that the znode was deleted during the traversal. */
-static bool succeeded(const struct step *step, int code, bool listing)
+static bool check_reply(const struct step *step, int code, bool listing)
 {
     struct walk *walk = step->walk;
 
@@ -112,7 +112,7 @@ static bool succeeded(const struct step *step, int code, bool listing)
 }
 
 /* Counts a reply. The last reply frees the step and its slot in the window. */
-static void end_reply(struct step *step)
+static void finish_reply(struct step *step)
 {
     struct walk *walk = step->walk;
 
@@ -128,10 +128,10 @@ static void on_page(void *arg, const struct corral_result *result)
 {
     struct step *step = arg;
 
-    if (succeeded(step, result->code, true)) {
+    if (check_reply(step, result->code, true)) {
         enqueue_children(step, result);
         if (result->number > 0 && result->names_count > 0) {
-            (void)sent(
+            (void)track_request(
                 step,
                 corral_children_page(step->walk->client, step->path,
                                      result->names[result->names_count - 1],
@@ -139,7 +139,7 @@ static void on_page(void *arg, const struct corral_result *result)
                 true);
         }
     }
-    end_reply(step);
+    finish_reply(step);
 }
 
 static void on_children(void *arg, const struct corral_result *result)
@@ -147,7 +147,7 @@ static void on_children(void *arg, const struct corral_result *result)
     struct step *step = arg;
     struct walk *walk = step->walk;
     bool too_long = result->code == CORRAL_MARSHALLING_ERROR;
-    bool listed = !too_long && succeeded(step, result->code, true);
+    bool listed = !too_long && check_reply(step, result->code, true);
 
     /* These two errors also prove that the znode exists. */
     if (walk->reads == WALK_PATHS &&
@@ -157,17 +157,17 @@ static void on_children(void *arg, const struct corral_result *result)
     if (listed) {
         enqueue_children(step, result);
     } else if (too_long) {
-        (void)sent(
+        (void)track_request(
             step,
             corral_children_page(walk->client, step->path, NULL, on_page, step),
             true);
     }
-    end_reply(step);
+    finish_reply(step);
 }
 
 static void request_children(struct step *step)
 {
-    (void)sent(step,
+    (void)track_request(step,
                corral_children(step->walk->client, step->path, NULL,
                                on_children, step),
                true);
@@ -180,14 +180,14 @@ static void on_content(void *arg, const struct corral_result *result)
     int code = result->code == CORRAL_OK && step->acl != NULL ? step->acl->code
                                                               : result->code;
 
-    if (succeeded(step, code, false)) {
+    if (check_reply(step, code, false)) {
         walk->visit(walk->arg,
                     &(struct walk_node){step->path, result, step->acl});
         if (!walk->list_leaves && result->stat->children_count > 0) {
             request_children(step);
         }
     }
-    end_reply(step);
+    finish_reply(step);
 }
 
 static void on_acl(void *arg, const struct corral_result *result)
@@ -195,14 +195,14 @@ static void on_acl(void *arg, const struct corral_result *result)
     struct step *step = arg;
 
     step->acl = result_copy(result);
-    end_reply(step);
+    finish_reply(step);
 }
 
 /* Requests the ACL, the content and the children of the next znode, as far as
  * they are needed. The replies arrive in this order. */
-static void request_next(struct walk *walk)
+static void request_next_znode(struct walk *walk)
 {
-    const char *path = dequeue(walk);
+    const char *path = dequeue_path(walk);
     size_t size = strlen(path) + 1;
     struct step *step = mem_zalloc(sizeof(*step) + size);
     bool ok = true;
@@ -211,10 +211,10 @@ static void request_next(struct walk *walk)
     path = memcpy(step->path, path, size);
     if (walk->reads == WALK_DATA_AND_ACL) {
         ok =
-            sent(step, corral_get_acl(walk->client, path, on_acl, step), false);
+            track_request(step, corral_get_acl(walk->client, path, on_acl, step), false);
     }
     if (ok && walk->reads != WALK_PATHS) {
-        ok = sent(step,
+        ok = track_request(step,
                   (walk->reads == WALK_STAT ? corral_exists : corral_get)(
                       walk->client, path, NULL, on_content, step),
                   false);
@@ -235,7 +235,7 @@ void walk_resume(void *arg)
 
     while (walk->queue_at < walk->queue.len && walk->active < walk->window &&
            (walk->paused == NULL || !walk->paused(walk->arg))) {
-        request_next(walk);
+        request_next_znode(walk);
     }
     if (walk->active == 0 && walk->queue_at == walk->queue.len) {
         walk_stop(walk);

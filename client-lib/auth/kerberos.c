@@ -36,7 +36,7 @@ static struct {
 #undef X
 } library = {.once = PTHREAD_ONCE_INIT};
 
-bool kerberos_can_read(const char *keytab)
+bool kerberos_keytab_readable(const char *keytab)
 {
     const char *path = strncmp(keytab, "FILE:", 5) == 0 ? keytab + 5 : keytab;
 
@@ -56,7 +56,7 @@ void kerberos_finish(struct kerberos *kerberos)
     mem_free(kerberos->principal);
 }
 
-static void load(void)
+static void load_gssapi(void)
 {
     static const struct library_function functions[] = {
 #define X(name) {#name, &library.name},
@@ -69,7 +69,7 @@ static void load(void)
 
 /* Formats a GSSAPI error into kerberos->reason. Prefers the mechanism's minor
  * status, which is more specific than the major status. */
-static const char *explain(struct kerberos *kerberos, OM_uint32 major,
+static const char *format_gss_error(struct kerberos *kerberos, OM_uint32 major,
                            OM_uint32 minor, const char *what, const char *which)
 {
     OM_uint32 ignored, more = 0;
@@ -88,12 +88,12 @@ static const char *explain(struct kerberos *kerberos, OM_uint32 major,
     return kerberos->reason;
 }
 
-static const char *no_tickets(struct kerberos *kerberos, OM_uint32 major,
+static const char *format_credentials_error(struct kerberos *kerberos, OM_uint32 major,
                               OM_uint32 minor)
 {
     return kerberos->keytab == NULL
-               ? explain(kerberos, major, minor, "", "")
-               : explain(kerberos, major, minor, "no tickets by ",
+               ? format_gss_error(kerberos, major, minor, "", "")
+               : format_gss_error(kerberos, major, minor, "no tickets by ",
                          kerberos->keytab);
 }
 
@@ -101,7 +101,7 @@ static const char *no_tickets(struct kerberos *kerberos, OM_uint32 major,
  * NULL. Returns NULL or an error message. This is done before calling GNU SASL,
  * which only uses the thread's default credentials and hides Kerberos error
  * details. */
-static const char *acquire(struct kerberos *kerberos, const char *cache)
+static const char *acquire_credentials(struct kerberos *kerberos, const char *cache)
 {
     /* The OID of the Kerberos principal name type: 1.2.840.113554.1.2.2.1. */
     static char oid[] = "\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01";
@@ -119,7 +119,7 @@ static const char *acquire(struct kerberos *kerberos, const char *cache)
 
         major = library.gss_import_name(&minor, &text, &principal_type, &name);
         if (GSS_ERROR(major)) {
-            return no_tickets(kerberos, major, minor);
+            return format_credentials_error(kerberos, major, minor);
         }
     }
     major = library.gss_acquire_cred_from(
@@ -127,31 +127,31 @@ static const char *acquire(struct kerberos *kerberos, const char *cache)
         cache == NULL ? GSS_C_NO_CRED_STORE : &store, &credentials, NULL, NULL);
     (void)library.gss_release_name(&ignored, &name);
     if (GSS_ERROR(major)) {
-        return no_tickets(kerberos, major, minor);
+        return format_credentials_error(kerberos, major, minor);
     }
     (void)library.gss_release_cred(&ignored, &credentials);
     return NULL;
 }
 
-const char *kerberos_enter(struct kerberos *kerberos)
+const char *kerberos_select_credentials(struct kerberos *kerberos)
 {
     struct buf cache = {.len = 0};
     const char *reason;
     OM_uint32 minor;
 
-    CHECK(pthread_once(&library.once, load) == 0);
+    CHECK(pthread_once(&library.once, load_gssapi) == 0);
     if (!library.loaded) {
         return LIBRARY " cannot be loaded";
     }
     if (kerberos->keytab == NULL) {
-        return acquire(kerberos, NULL);
+        return acquire_credentials(kerberos, NULL);
     }
     /* Share one in-memory cache among all clients with the same keytab and
      * principal, so that tickets are reused until they expire. */
     buf_printf(&cache, "MEMORY:corral:%s:%s", kerberos->keytab,
                kerberos->principal == NULL ? "" : kerberos->principal);
     buf_append(&cache, slice_make("", 1));
-    reason = acquire(kerberos, (const char *)cache.data);
+    reason = acquire_credentials(kerberos, (const char *)cache.data);
     if (reason == NULL) {
         (void)library.gss_krb5_ccache_name(&minor, (const char *)cache.data,
                                            NULL);
@@ -160,7 +160,7 @@ const char *kerberos_enter(struct kerberos *kerberos)
     return reason;
 }
 
-const char *kerberos_refusal(struct kerberos *kerberos, const char *service,
+const char *kerberos_ticket_error(struct kerberos *kerberos, const char *service,
                              const char *host)
 {
     /* GSS_C_NT_HOSTBASED_SERVICE: 1.2.840.113554.1.2.1.4 */
@@ -171,11 +171,11 @@ const char *kerberos_refusal(struct kerberos *kerberos, const char *service,
     gss_name_t name = GSS_C_NO_NAME;
     const char *reason = NULL;
     OM_uint32 major, minor, ignored;
-    struct buf whole = {.len = 0};
+    struct buf service_name = {.len = 0};
 
-    buf_printf(&whole, "%s@%s", service, host);
+    buf_printf(&service_name, "%s@%s", service, host);
     major = library.gss_import_name(&minor,
-                                    &(gss_buffer_desc){whole.len, whole.data},
+                                    &(gss_buffer_desc){service_name.len, service_name.data},
                                     &service_type, &name);
     if (!GSS_ERROR(major)) {
         major = library.gss_init_sec_context(
@@ -184,13 +184,13 @@ const char *kerberos_refusal(struct kerberos *kerberos, const char *service,
             NULL);
     }
     if (GSS_ERROR(major)) {
-        buf_append(&whole, slice_make("", 1));
-        reason = explain(kerberos, major, minor, "no ticket for ",
-                         (const char *)whole.data);
+        buf_append(&service_name, slice_make("", 1));
+        reason = format_gss_error(kerberos, major, minor, "no ticket for ",
+                         (const char *)service_name.data);
     }
     (void)library.gss_delete_sec_context(&ignored, &context, GSS_C_NO_BUFFER);
     (void)library.gss_release_buffer(&ignored, &token);
     (void)library.gss_release_name(&ignored, &name);
-    buf_finish(&whole);
+    buf_finish(&service_name);
     return reason;
 }

@@ -7,15 +7,15 @@
 #include "client-lib/blocking_job.h"
 #include "client-lib/client.h"
 
-static void begin_turn(struct corral *client)
+static void start_sasl_step(struct corral *client)
 {
     struct login *login = &client->conn.link.login;
-    struct blocking_work work = sasl_work(login->sasl);
+    struct blocking_work work = sasl_create_step_work(login->sasl);
 
     login->sasl = NULL;
-    login->turn = blocking_job_start(client, &work);
-    if (login->turn == NULL) {
-        conn_break(client, "no thread for SASL");
+    login->step_job = blocking_job_start(client, &work);
+    if (login->step_job == NULL) {
+        conn_disconnect(client, "no thread for SASL");
     }
 }
 
@@ -31,12 +31,12 @@ void login_begin(struct corral *client)
     link->attempt_until_ms = clock_boot_ms() + corral_timeout_ms(client) / 3;
     link->login.sasl = sasl_create(
         conn->user, host_address_name(hosts_last(conn->search.hosts), text));
-    begin_turn(client);
+    start_sasl_step(client);
 }
 
 void login_end(struct login *login)
 {
-    blocking_job_destroy(login->turn);
+    blocking_job_destroy(login->step_job);
     sasl_destroy(login->sasl);
     *login = (struct login){0};
 }
@@ -47,55 +47,55 @@ void login_tick(struct corral *client)
     struct login *login = &client->conn.link.login;
     enum sasl_status status;
 
-    if (login->turn == NULL || !blocking_job_is_done(login->turn)) {
+    if (login->step_job == NULL || !blocking_job_is_done(login->step_job)) {
         return;
     }
-    status = sasl_work_result(blocking_job_arg(login->turn), &login->sasl);
-    blocking_job_destroy(login->turn);
-    login->turn = NULL;
+    status = sasl_work_result(blocking_job_arg(login->step_job), &login->sasl);
+    blocking_job_destroy(login->step_job);
+    login->step_job = NULL;
     if (status == SASL_CONTINUE) {
         login->xid = client_next_xid(client);
         sasl_encode_request(login->sasl, login->xid, &client->conn.link.urgent);
     } else if (status == SASL_DONE) {
         login_end(login);
-        handshake_done(client);
+        handshake_complete(client);
     } else {
         (void)snprintf(search->reason_text, sizeof(search->reason_text),
                        "SASL: %s", sasl_reason(login->sasl));
-        conn_break(client, search->reason_text);
+        conn_disconnect(client, search->reason_text);
     }
 }
 
-static void refuse(struct corral *client, const char *reason)
+static void fail_authentication(struct corral *client, const char *reason)
 {
     client_log(client, CORRAL_LOG_WARN, "SASL was refused: %s", reason);
     client_set_failure(client, "SASL authentication failed", reason);
-    conn_end(client, CORRAL_STATE_AUTH_FAILED, CORRAL_AUTH_FAILED);
+    conn_terminate(client, CORRAL_STATE_AUTH_FAILED, CORRAL_AUTH_FAILED);
 }
 
-void login_answer(struct corral *client, struct slice frame)
+void login_handle_reply(struct corral *client, struct slice frame)
 {
     struct login *login = &client->conn.link.login;
     struct zk_reply_header header;
 
     if (client_reply_header_decode(frame, &header) != 0 ||
-        login->turn != NULL || header.xid != login->xid) {
-        conn_break(client, "an answer that SASL did not ask for");
+        login->step_job != NULL || header.xid != login->xid) {
+        conn_disconnect(client, "an answer that SASL did not ask for");
         return;
     }
     switch (sasl_handle_reply(login->sasl, frame)) {
         case SASL_CONTINUE:
-            begin_turn(client);
+            start_sasl_step(client);
             break;
         case SASL_DONE:
             login_end(login);
-            handshake_done(client);
+            handshake_complete(client);
             break;
         case SASL_FAILED:
-            refuse(client, sasl_reason(login->sasl));
+            fail_authentication(client, sasl_reason(login->sasl));
             break;
         case SASL_MALFORMED:
-            conn_break(client, "an answer of SASL that does not parse");
+            conn_disconnect(client, "an answer of SASL that does not parse");
             break;
     }
 }

@@ -57,7 +57,7 @@ struct sasl {
     const char *reason;
 };
 
-static int check(const struct corral_options *options, const char **mechanism)
+static int validate_sasl_options(const struct corral_options *options, const char **mechanism)
 {
     const char *given = options->sasl;
 
@@ -66,35 +66,35 @@ static int check(const struct corral_options *options, const char **mechanism)
                        options->sasl_service == NULL &&
                        options->sasl_keytab == NULL
                    ? CORRAL_OK
-                   : reason_bad("SASL: sasl_... options without sasl");
+                   : reason_bad_arguments("SASL: sasl_... options without sasl");
     }
     if (strcasecmp(given, "DIGEST-MD5") == 0) {
         *mechanism = "DIGEST-MD5";
         return options->sasl_user != NULL && options->sasl_password != NULL
                    ? CORRAL_OK
-                   : reason_bad("SASL: DIGEST-MD5 needs a user and a password");
+                   : reason_bad_arguments("SASL: DIGEST-MD5 needs a user and a password");
     }
     if (strcasecmp(given, "GSSAPI") == 0) {
         *mechanism = "GSSAPI";
         if (options->sasl_password != NULL) {
-            return reason_bad(
+            return reason_bad_arguments(
                 "SASL: GSSAPI takes tickets or sasl_keytab, and no "
                 "sasl_password");
         }
         if (options->sasl_keytab != NULL &&
-            !kerberos_can_read(options->sasl_keytab)) {
-            return reason_bad("SASL: %s: %s", options->sasl_keytab,
+            !kerberos_keytab_readable(options->sasl_keytab)) {
+            return reason_bad_arguments("SASL: %s: %s", options->sasl_keytab,
                               errno_text(errno));
         }
         return options->sasl_user == NULL || options->sasl_keytab != NULL
                    ? CORRAL_OK
-                   : reason_bad(
+                   : reason_bad_arguments(
                          "SASL: GSSAPI with sasl_user without sasl_keytab");
     }
-    return reason_bad("SASL: sasl is neither DIGEST-MD5 nor GSSAPI");
+    return reason_bad_arguments("SASL: sasl is neither DIGEST-MD5 nor GSSAPI");
 }
 
-static void load(void)
+static void load_gsasl(void)
 {
     static const struct library_function functions[] = {
 #define X(name) {#name, &library.name},
@@ -114,15 +114,15 @@ int sasl_user_create(const struct corral_options *options,
     const char *mechanism = NULL;
     struct sasl_user *made;
     char *slash;
-    int code = check(options, &mechanism);
+    int code = validate_sasl_options(options, &mechanism);
 
     *user = NULL;
     if (code != CORRAL_OK || mechanism == NULL) {
         return code;
     }
-    CHECK(pthread_once(&library.once, load) == 0);
+    CHECK(pthread_once(&library.once, load_gsasl) == 0);
     if (library.context == NULL) {
-        (void)reason_bad("SASL: it needs " LIBRARY ", which cannot be loaded");
+        (void)reason_bad_arguments("SASL: it needs " LIBRARY ", which cannot be loaded");
         return CORRAL_SYSTEM_ERROR;
     }
     made = MEM_NEW(struct sasl_user);
@@ -167,7 +167,7 @@ static void set_password(struct sasl *sasl, const struct sasl_user *user)
     struct buf name = {.len = 0};
 
     sasl->name = mem_copy_text(user->name);
-    digest_md5_to_hash(user->name, &name);
+    digest_md5_encode_for_hash(user->name, &name);
     (void)library.gsasl_property_set(sasl->session, GSASL_AUTHID,
                                      (const char *)name.data);
     (void)library.gsasl_property_set(sasl->session, GSASL_PASSWORD,
@@ -216,12 +216,12 @@ void sasl_destroy(struct sasl *sasl)
 
 /* Returns the error message for a failed SASL step. GNU SASL hides Kerberos
  * error details, so this function repeats the ticket request to get them. */
-static const char *refusal(struct sasl *sasl, int code)
+static const char *step_error_message(struct sasl *sasl, int code)
 {
     const char *reason = NULL;
 
     if (code == GSASL_GSSAPI_INIT_SEC_CONTEXT_ERROR) {
-        reason = kerberos_refusal(
+        reason = kerberos_ticket_error(
             &sasl->kerberos,
             library.gsasl_property_fast(sasl->session, GSASL_SERVICE),
             library.gsasl_property_fast(sasl->session, GSASL_HOSTNAME));
@@ -240,18 +240,18 @@ enum sasl_status sasl_step(struct sasl *sasl)
         return SASL_FAILED;
     }
     if (sasl->is_kerberos) {
-        sasl->reason = kerberos_enter(&sasl->kerberos);
+        sasl->reason = kerberos_select_credentials(&sasl->kerberos);
         if (sasl->reason != NULL) {
             return SASL_FAILED;
         }
-    } else if (token.len > 0 && !digest_md5_is_token(token)) {
+    } else if (token.len > 0 && !digest_md5_token_is_valid(token)) {
         sasl->reason = "the server's token is malformed";
         return SASL_FAILED;
     }
     code = library.gsasl_step(sasl->session, (const char *)token.ptr, token.len,
                               &ours, &len);
     if (code != GSASL_OK && code != GSASL_NEEDS_MORE) {
-        sasl->reason = refusal(sasl, code);
+        sasl->reason = step_error_message(sasl, code);
         return SASL_FAILED;
     }
     buf_clear(&sasl->token);
@@ -306,40 +306,40 @@ const char *sasl_reason(const struct sasl *sasl)
 /* ---- running a step as a blocking job ------------------------------------ */
 
 /* The argument and result of a SASL step that runs on a background thread. */
-struct turn {
+struct sasl_step_job {
     struct sasl *sasl;
     enum sasl_status result;
 };
 
-static void run_turn(struct blocking_job *job, void *arg)
+static void run_sasl_step_job(struct blocking_job *job, void *arg)
 {
-    struct turn *turn = arg;
+    struct sasl_step_job *step = arg;
 
     (void)job;
-    turn->result = sasl_step(turn->sasl);
+    step->result = sasl_step(step->sasl);
 }
 
-static void free_turn(void *arg)
+static void free_sasl_step_job(void *arg)
 {
-    struct turn *turn = arg;
+    struct sasl_step_job *step = arg;
 
-    sasl_destroy(turn->sasl);
-    mem_free(turn);
+    sasl_destroy(step->sasl);
+    mem_free(step);
 }
 
-struct blocking_work sasl_work(struct sasl *sasl)
+struct blocking_work sasl_create_step_work(struct sasl *sasl)
 {
-    struct turn *turn = MEM_NEW(struct turn);
+    struct sasl_step_job *step = MEM_NEW(struct sasl_step_job);
 
-    turn->sasl = sasl;
-    return (struct blocking_work){run_turn, free_turn, turn};
+    step->sasl = sasl;
+    return (struct blocking_work){run_sasl_step_job, free_sasl_step_job, step};
 }
 
 enum sasl_status sasl_work_result(void *arg, struct sasl **sasl)
 {
-    struct turn *turn = arg;
+    struct sasl_step_job *step = arg;
 
-    *sasl = turn->sasl;
-    turn->sasl = NULL;
-    return turn->result;
+    *sasl = step->sasl;
+    step->sasl = NULL;
+    return step->result;
 }

@@ -47,7 +47,7 @@ enum sasl_status sasl_handle_reply(struct sasl *sasl, struct slice frame);
 const char *sasl_reason(const struct sasl *sasl);
 
 /* Wraps sasl_step() in a blocking job, which takes ownership of sasl. */
-struct blocking_work sasl_work(struct sasl *sasl);
+struct blocking_work sasl_create_step_work(struct sasl *sasl);
 /* Returns the result for the arg of a completed job, and passes the ownership
  * of *sasl back to the caller. */
 enum sasl_status sasl_work_result(void *arg, struct sasl **sasl);

@@ -29,13 +29,13 @@ struct secure {
     struct tls_context *context;
 };
 
-static int check(const struct corral_options *options)
+static int validate_tls_options(const struct corral_options *options)
 {
     switch (options->tls) {
         case CORRAL_TLS_OFF:
             if (options->tls_ca != NULL || options->tls_cert != NULL ||
                 options->tls_key != NULL || options->tls_password != NULL) {
-                return reason_bad("TLS: tls_... options, but tls is off");
+                return reason_bad_arguments("TLS: tls_... options, but tls is off");
             }
             return CORRAL_OK;
         case CORRAL_TLS_ON:
@@ -43,15 +43,15 @@ static int check(const struct corral_options *options)
         case CORRAL_TLS_INSECURE:
             if (options->tls_cert == NULL &&
                 (options->tls_key != NULL || options->tls_password != NULL)) {
-                return reason_bad(
+                return reason_bad_arguments(
                     "TLS: tls_key or tls_password without tls_cert");
             }
             return CORRAL_OK;
     }
-    return reason_bad("TLS: tls is none of enum corral_tls");
+    return reason_bad_arguments("TLS: tls is none of enum corral_tls");
 }
 
-static struct stamp stamp_of(const char *file)
+static struct stamp get_file_stamp(const char *file)
 {
     struct stamp stamp;
     struct stat status;
@@ -65,7 +65,7 @@ static struct stamp stamp_of(const char *file)
     return stamp;
 }
 
-static int load(struct secure *secure)
+static int load_tls_context(struct secure *secure)
 {
     struct tls_settings settings = {
         .hosted = true,
@@ -83,10 +83,10 @@ static int load(struct secure *secure)
     /* Record the files' versions before reading them, so that the next check
      * detects a concurrent change. */
     for (size_t i = 0; i < FILES; i++) {
-        secure->stamps[i] = stamp_of(secure->files[i]);
+        secure->stamps[i] = get_file_stamp(secure->files[i]);
     }
     if (tls_context_create(&settings, &secure->context, &why) != 0) {
-        code = reason_bad("TLS: %.*s", (int)why.len, (const char *)why.data);
+        code = reason_bad_arguments("TLS: %.*s", (int)why.len, (const char *)why.data);
     }
     buf_finish(&why);
     return code;
@@ -111,7 +111,7 @@ void secure_release(struct secure *secure)
 int secure_create(const struct corral_options *options, struct secure **secure)
 {
     struct secure *made;
-    int code = check(options);
+    int code = validate_tls_options(options);
 
     *secure = NULL;
     if (code != CORRAL_OK || options->tls == CORRAL_TLS_OFF) {
@@ -124,7 +124,7 @@ int secure_create(const struct corral_options *options, struct secure **secure)
     made->files[FILE_CERT] = mem_copy_text(options->tls_cert);
     made->files[FILE_KEY] = mem_copy_text(options->tls_key);
     made->password = mem_copy_text(options->tls_password);
-    code = load(made);
+    code = load_tls_context(made);
     if (code != CORRAL_OK) {
         secure_release(made);
         return code;
@@ -140,14 +140,14 @@ const char *secure_cert_path(const struct secure *secure)
                : "";
 }
 
-int secure_renew(struct secure **secure)
+int secure_reload_if_changed(struct secure **secure)
 {
     struct secure *old = *secure;
     struct secure *renewed;
     bool changed = false;
 
     for (size_t i = 0; old != NULL && i < FILES; i++) {
-        struct stamp stamp = stamp_of(old->files[i]);
+        struct stamp stamp = get_file_stamp(old->files[i]);
 
         changed =
             changed || memcmp(&stamp, &old->stamps[i], sizeof(stamp)) != 0;
@@ -177,7 +177,7 @@ struct secure *secure_ref(struct secure *secure)
     return secure;
 }
 
-struct tls_stream *secure_stream(const struct secure *secure, int fd,
+struct tls_stream *secure_create_stream(const struct secure *secure, int fd,
                                  const char *host)
 {
     return tls_stream_create(secure->context, fd,

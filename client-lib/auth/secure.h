@@ -22,12 +22,12 @@ const char *secure_cert_path(const struct secure *secure);
 /* Reloads *secure if any of its files has changed. If the new files are
  * unusable, keeps the old *secure and returns SYSTEM_ERROR, with details in
  * corral_reason(). */
-int secure_renew(struct secure **secure);
+int secure_reload_if_changed(struct secure **secure);
 
 /* Creates a TLS stream on fd. In the mode CORRAL_TLS_ON, the server's
  * certificate must match host, which is a name or an address. The other modes
  * ignore host. */
-struct tls_stream *secure_stream(const struct secure *secure, int fd,
+struct tls_stream *secure_create_stream(const struct secure *secure, int fd,
                                  const char *host);
 
 #endif

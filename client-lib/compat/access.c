@@ -17,21 +17,21 @@
  * the verification for certificates that lack the servers' names. */
 static enum corral_tls tls_mode(void)
 {
-    char *wish = text_of_variable("CORRAL_TLS");
+    char *setting = text_copy_env("CORRAL_TLS");
     enum corral_tls mode = CORRAL_TLS_ON;
 
-    if (wish != NULL && strcmp(wish, "any-name") == 0) {
+    if (setting != NULL && strcmp(setting, "any-name") == 0) {
         mode = CORRAL_TLS_ANY_NAME;
-    } else if (wish != NULL && strcmp(wish, "insecure") == 0) {
+    } else if (setting != NULL && strcmp(setting, "insecure") == 0) {
         mode = CORRAL_TLS_INSECURE;
     }
-    mem_free(wish);
+    mem_free(setting);
     return mode;
 }
 
 /* Returns the next field of a "ca,cert,key,password" string, or NULL if the
  * field is missing or empty. */
-static const char *next_part(char **rest)
+static const char *next_cert_field(char **rest)
 {
     const char *part = strsep(rest, ",");
 
@@ -42,7 +42,7 @@ zhandle_t *zookeeper_init_ssl(const char *host, const char *cert, watcher_fn fn,
                               int recv_timeout, const clientid_t *clientid,
                               void *context, int flags)
 {
-    const struct opening opening = {.host = host,
+    const struct init_args opening = {.host = host,
                                     .watcher = fn,
                                     .recv_timeout = recv_timeout,
                                     .session = clientid,
@@ -59,9 +59,9 @@ zhandle_t *zookeeper_init_ssl(const char *host, const char *cert, watcher_fn fn,
     }
     len = strlen(cert);
     parts = rest = mem_copy_text(cert);
-    options.tls_ca = next_part(&rest);
-    options.tls_cert = next_part(&rest);
-    options.tls_key = next_part(&rest);
+    options.tls_ca = next_cert_field(&rest);
+    options.tls_cert = next_cert_field(&rest);
+    options.tls_key = next_cert_field(&rest);
     options.tls_password = rest; /* the password may contain commas */
     if (rest != NULL && rest[0] == '\0') {
         options.tls_password = NULL;
@@ -112,7 +112,7 @@ find_callback(const struct sasl_callback *callbacks, unsigned long id)
 
 /* Gets the user name from the application's SASL callbacks, or returns NULL.
  * The caller must free the result. */
-static char *ask_user(const struct sasl_callback *callbacks)
+static char *get_sasl_user(const struct sasl_callback *callbacks)
 {
     const struct sasl_callback *callback =
         find_callback(callbacks, CALLBACK_AUTHNAME);
@@ -132,7 +132,7 @@ static char *ask_user(const struct sasl_callback *callbacks)
 
 /* Gets the password from the application's SASL callbacks, or returns NULL. The
  * caller must free the result. */
-static char *ask_password(const struct sasl_callback *callbacks)
+static char *get_sasl_password(const struct sasl_callback *callbacks)
 {
     /* A placeholder for Cyrus SASL's connection, which is opaque to
      * applications but is never NULL. */
@@ -175,7 +175,7 @@ static const char *choose_mechanism(const char *list)
     return NULL;
 }
 
-static zhandle_t *open_with_sasl(const struct opening *opening,
+static zhandle_t *open_with_sasl(const struct init_args *opening,
                                  const zoo_sasl_params_t *params)
 {
     struct corral_options options = {.sasl =
@@ -197,8 +197,8 @@ static zhandle_t *open_with_sasl(const struct opening *opening,
         options.sasl_service = service;
     }
     if (strcmp(options.sasl, "DIGEST-MD5") == 0) {
-        options.sasl_user = user = ask_user(params->callbacks);
-        options.sasl_password = password = ask_password(params->callbacks);
+        options.sasl_user = user = get_sasl_user(params->callbacks);
+        options.sasl_password = password = get_sasl_password(params->callbacks);
     }
     zh = handle_open(opening, &options);
     if (password != NULL) {
@@ -215,7 +215,7 @@ zhandle_t *zookeeper_init_sasl(const char *host, watcher_fn fn,
                                log_callback_fn log_callback,
                                zoo_sasl_params_t *sasl_params)
 {
-    const struct opening opening = {.host = host,
+    const struct init_args opening = {.host = host,
                                     .watcher = fn,
                                     .recv_timeout = recv_timeout,
                                     .session = clientid,
@@ -230,7 +230,7 @@ zhandle_t *zookeeper_init_sasl(const char *host, watcher_fn fn,
 
 /* ---- callbacks for zoo_sasl_make_basic_callbacks() ----------------------- */
 
-static int give_text(void *context, int id, const char **result, unsigned *len)
+static int sasl_string_callback(void *context, int id, const char **result, unsigned *len)
 {
     const char *text = context;
 
@@ -247,7 +247,7 @@ static int give_text(void *context, int id, const char **result, unsigned *len)
 
 /* Reads the password from the first line of the file named by context. The
  * secret is valid until this thread's next call. */
-static int give_secret(void *conn, void *context, int id,
+static int sasl_password_callback(void *conn, void *context, int id,
                        struct sasl_secret **secret)
 {
     static _Thread_local union {
@@ -256,21 +256,21 @@ static int give_secret(void *conn, void *context, int id,
     } kept;
     struct buf line = {0};
     const char *why;
-    bool whole;
+    bool ok;
 
     if (conn == NULL || secret == NULL || id != CALLBACK_PASSWORD) {
         return CYRUS_BAD_PARAMETER;
     }
-    whole = context != NULL && text_file_line(context, &line, &why) == 0 &&
+    ok = context != NULL && text_file_read_first_line(context, &line, &why) == 0 &&
             line.len <= PASSWORD_MAX;
-    if (whole) {
+    if (ok) {
         kept.secret.len = line.len - 1; /* exclude the terminating NUL */
         memcpy(kept.room + offsetof(struct sasl_secret, data), line.data,
                line.len);
         *secret = &kept.secret;
     }
     buf_wipe(&line);
-    return whole ? CYRUS_OK : CYRUS_FAIL;
+    return ok ? CYRUS_OK : CYRUS_FAIL;
 }
 
 struct sasl_callback *zoo_sasl_make_basic_callbacks(const char *user,
@@ -278,13 +278,13 @@ struct sasl_callback *zoo_sasl_make_basic_callbacks(const char *user,
                                                     const char *password_file)
 {
     const struct sasl_callback callbacks[] = {
-        {CALLBACK_USER, (int (*)(void))(void (*)(void))give_text,
+        {CALLBACK_USER, (int (*)(void))(void (*)(void))sasl_string_callback,
          (void *)(uintptr_t)user},
-        {CALLBACK_AUTHNAME, (int (*)(void))(void (*)(void))give_text,
+        {CALLBACK_AUTHNAME, (int (*)(void))(void (*)(void))sasl_string_callback,
          (void *)(uintptr_t)user},
-        {CALLBACK_REALM, (int (*)(void))(void (*)(void))give_text,
+        {CALLBACK_REALM, (int (*)(void))(void (*)(void))sasl_string_callback,
          (void *)(uintptr_t)realm},
-        {CALLBACK_PASSWORD, (int (*)(void))(void (*)(void))give_secret,
+        {CALLBACK_PASSWORD, (int (*)(void))(void (*)(void))sasl_password_callback,
          (void *)(uintptr_t)password_file},
         {CALLBACK_END, NULL, NULL}};
     /* Use malloc(), because the application releases the result with free(). */

@@ -3,7 +3,7 @@
 #include "base/mem.h"
 #include "client-lib/compat/calls.h"
 
-static const char *text_of(const char *text)
+static const char *string_or_empty(const char *text)
 {
     return text == NULL ? "" : text;
 }
@@ -21,8 +21,8 @@ void acls_init(struct acls *acls, const struct ACL_vector *from)
     for (size_t i = 0; i < count; i++) {
         acls->items[i] = (struct corral_acl){
             .perms = from->data[i].perms,
-            .scheme = text_of(from->data[i].id.scheme),
-            .id = text_of(from->data[i].id.id),
+            .scheme = string_or_empty(from->data[i].id.scheme),
+            .id = string_or_empty(from->data[i].id.id),
         };
     }
     acls->list = (struct corral_acl_list){.items = acls->items, .count = count};

@@ -25,11 +25,11 @@ void adaptor_leave(zhandle_t *zh);
 /* Runs fn on the client's thread and waits for it to return. Must be called
  * between adaptor_enter() and adaptor_leave(). Returns false without running fn
  * if the handle is being closed. */
-bool adaptor_call(zhandle_t *zh, void (*fn)(void *arg), void *arg);
+bool adaptor_run_on_client(zhandle_t *zh, void (*fn)(void *arg), void *arg);
 
 /* Returns false if the calling process inherited the handle through fork() and
  * the session still belongs to the parent process. */
-bool adaptor_owned(const zhandle_t *zh);
+bool adaptor_is_owner_process(const zhandle_t *zh);
 
 /* Closes the session and frees the handle. If called from a callback, defers
  * the cleanup until the callback returns. */

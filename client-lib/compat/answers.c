@@ -5,7 +5,7 @@
 
 #include "client-lib/compat/calls.h"
 
-void answers_stat(const struct corral_stat *from, struct Stat *to)
+void answers_copy_stat(const struct corral_stat *from, struct Stat *to)
 {
     *to = (struct Stat){
         .czxid = from->czxid,
@@ -22,7 +22,7 @@ void answers_stat(const struct corral_stat *from, struct Stat *to)
     };
 }
 
-void answers_text(const char *from, char *to, int size)
+void answers_copy_string(const char *from, char *to, int size)
 {
     size_t len;
 
@@ -34,7 +34,7 @@ void answers_text(const char *from, char *to, int size)
     to[len] = '\0';
 }
 
-int answers_strings(const struct corral_result *from, struct String_vector *to)
+int answers_copy_children(const struct corral_result *from, struct String_vector *to)
 {
     if (allocate_String_vector(to, (int32_t)from->names_count) != 0) {
         return -ENOMEM;
@@ -49,7 +49,7 @@ int answers_strings(const struct corral_result *from, struct String_vector *to)
     return 0;
 }
 
-int answers_acl(const struct corral_result *from, struct ACL_vector *to)
+int answers_copy_acl(const struct corral_result *from, struct ACL_vector *to)
 {
     if (allocate_ACL_vector(to, (int32_t)from->acl_count) != 0) {
         return -ENOMEM;
@@ -70,7 +70,7 @@ int answers_acl(const struct corral_result *from, struct ACL_vector *to)
 
 /* Saves the output pointers now, because the application may free ops before
  * the reply arrives. */
-void answers_multi_begin(int count, const zoo_op_t *ops,
+void answers_prepare_multi(int count, const zoo_op_t *ops,
                          zoo_op_result_t *results)
 {
     for (int i = 0; i < count; i++) {
@@ -87,22 +87,22 @@ void answers_multi_begin(int count, const zoo_op_t *ops,
     }
 }
 
-void answers_multi(int count, zoo_op_result_t *results,
+void answers_copy_multi(int count, zoo_op_result_t *results,
                    const struct corral_result *from)
 {
     for (size_t i = 0; i < from->parts_count && i < (size_t)count; i++) {
         const struct corral_result *part = &from->parts[i];
 
-        results[i].err = handle_code(part->code);
+        results[i].err = handle_map_reply_error(part->code);
         /* The multi failed, so none of its operations took effect. */
         if (from->code != CORRAL_OK) {
             results[i].value = NULL;
             results[i].stat = NULL;
             continue;
         }
-        answers_text(part->path, results[i].value, results[i].valuelen);
+        answers_copy_string(part->path, results[i].value, results[i].valuelen);
         if (part->stat != NULL && results[i].stat != NULL) {
-            answers_stat(part->stat, results[i].stat);
+            answers_copy_stat(part->stat, results[i].stat);
         }
     }
 }

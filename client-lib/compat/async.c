@@ -7,8 +7,8 @@
 #include "client-lib/compat/calls.h"
 
 /* The signature of a completion callback. Each value is named after the
- * corresponding member of the union in struct completion. */
-enum answers {
+ * corresponding member of the union in struct app_completion. */
+enum completion_type {
     ANSWERS_nothing,
     ANSWERS_stat,
     ANSWERS_data,
@@ -20,9 +20,9 @@ enum answers {
 };
 
 /* A pending completion callback. */
-struct completion {
+struct app_completion {
     struct delivery base;
-    enum answers answers;
+    enum completion_type answers;
     union {
         void_completion_t nothing;
         stat_completion_t stat;
@@ -38,62 +38,62 @@ struct completion {
     zoo_op_result_t *results;
 };
 
-static void done(void *arg, const struct corral_result *result)
+static void on_reply(void *arg, const struct corral_result *result)
 {
-    struct completion *completion = arg;
+    struct app_completion *completion = arg;
 
-    watchers_answered(completion->base.zh, result->code);
+    watchers_before_reply(completion->base.zh, result->code);
     adaptor_deliver(&completion->base, result);
 }
 
 /* Calls the completion on the client's thread. Other callbacks often wait for
  * such a completion, and Apache's library does not delay it either. */
-static void done_at_once(void *arg, const struct corral_result *result)
+static void complete_on_client_thread(void *arg, const struct corral_result *result)
 {
-    struct completion *completion = arg;
+    struct app_completion *completion = arg;
 
-    watchers_answered(completion->base.zh, result->code);
+    watchers_before_reply(completion->base.zh, result->code);
     completion->base.result = result;
     completion->base.run(&completion->base);
 }
 
-static void fill_results(struct completion *completion)
+static void fill_multi_results(struct app_completion *completion)
 {
     const struct corral_result *result = completion->base.result;
 
-    answers_multi(completion->results_count, completion->results, result);
+    answers_copy_multi(completion->results_count, completion->results, result);
     /* If the multi failed without per-operation results, report its error for
      * every operation. */
     for (int i = 0; result->parts_count == 0 && i < completion->results_count;
          i++) {
         completion->results[i] =
-            (zoo_op_result_t){.err = handle_code(result->code)};
+            (zoo_op_result_t){.err = handle_map_reply_error(result->code)};
     }
 }
 
 /* Invokes the application's completion callback and frees the completion. The
  * callback's arguments are valid only during the call. */
-static void run(struct delivery *delivery)
+static void invoke_completion(struct delivery *delivery)
 {
-    struct completion *completion = (struct completion *)(void *)delivery;
+    struct app_completion *completion = (struct app_completion *)(void *)delivery;
     const struct corral_result *result = delivery->result;
     const void *data = completion->data;
     struct String_vector names = {.count = (int32_t)result->names_count,
                                   .data = (char **)(uintptr_t)result->names};
     struct ACL_vector acl = {.count = 0};
     struct Stat stat = {.version = 0};
-    int rc = handle_code(result->code);
+    int rc = handle_map_reply_error(result->code);
     bool ok;
 
     if (completion->answers == ANSWERS_acl && rc == ZOK &&
-        answers_acl(result, &acl) != 0) {
+        answers_copy_acl(result, &acl) != 0) {
         rc = ZSYSTEMERROR;
     }
     if (completion->results != NULL) {
-        fill_results(completion);
+        fill_multi_results(completion);
     }
     if (result->stat != NULL) {
-        answers_stat(result->stat, &stat);
+        answers_copy_stat(result->stat, &stat);
     }
     ok = rc == ZOK;
     switch (completion->fn.nothing == NULL ? -1 : (int)completion->answers) {
@@ -134,23 +134,23 @@ static void run(struct delivery *delivery)
     mem_free(completion);
 }
 
-static struct completion *begin(zhandle_t *zh, enum answers answers,
-                                const void *data, struct answer *answer)
+static struct app_completion *begin_async_call(zhandle_t *zh, enum completion_type answers,
+                                const void *data, struct reply_callback *answer)
 {
-    struct completion *completion = MEM_NEW(struct completion);
+    struct app_completion *completion = MEM_NEW(struct app_completion);
 
     adaptor_enter(zh);
     completion->base.zh = zh;
-    completion->base.run = run;
+    completion->base.run = invoke_completion;
     completion->answers = answers;
     completion->data = data;
-    *answer = (struct answer){.done = done, .arg = completion};
+    *answer = (struct reply_callback){.done = on_reply, .arg = completion};
     return completion;
 }
 
 /* Finishes an asynchronous call and returns code. If the call failed, frees the
  * completion without invoking it. */
-static int end(zhandle_t *zh, int code, struct completion *completion)
+static int end_async_call(zhandle_t *zh, int code, struct app_completion *completion)
 {
     adaptor_leave(zh);
     if (code != ZOK) {
@@ -162,12 +162,12 @@ static int end(zhandle_t *zh, int code, struct completion *completion)
 /* Expands to the body of an asynchronous API function that has the parameters
  * zh, completion and data. type names the completion's member of the union.
  * call is the expression that submits the request, and must pass &answer. */
-#define ANSWER_BY(type, call)                                           \
-    struct answer answer;                                               \
-    struct completion *rest = begin(zh, ANSWERS_##type, data, &answer); \
+#define ASYNC_CALL(type, call)                                           \
+    struct reply_callback answer;                                               \
+    struct app_completion *rest = begin_async_call(zh, ANSWERS_##type, data, &answer); \
                                                                         \
     rest->fn.type = completion;                                         \
-    return end(zh, call, rest)
+    return end_async_call(zh, call, rest)
 
 /* ---- create ---- */
 
@@ -176,9 +176,9 @@ int zoo_acreate_ttl(zhandle_t *zh, const char *path, const char *value,
                     int64_t ttl, string_completion_t completion,
                     const void *data)
 {
-    struct create create = {path, value, valuelen, acl, mode, ttl};
+    struct create_args create = {path, value, valuelen, acl, mode, ttl};
 
-    ANSWER_BY(string, calls_create(zh, &create, &answer));
+    ASYNC_CALL(string, calls_create(zh, &create, &answer));
 }
 
 int zoo_acreate(zhandle_t *zh, const char *path, const char *value,
@@ -194,9 +194,9 @@ int zoo_acreate2_ttl(zhandle_t *zh, const char *path, const char *value,
                      int64_t ttl, string_stat_completion_t completion,
                      const void *data)
 {
-    struct create create = {path, value, valuelen, acl, mode, ttl};
+    struct create_args create = {path, value, valuelen, acl, mode, ttl};
 
-    ANSWER_BY(string_stat, calls_create(zh, &create, &answer));
+    ASYNC_CALL(string_stat, calls_create(zh, &create, &answer));
 }
 
 int zoo_acreate2(zhandle_t *zh, const char *path, const char *value,
@@ -212,7 +212,7 @@ int zoo_acreate2(zhandle_t *zh, const char *path, const char *value,
 int zoo_adelete(zhandle_t *zh, const char *path, int version,
                 void_completion_t completion, const void *data)
 {
-    ANSWER_BY(nothing, calls_delete(zh, path, version, &answer));
+    ASYNC_CALL(nothing, calls_delete(zh, path, version, &answer));
 }
 
 int zoo_awexists(zhandle_t *zh, const char *path, watcher_fn watcher,
@@ -221,13 +221,13 @@ int zoo_awexists(zhandle_t *zh, const char *path, watcher_fn watcher,
 {
     struct watcher to = {watcher, watcherCtx};
 
-    ANSWER_BY(stat, calls_exists(zh, path, to, &answer));
+    ASYNC_CALL(stat, calls_exists(zh, path, to, &answer));
 }
 
 int zoo_aexists(zhandle_t *zh, const char *path, int watch,
                 stat_completion_t completion, const void *data)
 {
-    struct watcher own = calls_watcher(zh, watch);
+    struct watcher own = calls_default_watcher(zh, watch);
 
     return zoo_awexists(zh, path, own.fn, own.context, completion, data);
 }
@@ -237,13 +237,13 @@ int zoo_awget(zhandle_t *zh, const char *path, watcher_fn watcher,
 {
     struct watcher to = {watcher, watcherCtx};
 
-    ANSWER_BY(data, calls_get(zh, path, to, &answer));
+    ASYNC_CALL(data, calls_get(zh, path, to, &answer));
 }
 
 int zoo_aget(zhandle_t *zh, const char *path, int watch,
              data_completion_t completion, const void *data)
 {
-    struct watcher own = calls_watcher(zh, watch);
+    struct watcher own = calls_default_watcher(zh, watch);
 
     return zoo_awget(zh, path, own.fn, own.context, completion, data);
 }
@@ -251,9 +251,9 @@ int zoo_aget(zhandle_t *zh, const char *path, int watch,
 int zoo_aset(zhandle_t *zh, const char *path, const char *buffer, int buflen,
              int version, stat_completion_t completion, const void *data)
 {
-    struct create node = {.path = path, .value = buffer, .len = buflen};
+    struct create_args node = {.path = path, .value = buffer, .len = buflen};
 
-    ANSWER_BY(stat, calls_set(zh, &node, version, &answer));
+    ASYNC_CALL(stat, calls_set(zh, &node, version, &answer));
 }
 
 int zoo_awget_children(zhandle_t *zh, const char *path, watcher_fn watcher,
@@ -262,13 +262,13 @@ int zoo_awget_children(zhandle_t *zh, const char *path, watcher_fn watcher,
 {
     struct watcher to = {watcher, watcherCtx};
 
-    ANSWER_BY(strings, calls_children(zh, path, to, &answer));
+    ASYNC_CALL(strings, calls_children(zh, path, to, &answer));
 }
 
 int zoo_aget_children(zhandle_t *zh, const char *path, int watch,
                       strings_completion_t completion, const void *data)
 {
-    struct watcher own = calls_watcher(zh, watch);
+    struct watcher own = calls_default_watcher(zh, watch);
 
     return zoo_awget_children(zh, path, own.fn, own.context, completion, data);
 }
@@ -279,13 +279,13 @@ int zoo_awget_children2(zhandle_t *zh, const char *path, watcher_fn watcher,
 {
     struct watcher to = {watcher, watcherCtx};
 
-    ANSWER_BY(strings_stat, calls_children(zh, path, to, &answer));
+    ASYNC_CALL(strings_stat, calls_children(zh, path, to, &answer));
 }
 
 int zoo_aget_children2(zhandle_t *zh, const char *path, int watch,
                        strings_stat_completion_t completion, const void *data)
 {
-    struct watcher own = calls_watcher(zh, watch);
+    struct watcher own = calls_default_watcher(zh, watch);
 
     return zoo_awget_children2(zh, path, own.fn, own.context, completion, data);
 }
@@ -293,38 +293,38 @@ int zoo_aget_children2(zhandle_t *zh, const char *path, int watch,
 int zoo_async(zhandle_t *zh, const char *path, string_completion_t completion,
               const void *data)
 {
-    ANSWER_BY(string, calls_sync(zh, path, &answer));
+    ASYNC_CALL(string, calls_sync(zh, path, &answer));
 }
 
 int zoo_aget_acl(zhandle_t *zh, const char *path, acl_completion_t completion,
                  const void *data)
 {
-    ANSWER_BY(acl, calls_get_acl(zh, path, &answer));
+    ASYNC_CALL(acl, calls_get_acl(zh, path, &answer));
 }
 
 int zoo_aset_acl(zhandle_t *zh, const char *path, int version,
                  struct ACL_vector *acl, void_completion_t completion,
                  const void *data)
 {
-    ANSWER_BY(nothing, calls_set_acl(zh, path, version, acl, &answer));
+    ASYNC_CALL(nothing, calls_set_acl(zh, path, version, acl, &answer));
 }
 
 int zoo_amulti(zhandle_t *zh, int count, const zoo_op_t *ops,
                zoo_op_result_t *results, void_completion_t completion,
                const void *data)
 {
-    struct answer answer;
-    struct completion *rest;
+    struct reply_callback answer;
+    struct app_completion *rest;
 
     if (count > 0 && (ops == NULL || results == NULL)) {
         return ZBADARGUMENTS;
     }
-    rest = begin(zh, ANSWERS_nothing, data, &answer);
+    rest = begin_async_call(zh, ANSWERS_nothing, data, &answer);
     rest->fn.nothing = completion;
     rest->results_count = count;
     rest->results = results;
-    answers_multi_begin(count, ops, results);
-    return end(zh, calls_multi(zh, count, ops, &answer), rest);
+    answers_prepare_multi(count, ops, results);
+    return end_async_call(zh, calls_multi(zh, count, ops, &answer), rest);
 }
 
 /* ---- configuration, authentication and watch removal ---- */
@@ -334,13 +334,13 @@ int zoo_awgetconfig(zhandle_t *zh, watcher_fn watcher, void *watcherCtx,
 {
     struct watcher to = {watcher, watcherCtx};
 
-    ANSWER_BY(data, calls_get_config(zh, to, &answer));
+    ASYNC_CALL(data, calls_get_config(zh, to, &answer));
 }
 
 int zoo_agetconfig(zhandle_t *zh, int watch, data_completion_t completion,
                    const void *data)
 {
-    struct watcher own = calls_watcher(zh, watch);
+    struct watcher own = calls_default_watcher(zh, watch);
 
     return zoo_awgetconfig(zh, own.fn, own.context, completion, data);
 }
@@ -352,36 +352,36 @@ int zoo_areconfig(zhandle_t *zh, const char *joining, const char *leaving,
     struct corral_reconfig change = {joining, leaving, members, version};
     data_completion_t completion = dc;
 
-    ANSWER_BY(data, calls_reconfig(zh, &change, &answer));
+    ASYNC_CALL(data, calls_reconfig(zh, &change, &answer));
 }
 
 int zoo_add_auth(zhandle_t *zh, const char *scheme, const char *cert,
                  int certLen, void_completion_t completion, const void *data)
 {
-    struct answer answer;
-    struct completion *rest = begin(zh, ANSWERS_nothing, data, &answer);
+    struct reply_callback answer;
+    struct app_completion *rest = begin_async_call(zh, ANSWERS_nothing, data, &answer);
 
     rest->fn.nothing = completion;
-    answer.done = done_at_once;
-    return end(zh, calls_add_auth(zh, scheme, cert, certLen, &answer), rest);
+    answer.done = complete_on_client_thread;
+    return end_async_call(zh, calls_add_auth(zh, scheme, cert, certLen, &answer), rest);
 }
 
 /* Submits the removal of watches. Apache's API declares the completion as a
  * pointer to a function pointer, but applications pass the function itself. */
-static int remove_watches(zhandle_t *zh, const struct removal *removal,
-                          void_completion_t *odd, const void *data)
+static int remove_watches(zhandle_t *zh, const struct watch_removal *removal,
+                          void_completion_t *callback, const void *data)
 {
     void_completion_t completion = NULL;
 
-    memcpy(&completion, &odd, sizeof(completion));
-    ANSWER_BY(nothing, calls_remove_watches(zh, removal, &answer));
+    memcpy(&completion, &callback, sizeof(completion));
+    ASYNC_CALL(nothing, calls_remove_watches(zh, removal, &answer));
 }
 
 int zoo_aremove_watches(zhandle_t *zh, const char *path, ZooWatcherType wtype,
                         watcher_fn watcher, void *watcherCtx, int local,
                         void_completion_t *completion, const void *data)
 {
-    struct removal removal = {.path = path,
+    struct watch_removal removal = {.path = path,
                               .type = (int)wtype,
                               .watcher = {watcher, watcherCtx},
                               .local = local};
@@ -393,7 +393,7 @@ int zoo_aremove_all_watches(zhandle_t *zh, const char *path,
                             ZooWatcherType wtype, int local,
                             void_completion_t *completion, const void *data)
 {
-    struct removal removal = {
+    struct watch_removal removal = {
         .path = path, .type = (int)wtype, .all = true, .local = local};
 
     return remove_watches(zh, &removal, completion, data);

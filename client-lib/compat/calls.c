@@ -15,7 +15,7 @@
 #define TTL_MAX 1095216660480
 #define SHOWN_SIZE 1024 /* buffer size for a path in a log message */
 
-struct watcher calls_watcher(zhandle_t *zh, int watch)
+struct watcher calls_default_watcher(zhandle_t *zh, int watch)
 {
     struct watcher watcher = {.fn = NULL};
 
@@ -26,7 +26,7 @@ struct watcher calls_watcher(zhandle_t *zh, int watch)
     return watcher;
 }
 
-static int check(zhandle_t *zh, const char *path)
+static int check_handle_and_path(zhandle_t *zh, const char *path)
 {
     if (zh == NULL || path == NULL) {
         return ZBADARGUMENTS;
@@ -37,9 +37,9 @@ static int check(zhandle_t *zh, const char *path)
 /* Validates the handle and the path of a request. At debug level, also logs the
  * request under the name of Apache's function, because some applications search
  * the log for that name. */
-static int begin(zhandle_t *zh, const char *function, const char *path)
+static int check_and_log_request(zhandle_t *zh, const char *function, const char *path)
 {
-    int code = check(zh, path);
+    int code = check_handle_and_path(zh, path);
     char shown[SHOWN_SIZE], server[64];
 
     if (code == ZOK && logLevel == ZOO_LOG_LEVEL_DEBUG) {
@@ -59,12 +59,12 @@ static int begin(zhandle_t *zh, const char *function, const char *path)
 
 /* Returns the data pointer to pass to libcorral. A negative length means null
  * data, which is distinct from empty data. */
-static const void *data_of(const char *value, int len)
+static const void *data_or_null(const char *value, int len)
 {
     return len < 0 ? NULL : len == 0 ? "" : value;
 }
 
-static size_t len_of(int len)
+static size_t data_length(int len)
 {
     return len < 0 ? 0 : (size_t)len;
 }
@@ -74,13 +74,13 @@ static bool has_ttl(int mode)
     return mode == CORRAL_TTL || mode == CORRAL_TTL_SEQUENTIAL;
 }
 
-int calls_create(zhandle_t *zh, const struct create *create,
-                 const struct answer *answer)
+int calls_create(zhandle_t *zh, const struct create_args *create,
+                 const struct reply_callback *answer)
 {
     struct corral_create_options options = {.kind =
                                                 (enum corral_kind)create->mode};
     struct acls acls;
-    int code = begin(zh, "zoo_acreate", create->path);
+    int code = check_and_log_request(zh, "zoo_acreate", create->path);
 
     if (code != ZOK) {
         return code;
@@ -97,35 +97,35 @@ int calls_create(zhandle_t *zh, const struct create *create,
     acls_init(&acls, create->acl);
     options.acl = &acls.list;
     code = corral_create(
-        zh->client, create->path, data_of(create->value, create->len),
-        len_of(create->len), &options, answer->done, answer->arg);
+        zh->client, create->path, data_or_null(create->value, create->len),
+        data_length(create->len), &options, answer->done, answer->arg);
     acls_finish(&acls);
-    return handle_call_code(code);
+    return handle_map_call_error(code);
 }
 
 int calls_delete(zhandle_t *zh, const char *path, int version,
-                 const struct answer *answer)
+                 const struct reply_callback *answer)
 {
-    int code = begin(zh, "zoo_adelete", path);
+    int code = check_and_log_request(zh, "zoo_adelete", path);
 
     return code != ZOK
                ? code
-               : handle_call_code(corral_delete(zh->client, path, version,
+               : handle_map_call_error(corral_delete(zh->client, path, version,
                                                 answer->done, answer->arg));
 }
 
 /* A pending read request that may set a watch. */
-struct watched {
-    struct answer answer;
+struct watched_read {
+    struct reply_callback answer;
     struct corral_watch watch; /* watch.fn is NULL if no watch is set */
 };
 
-static void settled(void *arg, const struct corral_result *result)
+static void on_read_reply(void *arg, const struct corral_result *result)
 {
-    struct watched *watched = arg;
+    struct watched_read *watched = arg;
 
     if (watched->watch.fn != NULL) {
-        watchers_settled(watched->watch.arg);
+        watchers_request_done(watched->watch.arg);
     }
     watched->answer.done(watched->answer.arg, result);
     mem_free(watched);
@@ -135,59 +135,59 @@ typedef int get_fn(struct corral *client, const char *path,
                    const struct corral_watch *watch, corral_done_fn *done,
                    void *arg);
 
-static int ask_watched(zhandle_t *zh, const char *function, get_fn *get,
+static int submit_read_with_watch(zhandle_t *zh, const char *function, get_fn *get,
                        const char *path, struct watcher watcher,
-                       const struct answer *answer)
+                       const struct reply_callback *answer)
 {
-    struct watched *watched;
+    struct watched_read *watched;
     struct corral_watch watch, *taken;
-    int code = begin(zh, function, path);
+    int code = check_and_log_request(zh, function, path);
 
     if (code != ZOK) {
         return code;
     }
-    watched = MEM_NEW(struct watched);
+    watched = MEM_NEW(struct watched_read);
     watched->answer = *answer;
-    taken = watchers_take(zh, watcher.fn, watcher.context, &watched->watch);
+    taken = watchers_acquire(zh, watcher.fn, watcher.context, &watched->watch);
     if (taken != NULL) {
         /* Pass a copy, because the reply may arrive and free `watched` before
          * the call returns. */
         watch = *taken;
         taken = &watch;
     }
-    code = get(zh->client, path, taken, settled, watched);
+    code = get(zh->client, path, taken, on_read_reply, watched);
     if (code != CORRAL_OK) {
         if (taken != NULL) {
-            watchers_settled(taken->arg);
+            watchers_request_done(taken->arg);
             taken->release(taken->arg);
         }
         mem_free(watched);
     }
-    return handle_call_code(code);
+    return handle_map_call_error(code);
 }
 
 int calls_exists(zhandle_t *zh, const char *path, struct watcher watcher,
-                 const struct answer *answer)
+                 const struct reply_callback *answer)
 {
-    return ask_watched(zh, "zoo_awexists", corral_exists, path, watcher,
+    return submit_read_with_watch(zh, "zoo_awexists", corral_exists, path, watcher,
                        answer);
 }
 
 int calls_get(zhandle_t *zh, const char *path, struct watcher watcher,
-              const struct answer *answer)
+              const struct reply_callback *answer)
 {
-    return ask_watched(zh, "zoo_awget", corral_get, path, watcher, answer);
+    return submit_read_with_watch(zh, "zoo_awget", corral_get, path, watcher, answer);
 }
 
 int calls_children(zhandle_t *zh, const char *path, struct watcher watcher,
-                   const struct answer *answer)
+                   const struct reply_callback *answer)
 {
-    return ask_watched(zh, "zoo_awget_children", corral_children, path, watcher,
+    return submit_read_with_watch(zh, "zoo_awget_children", corral_children, path, watcher,
                        answer);
 }
 
 /* Like corral_get(), but does not prepend the chroot to path. */
-static int get_whole(struct corral *client, const char *path,
+static int get_without_chroot(struct corral *client, const char *path,
                      const struct corral_watch *watch, corral_done_fn *done,
                      void *arg)
 {
@@ -195,7 +195,7 @@ static int get_whole(struct corral *client, const char *path,
     struct completion asked = {
         .done = done,
         .arg = arg,
-        .extra = extra_create(EXTRA_WATCH, WATCH_DATA, whole, watch)};
+        .extra = watch_action_create(WATCH_ACTION_SET, WATCH_DATA, whole, watch)};
     struct client_request request = {
         .op = ZK_OP_GET_DATA,
         .path_watch = {.path = whole, .watch = watch != NULL}};
@@ -204,26 +204,26 @@ static int get_whole(struct corral *client, const char *path,
 }
 
 int calls_get_config(zhandle_t *zh, struct watcher watcher,
-                     const struct answer *answer)
+                     const struct reply_callback *answer)
 {
-    return ask_watched(zh, "zoo_awgetconfig", get_whole, ZOO_CONFIG_NODE,
+    return submit_read_with_watch(zh, "zoo_awgetconfig", get_without_chroot, ZOO_CONFIG_NODE,
                        watcher, answer);
 }
 
 int calls_reconfig(zhandle_t *zh, const struct corral_reconfig *change,
-                   const struct answer *answer)
+                   const struct reply_callback *answer)
 {
-    int code = begin(zh, "zoo_areconfig", ZOO_CONFIG_NODE);
+    int code = check_and_log_request(zh, "zoo_areconfig", ZOO_CONFIG_NODE);
 
     return code != ZOK ? code
-                       : handle_call_code(corral_reconfig(
+                       : handle_map_call_error(corral_reconfig(
                              zh->client, change, answer->done, answer->arg));
 }
 
-int calls_set(zhandle_t *zh, const struct create *node, int version,
-              const struct answer *answer)
+int calls_set(zhandle_t *zh, const struct create_args *node, int version,
+              const struct reply_callback *answer)
 {
-    int code = begin(zh, "zoo_aset", node->path);
+    int code = check_and_log_request(zh, "zoo_aset", node->path);
 
     if (code != ZOK) {
         return code;
@@ -231,34 +231,34 @@ int calls_set(zhandle_t *zh, const struct create *node, int version,
     if (node->len > 0 && node->value == NULL) {
         return ZBADARGUMENTS;
     }
-    return handle_call_code(
-        corral_set(zh->client, node->path, data_of(node->value, node->len),
-                   len_of(node->len), version, answer->done, answer->arg));
+    return handle_map_call_error(
+        corral_set(zh->client, node->path, data_or_null(node->value, node->len),
+                   data_length(node->len), version, answer->done, answer->arg));
 }
 
-int calls_sync(zhandle_t *zh, const char *path, const struct answer *answer)
+int calls_sync(zhandle_t *zh, const char *path, const struct reply_callback *answer)
 {
-    int code = begin(zh, "zoo_async", path);
+    int code = check_and_log_request(zh, "zoo_async", path);
 
     return code != ZOK ? code
-                       : handle_call_code(corral_sync(
+                       : handle_map_call_error(corral_sync(
                              zh->client, path, answer->done, answer->arg));
 }
 
-int calls_get_acl(zhandle_t *zh, const char *path, const struct answer *answer)
+int calls_get_acl(zhandle_t *zh, const char *path, const struct reply_callback *answer)
 {
-    int code = begin(zh, "zoo_aget_acl", path);
+    int code = check_and_log_request(zh, "zoo_aget_acl", path);
 
     return code != ZOK ? code
-                       : handle_call_code(corral_get_acl(
+                       : handle_map_call_error(corral_get_acl(
                              zh->client, path, answer->done, answer->arg));
 }
 
 int calls_set_acl(zhandle_t *zh, const char *path, int version,
-                  const struct ACL_vector *acl, const struct answer *answer)
+                  const struct ACL_vector *acl, const struct reply_callback *answer)
 {
     struct acls acls;
-    int code = begin(zh, "zoo_aset_acl", path);
+    int code = check_and_log_request(zh, "zoo_aset_acl", path);
 
     if (code != ZOK) {
         return code;
@@ -267,20 +267,20 @@ int calls_set_acl(zhandle_t *zh, const char *path, int version,
     code = corral_set_acl(zh->client, path, &acls.list, version, answer->done,
                           answer->arg);
     acls_finish(&acls);
-    return handle_call_code(code);
+    return handle_map_call_error(code);
 }
 
 int calls_add_auth(zhandle_t *zh, const char *scheme, const char *cert, int len,
-                   const struct answer *answer)
+                   const struct reply_callback *answer)
 {
-    int code = check(zh, scheme);
+    int code = check_handle_and_path(zh, scheme);
 
     if (code != ZOK) {
         return code;
     }
-    return handle_call_code(corral_add_auth(
+    return handle_map_call_error(corral_add_auth(
         zh->client, scheme, cert == NULL ? "" : cert,
-        cert == NULL ? 0 : len_of(len), answer->done, answer->arg));
+        cert == NULL ? 0 : data_length(len), answer->done, answer->arg));
 }
 
 /* ---- multi ---- */
@@ -291,7 +291,7 @@ static bool is_create(int type)
            type == ZOO_CREATE_CONTAINER_OP || type == ZOO_CREATE_TTL_OP;
 }
 
-static int convert(const zoo_op_t *from, struct corral_op *to,
+static int convert_multi_op(const zoo_op_t *from, struct corral_op *to,
                    struct acls *acls)
 {
     acls_init(acls, NULL);
@@ -300,8 +300,8 @@ static int convert(const zoo_op_t *from, struct corral_op *to,
         *to = (struct corral_op){
             .type = CORRAL_OP_CREATE,
             .path = from->create_op.path,
-            .data = data_of(from->create_op.data, from->create_op.datalen),
-            .len = len_of(from->create_op.datalen),
+            .data = data_or_null(from->create_op.data, from->create_op.datalen),
+            .len = data_length(from->create_op.datalen),
             .create = {.kind = (enum corral_kind)from->create_op.flags,
                        .ttl_ms = has_ttl(from->create_op.flags)
                                      ? from->create_op.ttl
@@ -322,8 +322,8 @@ static int convert(const zoo_op_t *from, struct corral_op *to,
             *to = (struct corral_op){
                 .type = CORRAL_OP_SET,
                 .path = from->set_op.path,
-                .data = data_of(from->set_op.data, from->set_op.datalen),
-                .len = len_of(from->set_op.datalen),
+                .data = data_or_null(from->set_op.data, from->set_op.datalen),
+                .len = data_length(from->set_op.datalen),
                 .version = from->set_op.version};
             return ZOK;
         case ZOO_CHECK_OP:
@@ -337,12 +337,12 @@ static int convert(const zoo_op_t *from, struct corral_op *to,
 }
 
 int calls_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
-                const struct answer *answer)
+                const struct reply_callback *answer)
 {
     struct corral_op *converted;
     struct acls *acls; /* ACLs of the create operations */
     size_t made = 0;
-    int code = check(zh, "/");
+    int code = check_handle_and_path(zh, "/");
 
     if (code != ZOK) {
         return code;
@@ -358,11 +358,11 @@ int calls_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
     converted = MEM_ARRAY(struct corral_op, (size_t)count + 1);
     acls = MEM_ARRAY(struct acls, (size_t)count + 1);
     while (code == ZOK && made < (size_t)count) {
-        code = convert(&ops[made], &converted[made], &acls[made]);
+        code = convert_multi_op(&ops[made], &converted[made], &acls[made]);
         made++;
     }
     if (code == ZOK) {
-        code = handle_call_code(corral_multi(
+        code = handle_map_call_error(corral_multi(
             zh->client, converted, (size_t)count, answer->done, answer->arg));
     }
     /* Apache's client reports an invalid operation as a marshalling error. */
@@ -382,24 +382,24 @@ int calls_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
 /* A check, run on the client's thread, for whether matching watches exist. Only
  * that thread may access the watches, but Apache's API reports ZNOWATCHER
  * synchronously. */
-struct look {
+struct watch_lookup {
     zhandle_t *zh;
-    const struct removal *removal;
+    const struct watch_removal *removal;
     const struct corral_watch *watch;
     int code;
 };
 
-static void look(void *arg)
+static void watch_lookup(void *arg)
 {
-    struct look *look = arg;
-    const struct corral *client = look->zh->client;
+    struct watch_lookup *watch_lookup = arg;
+    const struct corral *client = watch_lookup->zh->client;
     struct full_path whole;
 
-    look->code = full_path_init(&whole, client, look->removal->path, false);
-    if (look->code == CORRAL_OK) {
+    watch_lookup->code = full_path_init(&whole, client, watch_lookup->removal->path, false);
+    if (watch_lookup->code == CORRAL_OK) {
         if (!watches_has(client->conn.session.watches, whole.path,
-                         look->removal->type, look->watch)) {
-            look->code = CORRAL_NO_WATCHER;
+                         watch_lookup->removal->type, watch_lookup->watch)) {
+            watch_lookup->code = CORRAL_NO_WATCHER;
         }
         full_path_finish(&whole);
     }
@@ -407,28 +407,28 @@ static void look(void *arg)
 
 /* A pending watch removal: the application's callback, and the watcher
  * reference to release when the reply arrives. */
-struct removed {
-    struct answer answer;
+struct pending_removal {
+    struct reply_callback answer;
     void *interest;
 };
 
-static void removed(void *arg, const struct corral_result *result)
+static void removal_done(void *arg, const struct corral_result *result)
 {
-    struct removed *removed = arg;
+    struct pending_removal *removal_done = arg;
 
-    if (removed->interest != NULL) {
-        watchers_release(removed->interest);
+    if (removal_done->interest != NULL) {
+        watchers_release(removal_done->interest);
     }
-    removed->answer.done(removed->answer.arg, result);
-    mem_free(removed);
+    removal_done->answer.done(removal_done->answer.arg, result);
+    mem_free(removal_done);
 }
 
-int calls_remove_watches(zhandle_t *zh, const struct removal *removal,
-                         const struct answer *answer)
+int calls_remove_watches(zhandle_t *zh, const struct watch_removal *removal,
+                         const struct reply_callback *answer)
 {
     struct corral_watch watch, *found = NULL;
-    struct look sight = {.zh = zh, .removal = removal};
-    struct removed *rest;
+    struct watch_lookup lookup = {.zh = zh, .removal = removal};
+    struct pending_removal *rest;
     struct full_path whole;
     int code;
 
@@ -451,18 +451,18 @@ int calls_remove_watches(zhandle_t *zh, const struct removal *removal,
             return ZNOWATCHER;
         }
     }
-    sight.watch = found;
-    (void)begin(zh, "zoo_aremove_watches", removal->path);
-    code = adaptor_call(zh, look, &sight) ? sight.code : CORRAL_CLOSING;
+    lookup.watch = found;
+    (void)check_and_log_request(zh, "zoo_aremove_watches", removal->path);
+    code = adaptor_run_on_client(zh, watch_lookup, &lookup) ? lookup.code : CORRAL_CLOSING;
     if (code == CORRAL_OK) {
-        rest = MEM_NEW(struct removed);
-        *rest = (struct removed){.answer = *answer,
+        rest = MEM_NEW(struct pending_removal);
+        *rest = (struct pending_removal){.answer = *answer,
                                  .interest = found == NULL ? NULL : found->arg};
         code = corral_remove_watches(
             zh->client, removal->path,
             removal->type |
                 (removal->local == 0 ? 0 : (int)CORRAL_WATCHES_LOCAL),
-            found, removed, rest);
+            found, removal_done, rest);
         if (code == CORRAL_OK) {
             return ZOK;
         }
@@ -471,5 +471,5 @@ int calls_remove_watches(zhandle_t *zh, const struct removal *removal,
     if (found != NULL) {
         watchers_release(found->arg);
     }
-    return handle_call_code(code);
+    return handle_map_call_error(code);
 }

@@ -7,7 +7,7 @@
 
 #include "client-lib/compat/handle.h"
 
-struct answer {
+struct reply_callback {
     corral_done_fn *done;
     void *arg;
 };
@@ -18,9 +18,9 @@ struct watcher {
 };
 /* Returns the handle's default watcher if watch is nonzero, or an empty watcher
  * otherwise. */
-struct watcher calls_watcher(zhandle_t *zh, int watch);
+struct watcher calls_default_watcher(zhandle_t *zh, int watch);
 
-struct create {
+struct create_args {
     const char *path, *value;
     int len;
     const struct ACL_vector *acl;
@@ -28,58 +28,58 @@ struct create {
     int64_t ttl;
 };
 
-int calls_create(zhandle_t *zh, const struct create *create,
-                 const struct answer *answer);
+int calls_create(zhandle_t *zh, const struct create_args *create,
+                 const struct reply_callback *answer);
 int calls_delete(zhandle_t *zh, const char *path, int version,
-                 const struct answer *answer);
+                 const struct reply_callback *answer);
 int calls_exists(zhandle_t *zh, const char *path, struct watcher watcher,
-                 const struct answer *answer);
+                 const struct reply_callback *answer);
 int calls_get(zhandle_t *zh, const char *path, struct watcher watcher,
-              const struct answer *answer);
+              const struct reply_callback *answer);
 int calls_get_config(zhandle_t *zh, struct watcher watcher,
-                     const struct answer *answer);
+                     const struct reply_callback *answer);
 int calls_reconfig(zhandle_t *zh, const struct corral_reconfig *change,
-                   const struct answer *answer);
+                   const struct reply_callback *answer);
 /* Submits a setData request. Uses only the path, value and len fields of
  * node. */
-int calls_set(zhandle_t *zh, const struct create *node, int version,
-              const struct answer *answer);
+int calls_set(zhandle_t *zh, const struct create_args *node, int version,
+              const struct reply_callback *answer);
 int calls_children(zhandle_t *zh, const char *path, struct watcher watcher,
-                   const struct answer *answer);
-int calls_sync(zhandle_t *zh, const char *path, const struct answer *answer);
-int calls_get_acl(zhandle_t *zh, const char *path, const struct answer *answer);
+                   const struct reply_callback *answer);
+int calls_sync(zhandle_t *zh, const char *path, const struct reply_callback *answer);
+int calls_get_acl(zhandle_t *zh, const char *path, const struct reply_callback *answer);
 int calls_set_acl(zhandle_t *zh, const char *path, int version,
-                  const struct ACL_vector *acl, const struct answer *answer);
+                  const struct ACL_vector *acl, const struct reply_callback *answer);
 int calls_add_auth(zhandle_t *zh, const char *scheme, const char *cert, int len,
-                   const struct answer *answer);
+                   const struct reply_callback *answer);
 int calls_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
-                const struct answer *answer);
+                const struct reply_callback *answer);
 
-struct removal {
+struct watch_removal {
     const char *path;
     int type; /* a ZooWatcherType value */
     bool all; /* remove the watches of all watchers */
     struct watcher watcher;
     int local;
 };
-int calls_remove_watches(zhandle_t *zh, const struct removal *removal,
-                         const struct answer *answer);
+int calls_remove_watches(zhandle_t *zh, const struct watch_removal *removal,
+                         const struct reply_callback *answer);
 
 /* ---- answers.c: copying results into the structs of Apache's API ---- */
 
-void answers_stat(const struct corral_stat *from, struct Stat *to);
+void answers_copy_stat(const struct corral_stat *from, struct Stat *to);
 /* Copies a string into a buffer of the given size, truncating it if necessary
  * and adding a terminating NUL. Writes nothing if size is 0. */
-void answers_text(const char *from, char *to, int size);
+void answers_copy_string(const char *from, char *to, int size);
 /* These functions copy the child names and the ACL, respectively, from a
  * result. The caller must deallocate the vector. They return 0 or -ENOMEM. */
-int answers_strings(const struct corral_result *from, struct String_vector *to);
-int answers_acl(const struct corral_result *from, struct ACL_vector *to);
-/* answers_multi_begin() saves the output pointers of ops in results before the
- * multi is sent. answers_multi() later copies the reply to those locations. */
-void answers_multi_begin(int count, const zoo_op_t *ops,
+int answers_copy_children(const struct corral_result *from, struct String_vector *to);
+int answers_copy_acl(const struct corral_result *from, struct ACL_vector *to);
+/* answers_prepare_multi() saves the output pointers of ops in results before the
+ * multi is sent. answers_copy_multi() later copies the reply to those locations. */
+void answers_prepare_multi(int count, const zoo_op_t *ops,
                          zoo_op_result_t *results);
-void answers_multi(int count, zoo_op_result_t *results,
+void answers_copy_multi(int count, zoo_op_result_t *results,
                    const struct corral_result *from);
 
 /* ---- acls.c ---- */

@@ -23,10 +23,10 @@ void zoo_deterministic_conn_order(int yesOrNo)
 }
 
 static void set_options(struct corral_options *options,
-                        const struct opening *opening)
+                        const struct init_args *opening)
 {
     options->timeout_ms = opening->recv_timeout > 0 ? opening->recv_timeout : 0;
-    options->listener = watchers_session;
+    options->listener = watchers_on_state_change;
     options->read_only = (opening->flags & ZOO_READONLY) != 0;
     options->keep_order = atomic_load(&keep_order) != 0;
     options->fail_fast = true;
@@ -40,7 +40,7 @@ static void set_options(struct corral_options *options,
 
 void handle_free(zhandle_t *zh)
 {
-    map_finish(&zh->interests);
+    map_finish(&zh->watchers);
     (void)pthread_mutex_destroy(&zh->lock);
     (void)pthread_mutex_destroy(&zh->auth_lock);
     mem_free(zh->chroot);
@@ -58,7 +58,7 @@ static zhandle_t *open_handle(char *hosts, const struct corral_options *given,
     atomic_init(&zh->state, ZOO_NOTCONNECTED_STATE);
     (void)pthread_mutex_init(&zh->lock, NULL);
     (void)pthread_mutex_init(&zh->auth_lock, NULL);
-    map_init(&zh->interests, (uint64_t)(uintptr_t)zh);
+    map_init(&zh->watchers, (uint64_t)(uintptr_t)zh);
     options.hosts = hosts;
     options.listener_arg = zh;
     options.log_arg = zh;
@@ -86,7 +86,7 @@ static zhandle_t *open_handle(char *hosts, const struct corral_options *given,
     return zh;
 }
 
-static void log_surroundings(log_callback_fn log_callback)
+static void log_client_environment(log_callback_fn log_callback)
 {
     struct utsname machine;
     char directory[1024];
@@ -103,7 +103,7 @@ static void log_surroundings(log_callback_fn log_callback)
     }
 }
 
-static zhandle_t *create_handle(const struct opening *opening,
+static zhandle_t *create_handle(const struct init_args *opening,
                                 const struct corral_options *access)
 {
     const char *host = opening->host;
@@ -120,7 +120,7 @@ static zhandle_t *create_handle(const struct opening *opening,
     }
     set_options(&options, opening);
     if ((opening->flags & ZOO_NO_LOG_CLIENTENV) == 0) {
-        log_surroundings(log_callback);
+        log_client_environment(log_callback);
     }
     LOG_INFO(log_callback,
              "connecting to %s timeout=%d session=%#llx read_only=%d",
@@ -150,7 +150,7 @@ static zhandle_t *create_handle(const struct opening *opening,
     return open_handle(hosts, &options, zh);
 }
 
-zhandle_t *handle_open(const struct opening *opening,
+zhandle_t *handle_open(const struct init_args *opening,
                        const struct corral_options *access)
 {
     zhandle_t *zh;
@@ -165,7 +165,7 @@ zhandle_t *zookeeper_init2(const char *host, watcher_fn fn, int recv_timeout,
                            const clientid_t *clientid, void *context, int flags,
                            log_callback_fn log_callback)
 {
-    return handle_open(&(struct opening){.host = host,
+    return handle_open(&(struct init_args){.host = host,
                                          .watcher = fn,
                                          .recv_timeout = recv_timeout,
                                          .session = clientid,
@@ -189,7 +189,7 @@ int zookeeper_close(zhandle_t *zh)
     if (zh == NULL) {
         return ZBADARGUMENTS;
     }
-    if (!adaptor_owned(zh)) {
+    if (!adaptor_is_owner_process(zh)) {
         /* The session and the connection belong to the parent process. */
         return ZOK;
     }
@@ -293,12 +293,12 @@ int zoo_unlock_auth(zhandle_t *zh)
 
 /* libcorral uses ZooKeeper's numbers, so only Corral-specific codes need to be
  * mapped. */
-int handle_code(int code)
+int handle_map_reply_error(int code)
 {
     return code < -1000 ? ZSYSTEMERROR : code;
 }
 
-int handle_call_code(int code)
+int handle_map_call_error(int code)
 {
     switch (code) {
         case CORRAL_SESSION_EXPIRED:
@@ -306,6 +306,6 @@ int handle_call_code(int code)
         case CORRAL_CLOSING:
             return ZINVALIDSTATE;
         default:
-            return handle_code(code);
+            return handle_map_reply_error(code);
     }
 }

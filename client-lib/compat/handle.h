@@ -33,7 +33,7 @@ struct _zhandle {
     _Atomic int recv_timeout;
     clientid_t session; /* written before state changes to connected */
     pthread_mutex_t lock;
-    struct map interests; /* registered watchers; protected by lock */
+    struct map watchers; /* registered watchers; protected by lock */
     /* The address that zoo_get_current_server() returns. Protected by lock. */
     char server[64];
     char *chroot;              /* "" if there is no chroot */
@@ -51,7 +51,7 @@ struct delivery {
 };
 
 /* The arguments common to zookeeper_init() and its variants. */
-struct opening {
+struct init_args {
     const char *host;
     watcher_fn watcher;
     int recv_timeout;
@@ -63,7 +63,7 @@ struct opening {
 /* Creates a handle. access may be NULL, or may supply the tls* and sasl*
  * options; its other fields must be unset. Returns NULL and sets errno on
  * failure. */
-zhandle_t *handle_open(const struct opening *opening,
+zhandle_t *handle_open(const struct init_args *opening,
                        const struct corral_options *access);
 
 /* Forwards a libcorral log line to the handle's log. This is a corral_log_fn
@@ -76,10 +76,10 @@ static inline bool handle_is_connected(int state)
 /* Frees the handle itself, but not its client or adaptor. */
 void handle_free(zhandle_t *zh);
 /* These functions convert a libcorral code to a ZooKeeper error code. Use
- * handle_call_code() for the return value of a call, and handle_code() for the
+ * handle_map_call_error() for the return value of a call, and handle_map_reply_error() for the
  * code in a reply. */
-int handle_call_code(int code);
-int handle_code(int code);
+int handle_map_call_error(int code);
+int handle_map_reply_error(int code);
 
 /* ---- servers.c ---- */
 
@@ -97,13 +97,13 @@ int servers_resolve(const char *text, char *first, size_t size, char **chroot);
 
 /* Acquires a reference to the watcher (a function and its context), fills in
  * *watch and returns watch. Returns NULL if watcher is NULL. watch->release
- * drops the reference. The watch is considered pending until watchers_settled()
+ * drops the reference. The watch is considered pending until watchers_request_done()
  * is called. */
-struct corral_watch *watchers_take(zhandle_t *zh, watcher_fn watcher,
+struct corral_watch *watchers_acquire(zhandle_t *zh, watcher_fn watcher,
                                    void *context, struct corral_watch *watch);
 /* Marks a watch as no longer pending, because its request has completed or
  * could not be submitted. arg is watch->arg. */
-void watchers_settled(void *arg);
+void watchers_request_done(void *arg);
 /* Looks up a registered watcher in order to remove its watches, fills in *watch
  * and returns watch, or NULL if there is no such watcher. watch->release is
  * NULL, so the caller must call watchers_release(watch->arg). */
@@ -112,10 +112,10 @@ struct corral_watch *watchers_find(zhandle_t *zh, watcher_fn watcher,
 void watchers_release(void *arg);
 /* Delivers a change of the client's state to the watchers as a session event.
  * This is a corral_event_fn whose arg is the handle. */
-void watchers_session(void *arg, const struct corral_event *event);
+void watchers_on_state_change(void *arg, const struct corral_event *event);
 /* Delivers the session event implied by a reply's code (connection loss or
  * session expiry), unless the client has already reported that event. Call this
  * function before delivering the reply. */
-void watchers_answered(zhandle_t *zh, int code);
+void watchers_before_reply(zhandle_t *zh, int code);
 
 #endif

@@ -22,10 +22,10 @@ static int deserialize_String(struct iarchive *in, const char *tag, char **v)
 
 /* Grows a vector's array, if necessary, to hold one more element, and updates
  * the capacity in *room. Returns the array, or NULL if the allocation fails. */
-static void *grown(void *data, int32_t used, int32_t *room, int32_t count,
+static void *grow_vector(void *data, int32_t used, int32_t *capacity, int32_t count,
                    size_t size)
 {
-    if (used < *room) {
+    if (used < *capacity) {
         return data;
     }
     int32_t more = used < TRUSTED_COUNT / 2 ? TRUSTED_COUNT
@@ -36,7 +36,7 @@ static void *grown(void *data, int32_t used, int32_t *room, int32_t count,
     }
     void *bigger = realloc(data, (size_t)more * size);
     if (bigger) {
-        *room = more;
+        *capacity = more;
     }
     return bigger;
 }
@@ -134,12 +134,12 @@ static void *grown(void *data, int32_t used, int32_t *room, int32_t count,
     int deserialize_##type(struct iarchive *in, const char *tag,            \
                            struct type *v)                                  \
     {                                                                       \
-        int32_t count = 0, room = 0;                                        \
+        int32_t count = 0, capacity = 0;                                        \
         v->count = 0;                                                       \
         v->data = NULL;                                                     \
         int rc = in->start_vector(in, tag, &count);                         \
         for (int32_t i = 0; rc == 0 && i < count; i++) {                    \
-            void *data = grown(v->data, i, &room, count, sizeof(*v->data)); \
+            void *data = grow_vector(v->data, i, &capacity, count, sizeof(*v->data)); \
             if (!data) {                                                    \
                 return -ENOMEM;                                             \
             }                                                               \

@@ -27,7 +27,7 @@ struct adaptor {
 
 /* Waits until a callback is queued, and then moves the whole queue to
  * deliveries. Returns false if the queue is empty and the handle is closing. */
-static bool take(struct adaptor *adaptor, struct list *deliveries)
+static bool dequeue_deliveries(struct adaptor *adaptor, struct list *deliveries)
 {
     bool some;
 
@@ -45,7 +45,7 @@ static bool take(struct adaptor *adaptor, struct list *deliveries)
     return some;
 }
 
-static void hand_over(struct list *deliveries)
+static void run_deliveries(struct list *deliveries)
 {
     while (!list_empty(deliveries)) {
         struct list *first = deliveries->next;
@@ -58,7 +58,7 @@ static void hand_over(struct list *deliveries)
     }
 }
 
-static void destroy(zhandle_t *zh)
+static void destroy_adaptor(zhandle_t *zh)
 {
     struct adaptor *adaptor = zh->adaptor;
 
@@ -69,18 +69,18 @@ static void destroy(zhandle_t *zh)
     zh->adaptor = NULL;
 }
 
-static void *run(void *arg)
+static void *completion_thread_main(void *arg)
 {
     zhandle_t *zh = arg;
     struct adaptor *adaptor = zh->adaptor;
     struct list deliveries;
 
-    while (take(adaptor, &deliveries)) {
-        hand_over(&deliveries);
+    while (dequeue_deliveries(adaptor, &deliveries)) {
+        run_deliveries(&deliveries);
     }
     if (adaptor->orphan) {
         client_destroy(zh->client);
-        destroy(zh);
+        destroy_adaptor(zh);
         handle_free(zh);
     }
     tls_thread_finish();
@@ -98,8 +98,8 @@ int adaptor_open(zhandle_t *zh, const struct corral_options *options)
     (void)pthread_mutex_init(&adaptor->lock, NULL);
     (void)pthread_cond_init(&adaptor->some, NULL);
     (void)pthread_rwlock_init(&adaptor->calls, NULL);
-    if (portable_thread_create(&adaptor->thread, run, zh) != 0) {
-        destroy(zh);
+    if (portable_thread_create(&adaptor->thread, completion_thread_main, zh) != 0) {
+        destroy_adaptor(zh);
         return CORRAL_SYSTEM_ERROR;
     }
     code = corral_open(options, &zh->client);
@@ -109,7 +109,7 @@ int adaptor_open(zhandle_t *zh, const struct corral_options *options)
         (void)pthread_cond_signal(&adaptor->some);
         (void)pthread_mutex_unlock(&adaptor->lock);
         (void)pthread_join(adaptor->thread, NULL);
-        destroy(zh);
+        destroy_adaptor(zh);
     }
     return code;
 }
@@ -136,7 +136,7 @@ struct call {
     sem_t done;
 };
 
-static void run_call(void *arg)
+static void run_posted_call(void *arg)
 {
     struct call *call = arg;
 
@@ -144,7 +144,7 @@ static void run_call(void *arg)
     (void)sem_post(&call->done);
 }
 
-bool adaptor_owned(const zhandle_t *zh)
+bool adaptor_is_owner_process(const zhandle_t *zh)
 {
     return !process_inherited(zh->stamp);
 }
@@ -152,20 +152,20 @@ bool adaptor_owned(const zhandle_t *zh)
 void adaptor_enter(zhandle_t *zh)
 {
     cancel_block();
-    if (zh != NULL && adaptor_owned(zh)) {
+    if (zh != NULL && adaptor_is_owner_process(zh)) {
         (void)pthread_rwlock_rdlock(&zh->adaptor->calls);
     }
 }
 
 void adaptor_leave(zhandle_t *zh)
 {
-    if (zh != NULL && adaptor_owned(zh)) {
+    if (zh != NULL && adaptor_is_owner_process(zh)) {
         (void)pthread_rwlock_unlock(&zh->adaptor->calls);
     }
     cancel_unblock();
 }
 
-bool adaptor_call(zhandle_t *zh, void (*fn)(void *arg), void *arg)
+bool adaptor_run_on_client(zhandle_t *zh, void (*fn)(void *arg), void *arg)
 {
     struct call call = {.fn = fn, .arg = arg};
 
@@ -174,11 +174,11 @@ bool adaptor_call(zhandle_t *zh, void (*fn)(void *arg), void *arg)
         fn(arg);
         return true;
     }
-    if (zh->adaptor->stopping || !adaptor_owned(zh)) {
+    if (zh->adaptor->stopping || !adaptor_is_owner_process(zh)) {
         return false;
     }
     (void)sem_init(&call.done, 0, 0);
-    corral_post(zh->client, 0, run_call, &call);
+    corral_post(zh->client, 0, run_posted_call, &call);
     /* Retry if a signal interrupted the wait. */
     while (sem_wait(&call.done) != 0) {
     }
@@ -186,7 +186,7 @@ bool adaptor_call(zhandle_t *zh, void (*fn)(void *arg), void *arg)
     return true;
 }
 
-static void close_now(struct delivery *delivery)
+static void run_deferred_close(struct delivery *delivery)
 {
     adaptor_close(delivery->zh);
     mem_free(delivery);
@@ -205,7 +205,7 @@ void adaptor_close(zhandle_t *zh)
     if (corral_on_thread(zh->client)) {
         struct delivery *delivery = MEM_NEW(struct delivery);
 
-        *delivery = (struct delivery){.zh = zh, .run = close_now};
+        *delivery = (struct delivery){.zh = zh, .run = run_deferred_close};
         adaptor_deliver(delivery, NULL);
         return;
     }
@@ -224,6 +224,6 @@ void adaptor_close(zhandle_t *zh)
     }
     (void)pthread_join(adaptor->thread, NULL);
     client_destroy(zh->client);
-    destroy(zh);
+    destroy_adaptor(zh);
     handle_free(zh);
 }

@@ -2,7 +2,7 @@
  * a multi. */
 #include "client-lib/compat/zookeeper/zookeeper.h"
 
-static int create_type(int mode)
+static int op_type_for_create_mode(int mode)
 {
     switch (mode) {
         case 4: /* ZOO_CONTAINER */
@@ -22,7 +22,7 @@ void zoo_create_op_init(zoo_op_t *op, const char *path, const char *value,
     if (op == NULL) {
         return;
     }
-    op->type = create_type(mode);
+    op->type = op_type_for_create_mode(mode);
     op->create_op.path = path;
     op->create_op.data = value;
     op->create_op.datalen = valuelen;

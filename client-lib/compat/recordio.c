@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FIRST_ROOM 128
+#define INITIAL_CAPACITY 128
 
 struct out {
-    int32_t len, room;
+    int32_t len, capacity;
     char *data;
 };
 
@@ -43,24 +43,24 @@ int64_t zoo_htonll(int64_t v)
 
 /* ---- writing ---- */
 
-static int out_bytes(struct oarchive *oa, const void *bytes, int32_t len)
+static int write_bytes(struct oarchive *oa, const void *bytes, int32_t len)
 {
     struct out *out = oa->priv;
     if (len > INT32_MAX - out->len) {
         return -E2BIG;
     }
-    if (len > out->room - out->len) {
-        int64_t room = (int64_t)out->room * 2;
-        if (room < out->len + len) {
-            room = out->len + len;
+    if (len > out->capacity - out->len) {
+        int64_t capacity = (int64_t)out->capacity * 2;
+        if (capacity < out->len + len) {
+            capacity = out->len + len;
         }
-        room = room > INT32_MAX ? INT32_MAX : room;
-        char *data = realloc(out->data, (size_t)room);
+        capacity = capacity > INT32_MAX ? INT32_MAX : capacity;
+        char *data = realloc(out->data, (size_t)capacity);
         if (!data) {
             return -ENOMEM;
         }
         out->data = data;
-        out->room = (int32_t)room;
+        out->capacity = (int32_t)capacity;
     }
     if (len > 0) {
         memcpy(out->data + out->len, bytes, (size_t)len);
@@ -69,39 +69,39 @@ static int out_bytes(struct oarchive *oa, const void *bytes, int32_t len)
     return 0;
 }
 
-static int out_int(struct oarchive *oa, const char *name, const int32_t *v)
+static int write_int(struct oarchive *oa, const char *name, const int32_t *v)
 {
     (void)name;
     uint32_t wire = htobe32((uint32_t)*v);
-    return out_bytes(oa, &wire, sizeof(wire));
+    return write_bytes(oa, &wire, sizeof(wire));
 }
 
-static int out_long(struct oarchive *oa, const char *name, const int64_t *v)
+static int write_long(struct oarchive *oa, const char *name, const int64_t *v)
 {
     (void)name;
     uint64_t wire = htobe64((uint64_t)*v);
-    return out_bytes(oa, &wire, sizeof(wire));
+    return write_bytes(oa, &wire, sizeof(wire));
 }
 
-static int out_bool(struct oarchive *oa, const char *name, const int32_t *v)
+static int write_bool(struct oarchive *oa, const char *name, const int32_t *v)
 {
     (void)name;
     char wire = (char)(*v != 0);
-    return out_bytes(oa, &wire, 1);
+    return write_bytes(oa, &wire, 1);
 }
 
-static int out_buffer(struct oarchive *oa, const char *name,
+static int write_buffer(struct oarchive *oa, const char *name,
                       const struct buffer *b)
 {
     static const int32_t none = -1;
     if (!b || b->len < 0) {
-        return out_int(oa, name, &none);
+        return write_int(oa, name, &none);
     }
-    int rc = out_int(oa, name, &b->len);
-    return rc ? rc : out_bytes(oa, b->buff, b->len);
+    int rc = write_int(oa, name, &b->len);
+    return rc ? rc : write_bytes(oa, b->buff, b->len);
 }
 
-static int out_string(struct oarchive *oa, const char *name, char **s)
+static int write_string(struct oarchive *oa, const char *name, char **s)
 {
     struct buffer b = {.len = -1, .buff = *s};
     if (*s) {
@@ -111,10 +111,10 @@ static int out_string(struct oarchive *oa, const char *name, char **s)
         }
         b.len = (int32_t)len;
     }
-    return out_buffer(oa, name, &b);
+    return write_buffer(oa, name, &b);
 }
 
-static int out_nothing(struct oarchive *oa, const char *tag)
+static int write_noop(struct oarchive *oa, const char *tag)
 {
     (void)oa, (void)tag;
     return 0;
@@ -123,19 +123,19 @@ static int out_nothing(struct oarchive *oa, const char *tag)
 struct oarchive *create_buffer_oarchive(void)
 {
     static const struct oarchive calls = {
-        .start_record = out_nothing,
-        .end_record = out_nothing,
-        .start_vector = out_int,
-        .end_vector = out_nothing,
-        .serialize_Bool = out_bool,
-        .serialize_Int = out_int,
-        .serialize_Long = out_long,
-        .serialize_Buffer = out_buffer,
-        .serialize_String = out_string,
+        .start_record = write_noop,
+        .end_record = write_noop,
+        .start_vector = write_int,
+        .end_vector = write_noop,
+        .serialize_Bool = write_bool,
+        .serialize_Int = write_int,
+        .serialize_Long = write_long,
+        .serialize_Buffer = write_buffer,
+        .serialize_String = write_string,
     };
     struct oarchive *oa = malloc(sizeof(*oa));
     struct out *out = calloc(1, sizeof(*out));
-    char *data = malloc(FIRST_ROOM);
+    char *data = malloc(INITIAL_CAPACITY);
     if (!oa || !out || !data) {
         free(oa);
         free(out);
@@ -143,7 +143,7 @@ struct oarchive *create_buffer_oarchive(void)
         return NULL;
     }
     out->data = data;
-    out->room = FIRST_ROOM;
+    out->capacity = INITIAL_CAPACITY;
     *oa = calls;
     oa->priv = out;
     return oa;
@@ -172,7 +172,7 @@ int get_buffer_len(struct oarchive *oa)
 
 /* ---- reading ---- */
 
-static int in_bytes(struct iarchive *ia, void *bytes, int32_t len)
+static int read_bytes(struct iarchive *ia, void *bytes, int32_t len)
 {
     struct in *in = ia->priv;
     if (len > in->len - in->off) {
@@ -185,33 +185,33 @@ static int in_bytes(struct iarchive *ia, void *bytes, int32_t len)
     return 0;
 }
 
-static int in_int(struct iarchive *ia, const char *name, int32_t *v)
+static int read_int(struct iarchive *ia, const char *name, int32_t *v)
 {
     (void)name;
     uint32_t wire;
-    int rc = in_bytes(ia, &wire, sizeof(wire));
+    int rc = read_bytes(ia, &wire, sizeof(wire));
     if (rc == 0) {
         *v = (int32_t)be32toh(wire);
     }
     return rc;
 }
 
-static int in_long(struct iarchive *ia, const char *name, int64_t *v)
+static int read_long(struct iarchive *ia, const char *name, int64_t *v)
 {
     (void)name;
     uint64_t wire;
-    int rc = in_bytes(ia, &wire, sizeof(wire));
+    int rc = read_bytes(ia, &wire, sizeof(wire));
     if (rc == 0) {
         *v = (int64_t)be64toh(wire);
     }
     return rc;
 }
 
-static int in_bool(struct iarchive *ia, const char *name, int32_t *v)
+static int read_bool(struct iarchive *ia, const char *name, int32_t *v)
 {
     (void)name;
     char wire;
-    int rc = in_bytes(ia, &wire, 1);
+    int rc = read_bytes(ia, &wire, 1);
     if (rc == 0) {
         *v = wire != 0;
     }
@@ -220,12 +220,12 @@ static int in_bool(struct iarchive *ia, const char *name, int32_t *v)
 
 /* Reads a length-prefixed buffer, and appends a NUL so that it can be used as a
  * string. */
-static int in_buffer(struct iarchive *ia, const char *name, struct buffer *b)
+static int read_buffer(struct iarchive *ia, const char *name, struct buffer *b)
 {
     b->buff = NULL;
     b->len = -1;
     int32_t len;
-    int rc = in_int(ia, name, &len);
+    int rc = read_int(ia, name, &len);
     if (rc || len == -1) {
         return rc;
     }
@@ -239,18 +239,18 @@ static int in_buffer(struct iarchive *ia, const char *name, struct buffer *b)
     }
     b->len = len;
     b->buff[len] = '\0';
-    return in_bytes(ia, b->buff, len);
+    return read_bytes(ia, b->buff, len);
 }
 
-static int in_string(struct iarchive *ia, const char *name, char **s)
+static int read_string(struct iarchive *ia, const char *name, char **s)
 {
     struct buffer b;
-    int rc = in_buffer(ia, name, &b);
+    int rc = read_buffer(ia, name, &b);
     *s = b.buff;
     return rc == 0 && !b.buff ? -EINVAL : rc;
 }
 
-static int in_nothing(struct iarchive *ia, const char *tag)
+static int read_noop(struct iarchive *ia, const char *tag)
 {
     (void)ia, (void)tag;
     return 0;
@@ -260,15 +260,15 @@ static int in_nothing(struct iarchive *ia, const char *tag)
 struct iarchive *create_buffer_iarchive(char *buffer, int len)
 {
     static const struct iarchive calls = {
-        .start_record = in_nothing,
-        .end_record = in_nothing,
-        .start_vector = in_int,
-        .end_vector = in_nothing,
-        .deserialize_Bool = in_bool,
-        .deserialize_Int = in_int,
-        .deserialize_Long = in_long,
-        .deserialize_Buffer = in_buffer,
-        .deserialize_String = in_string,
+        .start_record = read_noop,
+        .end_record = read_noop,
+        .start_vector = read_int,
+        .end_vector = read_noop,
+        .deserialize_Bool = read_bool,
+        .deserialize_Int = read_int,
+        .deserialize_Long = read_long,
+        .deserialize_Buffer = read_buffer,
+        .deserialize_String = read_string,
     };
     struct iarchive *ia = malloc(sizeof(*ia));
     struct in *in = malloc(sizeof(*in));

@@ -120,7 +120,7 @@ static int set_servers(zhandle_t *zh, const char *hosts)
     whole = mem_alloc(strlen(normal) + strlen(zh->chroot) + 1);
     (void)stpcpy(stpcpy(whole, normal), zh->chroot);
     adaptor_enter(zh);
-    code = handle_call_code(corral_set_hosts(zh->client, whole));
+    code = handle_map_call_error(corral_set_hosts(zh->client, whole));
     adaptor_leave(zh);
     /* Report success on a dead session, where changing the servers is a
      * harmless no-op. */
@@ -155,7 +155,7 @@ int zoo_set_servers_resolution_delay(zhandle_t *zh, int delay_ms)
     return zh == NULL || delay_ms < -1 ? ZBADARGUMENTS : ZOK;
 }
 
-static void cycle(void *arg)
+static void advance_to_next_server(void *arg)
 {
     zhandle_t *zh = arg;
     struct conn *conn = &zh->client->conn;
@@ -178,7 +178,7 @@ void zoo_cycle_next_server(zhandle_t *zh)
 {
     if (zh != NULL) {
         adaptor_enter(zh);
-        (void)adaptor_call(zh, cycle, zh);
+        (void)adaptor_run_on_client(zh, advance_to_next_server, zh);
         adaptor_leave(zh);
     }
 }

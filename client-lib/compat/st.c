@@ -20,7 +20,7 @@ struct adaptor {
     bool closed;  /* zh->client has been freed, but the handle has not */
 };
 
-static void fd_closing(void *arg)
+static void on_socket_closing(void *arg)
 {
     const zhandle_t *zh = arg;
 
@@ -30,13 +30,13 @@ static void fd_closing(void *arg)
 /* Tries to send a newly submitted request immediately, because the application
  * may be about to poll for the events that zookeeper_interest() returned before
  * the request was made. */
-static void asked(void *arg)
+static void on_request_submitted(void *arg)
 {
     zhandle_t *zh = arg;
 
     zh->adaptor->user = process_stamp();
     if (zh->adaptor->depth == 0) {
-        drive_push(zh->client);
+        drive_flush_requests(zh->client);
     }
 }
 
@@ -51,8 +51,8 @@ int adaptor_open(zhandle_t *zh, const struct corral_options *options)
         mem_free(zh->adaptor);
         return code;
     }
-    zh->client->hooks.fd_closing = fd_closing;
-    zh->client->hooks.asked = asked;
+    zh->client->hooks.fd_closing = on_socket_closing;
+    zh->client->hooks.asked = on_request_submitted;
     zh->client->hooks.arg = zh;
     return CORRAL_OK;
 }
@@ -64,7 +64,7 @@ void adaptor_deliver(struct delivery *delivery,
     delivery->run(delivery);
 }
 
-bool adaptor_owned(const zhandle_t *zh)
+bool adaptor_is_owner_process(const zhandle_t *zh)
 {
     return !process_inherited(zh->adaptor->user);
 }
@@ -81,14 +81,14 @@ void adaptor_leave(zhandle_t *zh)
     cancel_unblock();
 }
 
-bool adaptor_call(zhandle_t *zh, void (*fn)(void *arg), void *arg)
+bool adaptor_run_on_client(zhandle_t *zh, void (*fn)(void *arg), void *arg)
 {
     (void)zh;
     fn(arg);
     return true;
 }
 
-static void step(zhandle_t *zh, bool readable, bool writable)
+static void run_io_step(zhandle_t *zh, bool readable, bool writable)
 {
     struct adaptor *adaptor = zh->adaptor;
 
@@ -108,7 +108,7 @@ static void step(zhandle_t *zh, bool readable, bool writable)
 
 /* Returns the ZooKeeper error code that describes the outcome of the last I/O
  * step. */
-static int step_code(const zhandle_t *zh)
+static int last_step_error_code(const zhandle_t *zh)
 {
     int state = atomic_load(&zh->state);
 
@@ -123,7 +123,7 @@ static int step_code(const zhandle_t *zh)
 
 /* Closes the session and frees the client, but not the handle. Blocks for at
  * most one second. */
-static void end_client(zhandle_t *zh)
+static void close_client(zhandle_t *zh)
 {
     zh->adaptor->depth++;
     cancel_block();
@@ -143,7 +143,7 @@ static void end_client(zhandle_t *zh)
 int zookeeper_interest(zhandle_t *zh, int *fd, int *interest,
                        struct timeval *tv)
 {
-    struct drive_wants wants;
+    struct drive_interest wants;
     int code, wait_ms;
 
     if (zh == NULL || fd == NULL || interest == NULL || tv == NULL) {
@@ -158,12 +158,12 @@ int zookeeper_interest(zhandle_t *zh, int *fd, int *interest,
     if (is_unrecoverable(zh) != ZOK) {
         return ZINVALIDSTATE;
     }
-    step(zh, false, false);
+    run_io_step(zh, false, false);
     if (zh->adaptor->depth == 0 && !zh->adaptor->closing) {
-        drive_wants(zh->client, &wants);
+        drive_get_interest(zh->client, &wants);
         wait_ms = wants.timeout_ms;
         if ((zh->client->conn.phase == CONN_RESOLVING ||
-             zh->client->conn.link.login.turn != NULL) &&
+             zh->client->conn.link.login.step_job != NULL) &&
             (wait_ms < 0 || wait_ms > RESOLVING_POLL_MS)) {
             wait_ms = RESOLVING_POLL_MS;
         }
@@ -176,12 +176,12 @@ int zookeeper_interest(zhandle_t *zh, int *fd, int *interest,
         *tv = (struct timeval){.tv_sec = wait_ms / 1000,
                                .tv_usec = wait_ms % 1000 * 1000L};
     }
-    code = step_code(zh);
+    code = last_step_error_code(zh);
     /* If a callback closed the handle, free only the client for now. Apache's
      * client runs completions only in zookeeper_process(), so the application
      * will call that function once more before it notices the close. */
     if (zh->adaptor->depth == 0 && zh->adaptor->closing) {
-        end_client(zh);
+        close_client(zh);
     }
     return code == ZSESSIONEXPIRED || code == ZAUTHFAILED ? ZINVALIDSTATE
                                                           : code;
@@ -207,10 +207,10 @@ int zookeeper_process(zhandle_t *zh, int events)
     if (is_unrecoverable(zh) != ZOK) {
         return ZINVALIDSTATE;
     }
-    step(zh, (events & ZOOKEEPER_READ) != 0, (events & ZOOKEEPER_WRITE) != 0);
-    code = step_code(zh);
+    run_io_step(zh, (events & ZOOKEEPER_READ) != 0, (events & ZOOKEEPER_WRITE) != 0);
+    code = last_step_error_code(zh);
     if (zh->adaptor->depth == 0 && zh->adaptor->closing) {
-        end_client(zh);
+        close_client(zh);
         free_handle(zh);
     }
     return code;
@@ -223,7 +223,7 @@ void adaptor_close(zhandle_t *zh)
         return;
     }
     if (!zh->adaptor->closed) {
-        end_client(zh);
+        close_client(zh);
     }
     free_handle(zh);
 }

@@ -9,42 +9,42 @@
 #include "client-lib/result.h"
 #include "client-lib/wait.h"
 
-static void discard(void *result)
+static void discard_result(void *result)
 {
     corral_result_free(result);
 }
 
 /* The state of a synchronous call. It is allocated on the heap because the
  * waiting thread may be canceled before the reply arrives. */
-struct wait {
+struct sync_call {
     zhandle_t *zh;
     struct waiter *waiter;
 };
 
 /* Passes a copy of the reply to the waiting thread. Runs on the client's
  * thread. */
-static void answered(void *arg, const struct corral_result *result)
+static void on_reply(void *arg, const struct corral_result *result)
 {
-    struct wait *wait = arg;
+    struct sync_call *wait = arg;
 
-    watchers_answered(wait->zh, result->code);
-    waiter_value(wait->waiter, CORRAL_OK, result_copy(result), discard);
+    watchers_before_reply(wait->zh, result->code);
+    waiter_complete_with_value(wait->waiter, CORRAL_OK, result_copy(result), discard_result);
     mem_free(wait);
 }
 
-static struct answer begin(zhandle_t *zh, struct waiter **waiter)
+static struct reply_callback begin_sync_call(zhandle_t *zh, struct waiter **waiter)
 {
-    struct wait *wait = MEM_NEW(struct wait);
+    struct sync_call *wait = MEM_NEW(struct sync_call);
 
     adaptor_enter(zh);
     *waiter = waiter_create();
-    *wait = (struct wait){zh, *waiter};
-    return (struct answer){.done = answered, .arg = wait};
+    *wait = (struct sync_call){zh, *waiter};
+    return (struct reply_callback){.done = on_reply, .arg = wait};
 }
 
 /* The caller's output buffers for a synchronous call. NULL fields are
  * skipped. */
-struct places {
+struct output_buffers {
     struct Stat *stat;
     char *path;
     int path_size;
@@ -57,42 +57,42 @@ struct places {
 };
 
 /* Copies as much of the znode's data as fits into the caller's buffer. */
-static void take_data(const struct corral_result *result,
-                      const struct places *to)
+static void copy_data(const struct corral_result *result,
+                      const struct output_buffers *to)
 {
-    size_t room = *to->data_len < 0 ? 0 : (size_t)*to->data_len;
+    size_t size = *to->data_len < 0 ? 0 : (size_t)*to->data_len;
 
     if (result->data == NULL) {
         *to->data_len = -1;
         return;
     }
-    room = min_size(result->data_len, room);
-    if (room > 0 && to->data != NULL) {
-        memcpy(to->data, result->data, room);
+    size = min_size(result->data_len, size);
+    if (size > 0 && to->data != NULL) {
+        memcpy(to->data, result->data, size);
     }
-    *to->data_len = (int)room;
+    *to->data_len = (int)size;
 }
 
-static int take(const struct corral_result *result, const struct places *to)
+static int copy_result(const struct corral_result *result, const struct output_buffers *to)
 {
-    answers_text(result->path, to->path, to->path_size);
+    answers_copy_string(result->path, to->path, to->path_size);
     if (to->data_len != NULL) {
-        take_data(result, to);
+        copy_data(result, to);
     }
-    if ((to->strings != NULL && answers_strings(result, to->strings) != 0) ||
-        (to->acl != NULL && answers_acl(result, to->acl) != 0)) {
+    if ((to->strings != NULL && answers_copy_children(result, to->strings) != 0) ||
+        (to->acl != NULL && answers_copy_acl(result, to->acl) != 0)) {
         return ZSYSTEMERROR;
     }
     if (to->stat != NULL && result->stat != NULL) {
-        answers_stat(result->stat, to->stat);
+        answers_copy_stat(result->stat, to->stat);
     }
     return ZOK;
 }
 
 /* Waits for the reply if the request was submitted successfully, and copies the
  * reply to the output buffers. Returns the call's final error code. */
-static int end(zhandle_t *zh, int code, struct waiter *waiter,
-               const struct answer *answer, const struct places *to)
+static int end_sync_call(zhandle_t *zh, int code, struct waiter *waiter,
+               const struct reply_callback *answer, const struct output_buffers *to)
 {
     struct corral_result *result;
 
@@ -103,12 +103,12 @@ static int end(zhandle_t *zh, int code, struct waiter *waiter,
     if (waiter_end_result(waiter, code, &result) != CORRAL_OK) {
         return code;
     }
-    code = handle_code(result->code);
+    code = handle_map_reply_error(result->code);
     if (to->results != NULL) {
-        answers_multi(to->results_count, to->results, result);
+        answers_copy_multi(to->results_count, to->results, result);
     }
     if (code == ZOK) {
-        code = take(result, to);
+        code = copy_result(result, to);
     }
     corral_result_free(result);
     return code;
@@ -120,9 +120,9 @@ static int end(zhandle_t *zh, int code, struct waiter *waiter,
  * none. */
 #define BLOCK_ON(call, ...)                    \
     struct waiter *waiter;                     \
-    struct answer answer = begin(zh, &waiter); \
+    struct reply_callback answer = begin_sync_call(zh, &waiter); \
                                                \
-    return end(zh, call, waiter, &answer, &(struct places){__VA_ARGS__})
+    return end_sync_call(zh, call, waiter, &answer, &(struct output_buffers){__VA_ARGS__})
 
 /* ---- create ---- */
 
@@ -131,7 +131,7 @@ int zoo_create2_ttl(zhandle_t *zh, const char *path, const char *value,
                     int64_t ttl, char *path_buffer, int path_buffer_len,
                     struct Stat *stat)
 {
-    struct create node = {path, value, valuelen, acl, mode, ttl};
+    struct create_args node = {path, value, valuelen, acl, mode, ttl};
 
     BLOCK_ON(calls_create(zh, &node, &answer), .path = path_buffer,
              .path_size = path_buffer_len, .stat = stat);
@@ -178,7 +178,7 @@ int zoo_wexists(zhandle_t *zh, const char *path, watcher_fn watcher,
 
 int zoo_exists(zhandle_t *zh, const char *path, int watch, struct Stat *stat)
 {
-    struct watcher own = calls_watcher(zh, watch);
+    struct watcher own = calls_default_watcher(zh, watch);
 
     return zoo_wexists(zh, path, own.fn, own.context, stat);
 }
@@ -198,7 +198,7 @@ int zoo_wget(zhandle_t *zh, const char *path, watcher_fn watcher,
 int zoo_get(zhandle_t *zh, const char *path, int watch, char *buffer,
             int *buffer_len, struct Stat *stat)
 {
-    struct watcher own = calls_watcher(zh, watch);
+    struct watcher own = calls_default_watcher(zh, watch);
 
     return zoo_wget(zh, path, own.fn, own.context, buffer, buffer_len, stat);
 }
@@ -206,7 +206,7 @@ int zoo_get(zhandle_t *zh, const char *path, int watch, char *buffer,
 int zoo_set2(zhandle_t *zh, const char *path, const char *buffer, int buflen,
              int version, struct Stat *stat)
 {
-    struct create node = {.path = path, .value = buffer, .len = buflen};
+    struct create_args node = {.path = path, .value = buffer, .len = buflen};
 
     BLOCK_ON(calls_set(zh, &node, version, &answer), .stat = stat);
 }
@@ -230,7 +230,7 @@ int zoo_wget_children2(zhandle_t *zh, const char *path, watcher_fn watcher,
 int zoo_get_children2(zhandle_t *zh, const char *path, int watch,
                       struct String_vector *strings, struct Stat *stat)
 {
-    struct watcher own = calls_watcher(zh, watch);
+    struct watcher own = calls_default_watcher(zh, watch);
 
     return zoo_wget_children2(zh, path, own.fn, own.context, strings, stat);
 }
@@ -265,7 +265,7 @@ int zoo_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
     if (count > 0 && (ops == NULL || results == NULL)) {
         return ZBADARGUMENTS;
     }
-    answers_multi_begin(count, ops, results);
+    answers_prepare_multi(count, ops, results);
     BLOCK_ON(calls_multi(zh, count, ops, &answer), .results = results,
              .results_count = count);
 }
@@ -287,7 +287,7 @@ int zoo_wgetconfig(zhandle_t *zh, watcher_fn watcher, void *watcherCtx,
 int zoo_getconfig(zhandle_t *zh, int watch, char *buffer, int *buffer_len,
                   struct Stat *stat)
 {
-    struct watcher own = calls_watcher(zh, watch);
+    struct watcher own = calls_default_watcher(zh, watch);
 
     return zoo_wgetconfig(zh, own.fn, own.context, buffer, buffer_len, stat);
 }
@@ -308,7 +308,7 @@ int zoo_reconfig(zhandle_t *zh, const char *joining, const char *leaving,
 int zoo_remove_watches(zhandle_t *zh, const char *path, ZooWatcherType wtype,
                        watcher_fn watcher, void *watcherCtx, int local)
 {
-    struct removal removal = {.path = path,
+    struct watch_removal removal = {.path = path,
                               .type = (int)wtype,
                               .watcher = {watcher, watcherCtx},
                               .local = local};
@@ -319,7 +319,7 @@ int zoo_remove_watches(zhandle_t *zh, const char *path, ZooWatcherType wtype,
 int zoo_remove_all_watches(zhandle_t *zh, const char *path,
                            ZooWatcherType wtype, int local)
 {
-    struct removal removal = {
+    struct watch_removal removal = {
         .path = path, .type = (int)wtype, .all = true, .local = local};
 
     BLOCK_ON(calls_remove_watches(zh, &removal, &answer), 0);

@@ -9,7 +9,7 @@
 #include "client-lib/compat/adaptor.h"
 
 /* A registered watcher, with a reference count of the watches that use it. */
-struct interest {
+struct watcher_entry {
     struct map_link link;
     struct key {
         watcher_fn fn;
@@ -21,7 +21,7 @@ struct interest {
 };
 
 /* The watchers to notify of a session event. */
-struct round {
+struct watcher_list {
     struct key *items;
     size_t count, capacity;
 };
@@ -34,7 +34,7 @@ struct event {
     char path[];
 };
 
-static void run_event(struct delivery *delivery)
+static void invoke_watcher(struct delivery *delivery)
 {
     struct event *event = (struct event *)(void *)delivery;
 
@@ -43,7 +43,7 @@ static void run_event(struct delivery *delivery)
     mem_free(event);
 }
 
-static void deliver(zhandle_t *zh, const struct key *to,
+static void deliver_event(zhandle_t *zh, const struct key *to,
                     const struct event *what, const char *path)
 {
     size_t size = strlen(path) + 1;
@@ -54,7 +54,7 @@ static void deliver(zhandle_t *zh, const struct key *to,
     }
     event = mem_zalloc(sizeof(*event) + size);
     event->base.zh = zh;
-    event->base.run = run_event;
+    event->base.run = invoke_watcher;
     event->fn = to->fn;
     event->context = to->context;
     event->type = what->type;
@@ -63,32 +63,32 @@ static void deliver(zhandle_t *zh, const struct key *to,
     adaptor_deliver(&event->base, NULL);
 }
 
-static void told(void *arg, const struct corral_event *event)
+static void on_watch_event(void *arg, const struct corral_event *event)
 {
-    const struct interest *interest = arg;
+    const struct watcher_entry *interest = arg;
     /* Servers report this state in every watch event, even in read-only
      * mode. */
     struct event what = {.type = (int)event->type,
                          .state = ZOO_CONNECTED_STATE};
 
-    /* Forward only znode events. tell_session() delivers session events, and
+    /* Forward only znode events. deliver_session_event() delivers session events, and
      * Apache's API has no equivalent of the other types. */
     if (event->type >= CORRAL_EVENT_CREATED &&
         event->type <= CORRAL_EVENT_CHILDREN) {
-        deliver(interest->zh, &interest->key, &what, event->path);
+        deliver_event(interest->zh, &interest->key, &what, event->path);
     }
 }
 
 void watchers_release(void *arg)
 {
-    struct interest *interest = arg;
+    struct watcher_entry *interest = arg;
     zhandle_t *zh = interest->zh;
     bool last;
 
     (void)pthread_mutex_lock(&zh->lock);
     last = --interest->refs == 0;
     if (last) {
-        map_remove(&zh->interests, &interest->link);
+        map_remove(&zh->watchers, &interest->link);
     }
     (void)pthread_mutex_unlock(&zh->lock);
     if (last) {
@@ -96,12 +96,12 @@ void watchers_release(void *arg)
     }
 }
 
-static struct interest *find(zhandle_t *zh, const struct key *key)
+static struct watcher_entry *find_watcher(zhandle_t *zh, const struct key *key)
 {
     struct map_link *link =
-        map_find_bytes(&zh->interests, slice_make(key, sizeof(*key)));
+        map_find_bytes(&zh->watchers, slice_make(key, sizeof(*key)));
 
-    return link == NULL ? NULL : MAP_ENTRY(link, struct interest, link);
+    return link == NULL ? NULL : MAP_ENTRY(link, struct watcher_entry, link);
 }
 
 /* Builds a map key. The key is zeroed first, because keys are compared byte by
@@ -116,29 +116,29 @@ static struct key make_key(watcher_fn watcher, void *context)
     return key;
 }
 
-struct corral_watch *watchers_take(zhandle_t *zh, watcher_fn watcher,
+struct corral_watch *watchers_acquire(zhandle_t *zh, watcher_fn watcher,
                                    void *context, struct corral_watch *watch)
 {
     struct key key = make_key(watcher, context);
-    struct interest *interest;
+    struct watcher_entry *interest;
 
     if (watcher == NULL) {
         return NULL;
     }
     (void)pthread_mutex_lock(&zh->lock);
-    interest = find(zh, &key);
+    interest = find_watcher(zh, &key);
     if (interest == NULL) {
-        interest = MEM_NEW(struct interest);
+        interest = MEM_NEW(struct watcher_entry);
         interest->key = key;
         interest->zh = zh;
-        map_add_bytes(&zh->interests, &interest->link,
+        map_add_bytes(&zh->watchers, &interest->link,
                       slice_make(&interest->key, sizeof(key)));
     }
     interest->refs++;
     interest->unsettled++;
     (void)pthread_mutex_unlock(&zh->lock);
     *watch = (struct corral_watch){
-        .fn = told, .arg = interest, .release = watchers_release};
+        .fn = on_watch_event, .arg = interest, .release = watchers_release};
     return watch;
 }
 
@@ -146,23 +146,23 @@ struct corral_watch *watchers_find(zhandle_t *zh, watcher_fn watcher,
                                    void *context, struct corral_watch *watch)
 {
     struct key key = make_key(watcher, context);
-    struct interest *interest;
+    struct watcher_entry *interest;
 
     (void)pthread_mutex_lock(&zh->lock);
-    interest = find(zh, &key);
+    interest = find_watcher(zh, &key);
     if (interest != NULL) {
         /* Keep the watcher alive, because watches are matched by its
          * address. */
         interest->refs++;
     }
     (void)pthread_mutex_unlock(&zh->lock);
-    *watch = (struct corral_watch){.fn = told, .arg = interest};
+    *watch = (struct corral_watch){.fn = on_watch_event, .arg = interest};
     return interest == NULL ? NULL : watch;
 }
 
-void watchers_settled(void *arg)
+void watchers_request_done(void *arg)
 {
-    struct interest *interest = arg;
+    struct watcher_entry *interest = arg;
 
     (void)pthread_mutex_lock(&interest->zh->lock);
     interest->unsettled--;
@@ -171,13 +171,13 @@ void watchers_settled(void *arg)
 
 /* Copies the watchers that have an active watch into round. A copy is needed
  * because the callbacks may add or remove watchers. */
-static void collect(zhandle_t *zh, struct round *round)
+static void collect_active_watchers(zhandle_t *zh, struct watcher_list *round)
 {
     (void)pthread_mutex_lock(&zh->lock);
-    for (struct map_link *link = map_first(&zh->interests); link != NULL;
-         link = map_next(&zh->interests, link)) {
-        const struct interest *interest =
-            MAP_ENTRY(link, struct interest, link);
+    for (struct map_link *link = map_first(&zh->watchers); link != NULL;
+         link = map_next(&zh->watchers, link)) {
+        const struct watcher_entry *interest =
+            MAP_ENTRY(link, struct watcher_entry, link);
 
         if (interest->refs > interest->unsettled) {
             round->items = mem_grow(round->items, &round->capacity,
@@ -190,12 +190,12 @@ static void collect(zhandle_t *zh, struct round *round)
 
 /* Updates the handle's state and delivers a session event to all watchers. Does
  * nothing if state is 0. */
-static void tell_session(zhandle_t *zh, int state)
+static void deliver_session_event(zhandle_t *zh, int state)
 {
     struct event what = {.type = ZOO_SESSION_EVENT, .state = state};
     struct key own =
         make_key(atomic_load(&zh->watcher), atomic_load(&zh->context));
-    struct round round = {.items = NULL};
+    struct watcher_list round = {.items = NULL};
 
     if (state == 0) {
         return;
@@ -203,20 +203,20 @@ static void tell_session(zhandle_t *zh, int state)
     atomic_store(&zh->state, state == ZOO_CONNECTING_STATE
                                  ? ZOO_NOTCONNECTED_STATE
                                  : state);
-    collect(zh, &round);
+    collect_active_watchers(zh, &round);
     for (size_t i = 0; i < round.count; i++) {
         if (round.items[i].fn != own.fn ||
             round.items[i].context != own.context) {
-            deliver(zh, &round.items[i], &what, "");
+            deliver_event(zh, &round.items[i], &what, "");
         }
     }
-    deliver(zh, &own, &what, "");
+    deliver_event(zh, &own, &what, "");
     mem_free(round.items);
 }
 
 /* Returns the ZooKeeper state to report for a libcorral state. Returns 0 if the
  * state has not changed or Apache's client has no event for it. */
-static int session_state(const zhandle_t *zh, enum corral_state state)
+static int session_state_to_report(const zhandle_t *zh, enum corral_state state)
 {
     switch (state) {
         case CORRAL_STATE_CONNECTED:
@@ -238,11 +238,11 @@ static int session_state(const zhandle_t *zh, enum corral_state state)
     return 0;
 }
 
-void watchers_session(void *arg, const struct corral_event *event)
+void watchers_on_state_change(void *arg, const struct corral_event *event)
 {
     zhandle_t *zh = arg;
 
-    if (handle_is_connected(session_state(zh, event->state))) {
+    if (handle_is_connected(session_state_to_report(zh, event->state))) {
         struct corral_session session = corral_session(zh->client);
 
         zh->session.client_id = session.id;
@@ -253,16 +253,16 @@ void watchers_session(void *arg, const struct corral_event *event)
         corral_server(zh->client, zh->server, sizeof(zh->server));
         (void)pthread_mutex_unlock(&zh->lock);
     }
-    tell_session(zh, session_state(zh, event->state));
+    deliver_session_event(zh, session_state_to_report(zh, event->state));
 }
 
-void watchers_answered(zhandle_t *zh, int code)
+void watchers_before_reply(zhandle_t *zh, int code)
 {
     if (code == CORRAL_CONNECTION_LOSS || code == CORRAL_SESSION_EXPIRED) {
-        int state = session_state(zh, corral_state(zh->client));
+        int state = session_state_to_report(zh, corral_state(zh->client));
 
         if (!handle_is_connected(state)) {
-            tell_session(zh, state);
+            deliver_session_event(zh, state);
         }
     }
 }

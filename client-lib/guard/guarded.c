@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-static struct saved_session saved(const struct corral_session *session,
+static struct saved_session make_saved_session(const struct corral_session *session,
                                   int timeout_ms)
 {
     struct saved_session made = {.id = (uint64_t)session->id,
@@ -14,31 +14,31 @@ static struct saved_session saved(const struct corral_session *session,
     return made;
 }
 
-void guarded_forget(struct guarded *guarded)
+void guarded_remove_session(struct guarded *guarded)
 {
     uint64_t id = atomic_exchange(&guarded->session, 0);
 
     if (id != 0) {
-        helper_tell_session(guarded->helper, NULL);
+        helper_send_session(guarded->helper, NULL);
         if (guarded->own != NULL) {
             own_sessions_remove(guarded->own, id);
         }
     }
 }
 
-bool guarded_keep(struct guarded *guarded, const struct corral_session *session,
+bool guarded_record_session(struct guarded *guarded, const struct corral_session *session,
                   int timeout_ms)
 {
-    struct saved_session ours = saved(session, timeout_ms);
+    struct saved_session ours = make_saved_session(session, timeout_ms);
     bool written = true;
 
     if (guarded->session == ours.id ||
         (guarded->own == NULL && guarded->helper == NULL)) {
         return true;
     }
-    guarded_forget(guarded);
+    guarded_remove_session(guarded);
     guarded->session = ours.id;
-    helper_tell_session(guarded->helper, &ours);
+    helper_send_session(guarded->helper, &ours);
     if (guarded->own != NULL) {
         written = own_sessions_add(guarded->own, &ours);
     }
@@ -76,13 +76,13 @@ int guarded_init(struct guarded *guarded, const struct corral_options *options,
     int code = CORRAL_OK;
 
     if (options->state_file != NULL) {
-        struct buf doubts = {0};
+        struct buf warnings = {0};
 
-        code = own_sessions_open(options->state_file, &guarded->own, &doubts);
-        if (doubts.len > 0) {
-            buf_printf(warning, "state_file: %s", buf_text(&doubts));
+        code = own_sessions_open(options->state_file, &guarded->own, &warnings);
+        if (warnings.len > 0) {
+            buf_printf(warning, "state_file: %s", buf_text(&warnings));
         }
-        buf_finish(&doubts);
+        buf_finish(&warnings);
     }
     /* A process started by the previous run may hold the lock indefinitely.
      * Only warn, so that the program can still start. */
@@ -107,9 +107,9 @@ int guarded_init(struct guarded *guarded, const struct corral_options *options,
 
 void guarded_finish(struct guarded *guarded)
 {
-    helper_dismiss(atomic_exchange(&guarded->helper, NULL));
+    helper_stop(atomic_exchange(&guarded->helper, NULL));
     if (guarded->own != NULL) {
-        own_sessions_abandon(guarded->own, guarded->session);
+        own_sessions_mark_stale(guarded->own, guarded->session);
     }
     own_sessions_close(guarded->own);
     guarded->own = NULL;

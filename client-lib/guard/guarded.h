@@ -20,7 +20,7 @@ struct guarded {
     _Atomic uint64_t session;
     /* True for the helper process's own client, which only closes stale
      * sessions and never creates a session. */
-    bool ghosts_only;
+    bool stale_only;
 };
 
 /* Opens the state file and starts the helper, according to options->state_file
@@ -35,11 +35,11 @@ void guarded_finish(struct guarded *guarded);
 
 /* Records the client's current session in the state file and the helper.
  * Returns false and sets errno if the file could not be written. */
-bool guarded_keep(struct guarded *guarded, const struct corral_session *session,
+bool guarded_record_session(struct guarded *guarded, const struct corral_session *session,
                   int timeout_ms);
 /* Removes the session from the state file and the helper, because the session
  * has ended or has been handed over to another client. This function is
  * thread-safe. */
-void guarded_forget(struct guarded *guarded);
+void guarded_remove_session(struct guarded *guarded);
 
 #endif

@@ -44,7 +44,7 @@ struct helper {
 
 /* ---- messages ------------------------------------------------------------ */
 
-static void put_option(struct buf *text, const char *name, const char *value)
+static void append_option(struct buf *text, const char *name, const char *value)
 {
     if (value != NULL) {
         buf_printf(text, "%s=%s", name, value);
@@ -52,7 +52,7 @@ static void put_option(struct buf *text, const char *name, const char *value)
     }
 }
 
-static void take_option(const char *item, const char *name, const char **value)
+static void match_option(const char *item, const char *name, const char **value)
 {
     size_t len = strlen(name);
 
@@ -61,16 +61,16 @@ static void take_option(const char *item, const char *name, const char **value)
     }
 }
 
-void helper_take_options(struct buf *text, struct corral_options *options)
+void helper_parse_options(struct buf *text, struct corral_options *options)
 {
     const char *item = buf_text(text), *end = item + text->len;
     const char *tls = "0";
 
     for (; item < end; item += strlen(item) + 1) {
-#define X(name) take_option(item, #name, &options->name);
+#define X(name) match_option(item, #name, &options->name);
         TEXT_OPTIONS(X)
 #undef X
-        take_option(item, "tls", &tls);
+        match_option(item, "tls", &tls);
     }
     options->tls = (enum corral_tls)strtol(tls, NULL, 10);
 }
@@ -94,13 +94,13 @@ static void send_message(const struct helper *helper, enum helper_message type,
     buf_wipe(&message);
 }
 
-void helper_tell(const struct helper *helper, enum helper_message type,
+void helper_send(const struct helper *helper, enum helper_message type,
                  struct slice bytes)
 {
     send_message(helper, type, bytes, MSG_DONTWAIT);
 }
 
-void helper_tell_session(const struct helper *helper,
+void helper_send_session(const struct helper *helper,
                          const struct saved_session *session)
 {
     struct session_file file = {0};
@@ -110,7 +110,7 @@ void helper_tell_session(const struct helper *helper,
         return;
     }
     if (session != NULL) {
-        file.processes[0] = saved_process_of(getpid());
+        file.processes[0] = saved_process_from_pid(getpid());
         session_file_add(&file, session);
     }
     session_file_format(&file, &text);
@@ -122,16 +122,16 @@ void helper_tell_session(const struct helper *helper,
     session_file_finish(&file);
 }
 
-static void tell_options(const struct helper *helper,
+static void send_options(const struct helper *helper,
                          const struct corral_options *options)
 {
     struct buf text = {0};
 
-#define X(name) put_option(&text, #name, options->name);
+#define X(name) append_option(&text, #name, options->name);
     TEXT_OPTIONS(X)
 #undef X
     buf_printf(&text, "tls=%d", (int)options->tls);
-    helper_tell(helper, HELPER_OPTIONS, buf_bytes(&text));
+    helper_send(helper, HELPER_OPTIONS, buf_bytes(&text));
     buf_wipe(&text);
 }
 
@@ -140,9 +140,9 @@ static void tell_options(const struct helper *helper,
 /* Spawns the helper with fd as its standard input. The helper blocks all
  * signals and leaves the process group, so that signals meant for the program
  * do not kill it. Returns 0 or an errno value. */
-static int spawn(const char *program, enum helper_kind kind, int fd, pid_t *pid)
+static int spawn_helper(const char *program, enum helper_kind kind, int fd, pid_t *pid)
 {
-    char name[] = "corral", word[] = HELPER_WORD, detach[] = HELPER_DETACH;
+    char name[] = "corral", word[] = HELPER_SUBCOMMAND, detach[] = HELPER_DETACH;
     char *argv[] = {name, word, kind == HELPER_DETACHED ? detach : NULL, NULL};
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
@@ -170,7 +170,7 @@ static int spawn(const char *program, enum helper_kind kind, int fd, pid_t *pid)
 
 /* Waits for a child process to exit. Ignores errors, because the application
  * may already have reaped the child. */
-static void collect(pid_t child)
+static void reap_child(pid_t child)
 {
     while (waitpid(child, NULL, 0) < 0 && errno == EINTR) {
     }
@@ -178,7 +178,7 @@ static void collect(pid_t child)
 
 /* Waits for the byte that the helper sends once it has detached. Returns false
  * on a timeout or an unexpected reply. */
-static bool has_answered(const struct helper *helper)
+static bool wait_until_detached(const struct helper *helper)
 {
     struct pollfd answer = {.fd = helper->fd, .events = POLLIN};
     char byte;
@@ -190,12 +190,12 @@ static bool has_answered(const struct helper *helper)
     return ready > 0 && recv(helper->fd, &byte, 1, 0) == 1 && byte == '\0';
 }
 
-void helper_dismiss(struct helper *helper)
+void helper_stop(struct helper *helper)
 {
     if (helper == NULL) {
         return;
     }
-    helper_tell_session(helper, NULL);
+    helper_send_session(helper, NULL);
     /* Shut down the socket, because child processes may also have it open. */
     (void)shutdown(helper->fd, SHUT_WR);
     (void)close(helper->fd);
@@ -203,14 +203,14 @@ void helper_dismiss(struct helper *helper)
      * reading yet. */
     if (helper->child != 0 && waitpid(helper->child, NULL, WNOHANG) == 0) {
         (void)kill(helper->child, SIGKILL);
-        collect(helper->child);
+        reap_child(helper->child);
     }
     mem_free(helper);
 }
 
-static int failed(const char *program, const char *why)
+static int report_start_failure(const char *program, const char *why)
 {
-    (void)reason_bad("helper: %s: %s", why, program);
+    (void)reason_bad_arguments("helper: %s: %s", why, program);
     return CORRAL_SYSTEM_ERROR;
 }
 
@@ -223,26 +223,26 @@ int helper_start(const char *program, enum helper_kind kind,
 
     *helper = NULL;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
-        return failed(program, errno_text(errno));
+        return report_start_failure(program, errno_text(errno));
     }
-    err = spawn(program, kind, fds[1], &child);
+    err = spawn_helper(program, kind, fds[1], &child);
     (void)close(fds[1]);
     if (err != 0) {
         (void)close(fds[0]);
-        return failed(program, errno_text(err));
+        return report_start_failure(program, errno_text(err));
     }
     made = MEM_NEW(struct helper);
-    *made = (struct helper){.fd = descriptor_move_up(fds[0]), .child = child};
+    *made = (struct helper){.fd = descriptor_move_to_high_fd(fds[0]), .child = child};
     if (kind == HELPER_DETACHED) {
-        if (!has_answered(made)) {
-            helper_dismiss(made);
-            return failed(program, "it is no corral of release 0.3 or later");
+        if (!wait_until_detached(made)) {
+            helper_stop(made);
+            return report_start_failure(program, "it is no corral of release 0.3 or later");
         }
-        collect(child);
+        reap_child(child);
         made->child = 0;
         CHECK(fcntl(made->fd, F_SETFD, 0) == 0);
     }
-    tell_options(made, options);
+    send_options(made, options);
     *helper = made;
     return CORRAL_OK;
 }

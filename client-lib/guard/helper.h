@@ -14,8 +14,8 @@
 
 /* The helper's command-line arguments. The corral executable may be from a
  * different release, so a protocol change that older helpers must not ignore
- * requires a new HELPER_WORD. */
-#define HELPER_WORD "_helper"
+ * requires a new HELPER_SUBCOMMAND. */
+#define HELPER_SUBCOMMAND "_helper"
 #define HELPER_DETACH "detach"
 #define HELPER_MESSAGE_MAX ((size_t)128 * 1024)
 
@@ -29,8 +29,8 @@ enum helper_message {
     HELPER_DELAY = 'd', /* ms to wait before closing, as text */
     /* Sent by a reaper process (tools/guard/reaper.h) before it starts its
      * child processes and after they have exited. */
-    HELPER_KEEPER_BEGINS = '+',
-    HELPER_KEEPER_ENDS = '-'
+    HELPER_REAPER_STARTED = '+',
+    HELPER_REAPER_FINISHED = '-'
 };
 
 struct helper;
@@ -51,21 +51,21 @@ int helper_start(const char *program, enum helper_kind kind,
                  const struct corral_options *options, struct helper **helper);
 /* Stops the helper without closing the session, and frees the handle. Accepts
  * NULL. */
-void helper_dismiss(struct helper *helper);
+void helper_stop(struct helper *helper);
 int helper_fd(const struct helper *helper);
 
 /* Sends a message to the helper without blocking. Does nothing if helper is
  * NULL. This function is thread-safe. */
-void helper_tell(const struct helper *helper, enum helper_message type,
+void helper_send(const struct helper *helper, enum helper_message type,
                  struct slice bytes);
 /* Tells the helper which session to close if the program dies, or that there is
  * none if session is NULL. Does nothing if helper is NULL. This function is
  * thread-safe. */
-void helper_tell_session(const struct helper *helper,
+void helper_send_session(const struct helper *helper,
                          const struct saved_session *session);
 
 /* Parses a HELPER_OPTIONS message in the helper process. The strings in options
  * point into text afterward. */
-void helper_take_options(struct buf *text, struct corral_options *options);
+void helper_parse_options(struct buf *text, struct corral_options *options);
 
 #endif

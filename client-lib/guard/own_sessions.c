@@ -27,7 +27,7 @@ struct own_sessions {
 
     pthread_mutex_t lock;
     struct state state;         /* state.fd is -1 if there is no file */
-    struct session_file ghosts; /* stale sessions; also listed in state */
+    struct session_file stale; /* stale sessions; also listed in state */
 };
 
 static pthread_mutex_t files_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -50,7 +50,7 @@ static void register_fork_handlers(void)
     CHECK(pthread_atfork(lock_files, unlock_files, unlock_files) == 0);
 }
 
-static struct own_sessions *create(void)
+static struct own_sessions *create_instance(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     struct own_sessions *own = MEM_NEW(struct own_sessions);
@@ -64,21 +64,21 @@ static struct own_sessions *create(void)
     return own;
 }
 
-static void destroy(struct own_sessions *own)
+static void destroy_instance(struct own_sessions *own)
 {
     list_remove(&own->link);
     state_close(&own->state);
-    session_file_finish(&own->ghosts);
+    session_file_finish(&own->stale);
     (void)pthread_mutex_destroy(&own->lock);
     mem_free(own);
 }
 
-static bool save(struct own_sessions *own)
+static bool save_state_file(struct own_sessions *own)
 {
     return own->state.fd < 0 || state_save(&own->state) == 0;
 }
 
-static struct own_sessions *find_open(const struct own_sessions *wanted)
+static struct own_sessions *find_open_instance(const struct own_sessions *wanted)
 {
     LIST_EACH (&files, at, after) {
         struct own_sessions *own = LIST_ENTRY(at, struct own_sessions, link);
@@ -95,10 +95,10 @@ static struct own_sessions *find_open(const struct own_sessions *wanted)
 /* Locks the file for this process and marks its sessions as stale. If this
  * process already owned the file before an exec, the sessions are not marked,
  * because the new program may resume them. */
-static int take_file(struct own_sessions *own, const char *path)
+static int acquire_state_file(struct own_sessions *own, const char *path)
 {
     struct session_file *file = &own->state.file;
-    struct saved_process self = saved_process_of(own->process);
+    struct saved_process self = saved_process_from_pid(own->process);
 
     own->inherited = self.pid != 0 && file->processes[0].pid == self.pid &&
                      file->processes[0].started == self.started;
@@ -106,18 +106,18 @@ static int take_file(struct own_sessions *own, const char *path)
         return CORRAL_OK;
     }
     if (!state_lock_wait(&own->state)) {
-        (void)reason_bad("state_file: another process has it: %s", path);
+        (void)reason_bad_arguments("state_file: another process has it: %s", path);
         return CORRAL_BUSY;
     }
     for (size_t i = 0; i < file->count; i++) {
-        session_file_add(&own->ghosts, &file->sessions[i]);
+        session_file_add(&own->stale, &file->sessions[i]);
     }
     session_file_set_command(file, (char *[]){program_invocation_name, NULL});
     memset(file->processes, 0, sizeof(file->processes));
     file->processes[0] = self;
     file->port = 0;
-    if (!save(own)) {
-        return reason_bad("state_file: %s: %s", errno_text(errno), path);
+    if (!save_state_file(own)) {
+        return reason_bad_arguments("state_file: %s: %s", errno_text(errno), path);
     }
     /* Let child processes inherit the lock. */
     CHECK(fcntl(own->state.fd, F_SETFD, 0) == 0);
@@ -125,40 +125,40 @@ static int take_file(struct own_sessions *own, const char *path)
 }
 
 int own_sessions_open(const char *path, struct own_sessions **own,
-                      struct buf *doubts)
+                      struct buf *warnings)
 {
-    struct own_sessions *made = create();
+    struct own_sessions *made = create_instance();
     const char *why;
     int code = CORRAL_OK;
 
     lock_files();
     *own = NULL;
     if (state_open(path, &made->state, &why) != 0) {
-        code = reason_bad("state_file: %s: %s", why, path);
+        code = reason_bad_arguments("state_file: %s: %s", why, path);
     } else {
         CHECK(fstat(made->state.fd, &made->identity) == 0);
-        *own = find_open(made);
-        code = *own == NULL ? take_file(made, path) : CORRAL_OK;
+        *own = find_open_instance(made);
+        code = *own == NULL ? acquire_state_file(made, path) : CORRAL_OK;
     }
     if (*own != NULL) {
         (*own)->clients++;
     } else if (code == CORRAL_OK) {
-        state_doubts(&made->state, doubts);
+        state_append_warnings(&made->state, warnings);
         list_push_back(&files, &made->link);
         *own = made;
     }
     if (*own != made) {
-        destroy(made);
+        destroy_instance(made);
     }
     unlock_files();
     return code;
 }
 
-struct own_sessions *own_sessions_of_ghost(const struct saved_session *ghost)
+struct own_sessions *own_sessions_from_stale(const struct saved_session *stale)
 {
-    struct own_sessions *own = create();
+    struct own_sessions *own = create_instance();
 
-    session_file_add(&own->ghosts, ghost);
+    session_file_add(&own->stale, stale);
     return own;
 }
 
@@ -173,11 +173,11 @@ void own_sessions_close(struct own_sessions *own)
             own->state.file.processes[0] = (struct saved_process){0};
             /* If this write fails, the file becomes available when the process
              * exits. */
-            (void)save(own);
+            (void)save_state_file(own);
             /* Unlock explicitly, because child processes share the lock. */
             (void)flock(own->state.fd, LOCK_UN);
         }
-        destroy(own);
+        destroy_instance(own);
     }
     unlock_files();
 }
@@ -188,7 +188,7 @@ bool own_sessions_add(struct own_sessions *own,
     bool saved;
 
     (void)pthread_mutex_lock(&own->lock);
-    (void)session_file_remove(&own->ghosts, session->id);
+    (void)session_file_remove(&own->stale, session->id);
     saved = state_add(&own->state, session) == 0;
     (void)pthread_mutex_unlock(&own->lock);
     return saved;
@@ -197,33 +197,33 @@ bool own_sessions_add(struct own_sessions *own,
 void own_sessions_remove(struct own_sessions *own, uint64_t id)
 {
     (void)pthread_mutex_lock(&own->lock);
-    (void)session_file_remove(&own->ghosts, id);
+    (void)session_file_remove(&own->stale, id);
     if (session_file_remove(&own->state.file, id)) {
-        (void)save(own); /* shrinking the file needs no free space */
+        (void)save_state_file(own); /* shrinking the file needs no free space */
     }
     (void)pthread_mutex_unlock(&own->lock);
 }
 
-void own_sessions_abandon(struct own_sessions *own, uint64_t id)
+void own_sessions_mark_stale(struct own_sessions *own, uint64_t id)
 {
     const struct saved_session *session;
 
     (void)pthread_mutex_lock(&own->lock);
     session = session_file_find(&own->state.file, id);
     if (session != NULL) {
-        session_file_add(&own->ghosts, session);
+        session_file_add(&own->stale, session);
     }
     (void)pthread_mutex_unlock(&own->lock);
 }
 
-bool own_sessions_ghost(struct own_sessions *own, struct saved_session *ghost)
+bool own_sessions_peek_stale(struct own_sessions *own, struct saved_session *stale)
 {
     bool found;
 
     (void)pthread_mutex_lock(&own->lock);
-    found = own->ghosts.count > 0;
+    found = own->stale.count > 0;
     if (found) {
-        *ghost = own->ghosts.sessions[0];
+        *stale = own->stale.sessions[0];
     }
     (void)pthread_mutex_unlock(&own->lock);
     return found;

@@ -20,10 +20,10 @@
 /* The lowest number for inherited descriptors. Programs allocate descriptors
  * from 0 upward, and shells use numbers up to 255. */
 #define DESCRIPTOR_MIN 300
-#define DYING_MS 500
+#define EXIT_WAIT_MS 500
 #define READ_SIZE ((size_t)64 * 1024)
 
-int descriptor_move_up(int fd)
+int descriptor_move_to_high_fd(int fd)
 {
     int moved = fcntl(fd, F_DUPFD_CLOEXEC, DESCRIPTOR_MIN);
 
@@ -38,7 +38,7 @@ int descriptor_move_up(int fd)
  * copied file does not share the original's lock, so its sessions may belong to
  * a running program. After a reboot, unrelated processes may have the recorded
  * PIDs and start times. */
-static void drop_foreign(struct state *state, const struct stat *status)
+static void discard_foreign_records(struct state *state, const struct stat *status)
 {
     struct session_file *file = &state->file;
     struct buf boot = {0};
@@ -49,7 +49,7 @@ static void drop_foreign(struct state *state, const struct stat *status)
         session_file_finish(file);
     }
     file->inode = status->st_ino;
-    if (text_file_line("/proc/sys/kernel/random/boot_id", &boot, &why) == 0) {
+    if (text_file_read_first_line("/proc/sys/kernel/random/boot_id", &boot, &why) == 0) {
         if (file->boot[0] != '\0' && strcmp(file->boot, buf_text(&boot)) != 0) {
             memset(file->processes, 0, sizeof(file->processes));
         }
@@ -58,7 +58,7 @@ static void drop_foreign(struct state *state, const struct stat *status)
     buf_finish(&boot);
 }
 
-static int read_text(struct state *state, const char **why)
+static int read_and_parse(struct state *state, const char **why)
 {
     struct buf text = {0};
     ssize_t n;
@@ -92,7 +92,7 @@ static int read_file(struct state *state, const char **why)
         *why = "not a file";
         return ERR_MALFORMED;
     }
-    err = read_text(state, why);
+    err = read_and_parse(state, why);
     if (err != 0) {
         return err;
     }
@@ -102,11 +102,11 @@ static int read_file(struct state *state, const char **why)
         *why = "others may read it, and it is not ours to change that";
         return ERR_IO;
     }
-    drop_foreign(state, &status);
+    discard_foreign_records(state, &status);
     return 0;
 }
 
-void state_doubts(const struct state *state, struct buf *text)
+void state_append_warnings(const struct state *state, struct buf *text)
 {
     if (state->copied) {
         buf_append_text(text,
@@ -130,7 +130,7 @@ int state_open(const char *path, struct state *state, const char **why)
         *why = errno_text(errno);
         return ERR_IO;
     }
-    state->fd = descriptor_move_up(state->fd);
+    state->fd = descriptor_move_to_high_fd(state->fd);
     err = read_file(state, why);
     if (err != 0) {
         state_close(state);
@@ -149,7 +149,7 @@ void state_close(struct state *state)
 
 /* Writes text at offset `at` and truncates the file after it. Wipes and frees
  * text. */
-static int write_end(struct state *state, struct buf *text, size_t at)
+static int write_and_truncate(struct state *state, struct buf *text, size_t at)
 {
     size_t size = at + text->len;
     ssize_t n;
@@ -174,7 +174,7 @@ int state_save(struct state *state)
     struct buf text = {0};
 
     session_file_format(&state->file, &text);
-    return write_end(state, &text, 0);
+    return write_and_truncate(state, &text, 0);
 }
 
 int state_add(struct state *state, const struct saved_session *session)
@@ -196,14 +196,14 @@ int state_add(struct state *state, const struct saved_session *session)
     }
     session_file_format_line(session, &text);
     buf_append_text(&text, SESSION_FILE_END);
-    return write_end(state, &text, state->written - strlen(SESSION_FILE_END));
+    return write_and_truncate(state, &text, state->written - strlen(SESSION_FILE_END));
 }
 
 /* ---- processes ----------------------------------------------------------- */
 
 /* Returns true if /proc belongs to this process's PID namespace. In another
  * namespace's /proc, the same PIDs refer to different processes. */
-static bool proc_is_ours(void)
+static bool procfs_matches_namespace(void)
 {
     char self[32] = "";
 
@@ -211,7 +211,7 @@ static bool proc_is_ours(void)
            strtol(self, NULL, 10) == getpid();
 }
 
-struct saved_process saved_process_of(int64_t pid)
+struct saved_process saved_process_from_pid(int64_t pid)
 {
     struct saved_process process = {0};
     struct buf text = {0};
@@ -219,7 +219,7 @@ struct saved_process saved_process_of(int64_t pid)
     const char *rest;
 
     (void)snprintf(path, sizeof(path), "/proc/%" PRId64 "/stat", pid);
-    if (pid > 0 && proc_is_ours() && text_file_bytes(path, 4096, &text) == 0 &&
+    if (pid > 0 && procfs_matches_namespace() && text_file_read_raw(path, 4096, &text) == 0 &&
         (rest = strrchr(buf_text(&text), ')')) != NULL &&
         sscanf(rest,
                ") %c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d "
@@ -232,9 +232,9 @@ struct saved_process saved_process_of(int64_t pid)
     return process;
 }
 
-bool saved_process_lives(const struct saved_process *process)
+bool saved_process_is_alive(const struct saved_process *process)
 {
-    struct saved_process alive = saved_process_of(process->pid);
+    struct saved_process alive = saved_process_from_pid(process->pid);
 
     return alive.pid != 0 && alive.started == process->started;
 }
@@ -249,7 +249,7 @@ bool state_lock(struct state *state)
     for (size_t i = 0; i < SESSION_FILE_PROCESSES; i++) {
         /* A recorded process may still be running after closing its locked
          * descriptor. */
-        if (saved_process_lives(&state->file.processes[i])) {
+        if (saved_process_is_alive(&state->file.processes[i])) {
             (void)flock(state->fd, LOCK_UN);
             return false;
         }
@@ -260,13 +260,13 @@ bool state_lock(struct state *state)
 
 bool state_lock_wait(struct state *state)
 {
-    int64_t until = clock_monotonic_ms() + DYING_MS;
+    int64_t until = clock_monotonic_ms() + EXIT_WAIT_MS;
 
     while (!state_lock(state)) {
         if (clock_monotonic_ms() >= until) {
             return false;
         }
-        (void)poll(NULL, 0, DYING_MS / 50);
+        (void)poll(NULL, 0, EXIT_WAIT_MS / 50);
     }
     return true;
 }

@@ -24,7 +24,7 @@ struct state {
 int state_open(const char *path, struct state *state, const char **why);
 /* Appends a warning to text if the file was a copy or contained a malformed
  * line. */
-void state_doubts(const struct state *state, struct buf *text);
+void state_append_warnings(const struct state *state, struct buf *text);
 void state_close(struct state *state);
 /* Rewrites the file in place, because replacing it would lose the lock. Returns
  * ERR_IO and sets errno on failure. The file is not synced, because any
@@ -44,13 +44,13 @@ bool state_lock_wait(struct state *state);
 /* Moves fd to a high number that child processes are unlikely to use for their
  * own files, and returns the new descriptor. Returns fd unchanged if the
  * descriptor limit is too low. */
-int descriptor_move_up(int fd);
+int descriptor_move_to_high_fd(int fd);
 
 /* Returns true if the process is still running. Compares the start time to
  * detect a reused PID. */
-bool saved_process_lives(const struct saved_process *process);
+bool saved_process_is_alive(const struct saved_process *process);
 /* Returns the PID and start time of a process, for recording in the state file.
  * The result's pid is 0 if the process has exited. */
-struct saved_process saved_process_of(int64_t pid);
+struct saved_process saved_process_from_pid(int64_t pid);
 
 #endif

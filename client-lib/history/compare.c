@@ -41,11 +41,11 @@ struct comparison {
     void *arg;
 };
 
-SIZED_IS_FULL(struct corral_diff_options, cancelled);
+SIZED_ASSERT_NO_PADDING(struct corral_diff_options, cancelled);
 
 static void on_page(void *arg, const struct corral_page *page);
 
-static void end(struct comparison *job, int code, const char *reason)
+static void finish_comparison(struct comparison *job, int code, const char *reason)
 {
     corral_page_free(job->from.page);
     corral_page_free(job->to.page);
@@ -62,7 +62,7 @@ static void end(struct comparison *job, int code, const char *reason)
 
 /* Returns the side's next entry without consuming it, or NULL if the current
  * page is exhausted. */
-static const struct corral_entry *peek(const struct side *side)
+static const struct corral_entry *peek_entry(const struct side *side)
 {
     return side->page != NULL && side->used < side->page->entries_count
                ? &side->page->entries[side->used]
@@ -71,14 +71,14 @@ static const struct corral_entry *peek(const struct side *side)
 
 /* Returns a side that needs another page, or NULL if each side either has an
  * entry available or has been read completely. */
-static struct side *side_to_read(struct comparison *job)
+static struct side *side_needing_page(struct comparison *job)
 {
     struct side *sides[] = {&job->from, &job->to};
 
     for (size_t i = 0; i < 2; i++) {
         const struct corral_page *page = sides[i]->page;
 
-        if (!sides[i]->missing && peek(sides[i]) == NULL &&
+        if (!sides[i]->missing && peek_entry(sides[i]) == NULL &&
             (page == NULL || page->next != NULL)) {
             return sides[i];
         }
@@ -88,7 +88,7 @@ static struct side *side_to_read(struct comparison *job)
 
 /* Requests the side's next page. The first request for each side only resolves
  * its point in time to a zxid. */
-static int ask(struct comparison *job, struct side *side)
+static int request_page(struct comparison *job, struct side *side)
 {
     struct corral_history_options options = {
         .question = CORRAL_HISTORY_STATE,
@@ -100,7 +100,7 @@ static int ask(struct comparison *job, struct side *side)
     };
 
     if (!side->resolved) {
-        options = entries_ask_moment(side->moment, side->at);
+        options = entries_zxid_query(side->moment, side->at);
     }
     options.cluster = job->cluster;
     job->asked = side;
@@ -108,7 +108,7 @@ static int ask(struct comparison *job, struct side *side)
 }
 
 /* Adds an item to the diff if the two states of path differ. */
-static void note(struct comparison *job, const char *path,
+static void record_difference(struct comparison *job, const char *path,
                  const struct corral_entry *from, const struct corral_entry *to)
 {
     int differs = entries_differ(from, to);
@@ -135,14 +135,14 @@ static void note(struct comparison *job, const char *path,
 
 /* Compares the next path. Returns false if the comparison has finished and the
  * callback has been invoked. */
-static bool step(struct comparison *job)
+static bool compare_next_path(struct comparison *job)
 {
-    const struct corral_entry *from = peek(&job->from), *to = peek(&job->to);
+    const struct corral_entry *from = peek_entry(&job->from), *to = peek_entry(&job->to);
     const char *path;
     int order;
 
     if (from == NULL && to == NULL) {
-        end(job,
+        finish_comparison(job,
             job->from.missing && job->to.missing ? CORRAL_NO_NODE : CORRAL_OK,
             "");
         return false;
@@ -152,17 +152,17 @@ static bool step(struct comparison *job)
                          : path_text_compare(from->path, to->path);
     path = order <= 0 ? from->path : to->path;
     if (path_text_compare(buf_text(&job->last), path) >= 0) {
-        end(job, CORRAL_DATA_INCONSISTENCY,
+        finish_comparison(job, CORRAL_DATA_INCONSISTENCY,
             "the server's nodes are out of order");
         return false;
     }
     buf_clear(&job->last);
     buf_append_text(&job->last, path);
-    note(job, path, order <= 0 ? from : NULL, order >= 0 ? to : NULL);
+    record_difference(job, path, order <= 0 ? from : NULL, order >= 0 ? to : NULL);
     job->from.used += order <= 0;
     job->to.used += order >= 0;
     if (arena_used(job->arena) > job->options.bytes_max) {
-        end(job, CORRAL_MARSHALLING_ERROR,
+        finish_comparison(job, CORRAL_MARSHALLING_ERROR,
             "the differences are too large to keep: take a smaller subtree");
         return false;
     }
@@ -171,21 +171,21 @@ static bool step(struct comparison *job)
 
 /* Compares the available entries, and then requests the next page or finishes
  * the comparison. */
-static void go_on(struct comparison *job)
+static void continue_comparison(struct comparison *job)
 {
     struct side *side;
     int code;
 
-    while ((side = side_to_read(job)) == NULL) {
-        if (!step(job)) {
+    while ((side = side_needing_page(job)) == NULL) {
+        if (!compare_next_path(job)) {
             return;
         }
     }
     code = job->options.cancelled != NULL && job->options.cancelled(job->arg)
                ? CORRAL_CLOSING
-               : ask(job, side);
+               : request_page(job, side);
     if (code != CORRAL_OK) {
-        end(job, code, "");
+        finish_comparison(job, code, "");
     }
 }
 
@@ -201,18 +201,18 @@ static void on_page(void *arg, const struct corral_page *page)
         job->diff.chapters =
             chapters_copy(job->arena, page->chapters, page->chapters_count);
         job->diff.chapters_count = page->chapters_count;
-        end(job, page->code, page->reason);
+        finish_comparison(job, page->code, page->reason);
         return;
     } else if (!side->resolved) {
         side->resolved = true;
-        *side->zxid = entries_zxid_meant(side->moment, page);
+        *side->zxid = entries_zxid_from_page(side->moment, page);
         job->cluster = entries_copy_text(job->arena, page->cluster);
     } else {
         corral_page_free(side->page);
         side->page = corral_page_keep(page);
         side->used = 0;
     }
-    go_on(job);
+    continue_comparison(job);
 }
 
 void corral_diff_free(struct corral_diff *diff)
@@ -235,14 +235,14 @@ int corral_compare_sized(struct corral *client, const char *path,
     int code;
 
     if (given == NULL || done == NULL) {
-        return reason_bad("no options, or no callback");
+        return reason_bad_arguments("no options, or no callback");
     }
     code = sized_copy(&options, sizeof(options), given, size);
     if (code != CORRAL_OK) {
         return code;
     }
     if ((options.flags & ~CORRAL_HISTORY_EXACT_ACLS) != 0) {
-        return reason_bad("a comparison does not have the flags %d",
+        return reason_bad_arguments("a comparison does not have the flags %d",
                           options.flags);
     }
     if (options.bytes_max == 0) {
@@ -263,21 +263,21 @@ int corral_compare_sized(struct corral *client, const char *path,
         .arg = arg,
     };
     job->path = entries_copy_text(job->arena, path);
-    code = ask(job, &job->from);
+    code = request_page(job, &job->from);
     if (code != CORRAL_OK) {
         corral_diff_free(&job->diff);
     }
     return code;
 }
 
-static void discard(void *diff)
+static void discard_diff(void *diff)
 {
     corral_diff_free(diff);
 }
 
-static void on_awaited(void *waiter, struct corral_diff *diff)
+static void wake_waiter(void *waiter, struct corral_diff *diff)
 {
-    waiter_value(waiter, diff->code, diff, discard);
+    waiter_complete_with_value(waiter, diff->code, diff, discard_diff);
 }
 
 int corral_compare_wait_sized(struct corral *client, const char *path,
@@ -292,7 +292,7 @@ int corral_compare_wait_sized(struct corral *client, const char *path,
         *diff = NULL;
     }
     if (code == CORRAL_OK) {
-        code = corral_compare_sized(client, path, options, on_awaited, waiting,
+        code = corral_compare_sized(client, path, options, wake_waiter, waiting,
                                     size);
     }
     code = waiter_end(waiting, code, diff == NULL ? NULL : &value);

@@ -78,7 +78,7 @@ struct corral_acl_list entry_masked_acl(struct arena *arena,
     return (struct corral_acl_list){acl, entry->acl.count};
 }
 
-enum corral_why entry_why_no_value(const struct corral_entry *entry)
+enum corral_why entry_missing_data_reason(const struct corral_entry *entry)
 {
     return (entry->flags & CORRAL_ENTRY_FORGOTTEN) != 0   ? CORRAL_WHY_FORGOTTEN
            : (entry->flags & CORRAL_ENTRY_DATA_LOST) != 0 ? CORRAL_WHY_DATA_LOST
@@ -147,7 +147,7 @@ int entries_differ(const struct corral_entry *from,
            data_differ(from, to) | acls_differ(from, to);
 }
 
-const char *entries_differs_word(int bit)
+const char *entries_difference_name(int bit)
 {
     static const char *const words[] = {
         "created", "deleted",      "replaced",    "data",
@@ -156,7 +156,7 @@ const char *entries_differs_word(int bit)
     return words[__builtin_ctz((unsigned)bit)];
 }
 
-struct corral_history_options entries_ask_moment(enum corral_moment moment,
+struct corral_history_options entries_zxid_query(enum corral_moment moment,
                                                  int64_t at)
 {
     if (moment == CORRAL_AT_START) {
@@ -167,7 +167,7 @@ struct corral_history_options entries_ask_moment(enum corral_moment moment,
         .question = CORRAL_HISTORY_LOG, .moment = moment, .at = at, .limit = 1};
 }
 
-int64_t entries_zxid_meant(enum corral_moment moment,
+int64_t entries_zxid_from_page(enum corral_moment moment,
                            const struct corral_page *page)
 {
     size_t i = page->chapters_count;

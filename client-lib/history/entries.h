@@ -30,7 +30,7 @@ struct corral_acl_list entry_masked_acl(struct arena *arena,
 
 /* Returns the reason why the entry's data is unavailable (redacted or lost), or
  * CORRAL_WHY_NONE if neither applies. */
-enum corral_why entry_why_no_value(const struct corral_entry *entry);
+enum corral_why entry_missing_data_reason(const struct corral_entry *entry);
 /* Returns true if the client may not read the entry's znode. Returns false if
  * entry is NULL, which represents a nonexistent znode. */
 bool entry_is_unreadable(const struct corral_entry *entry);
@@ -40,16 +40,16 @@ int entries_differ(const struct corral_entry *from,
                    const struct corral_entry *to);
 /* Returns the name of a single enum corral_differs bit, such as "created" or
  * "data-unknown". */
-const char *entries_differs_word(int bit);
+const char *entries_difference_name(int bit);
 
 /* Returns a query that resolves a point in time to a zxid. Pass the resulting
- * page to entries_zxid_meant(). A STATE query is unsuitable, because it reports
+ * page to entries_zxid_from_page(). A STATE query is unsuitable, because it reports
  * no zxid if the znode does not exist. */
-struct corral_history_options entries_ask_moment(enum corral_moment moment,
+struct corral_history_options entries_zxid_query(enum corral_moment moment,
                                                  int64_t at);
 /* Returns the zxid of a point in time, given the result of the query from
- * entries_ask_moment(). */
-int64_t entries_zxid_meant(enum corral_moment moment,
+ * entries_zxid_query(). */
+int64_t entries_zxid_from_page(enum corral_moment moment,
                            const struct corral_page *page);
 
 #endif

@@ -24,7 +24,7 @@ enum { CLUSTER_DIGITS_MIN = 16, CLUSTER_DIGITS_MAX = 64, TAG_DIGITS = 4 };
 enum { COMBINED_TAGS_MAX = 8 };
 
 /* The read position in the paginated result of one query. */
-struct pages {
+struct page_reader {
     struct corral_page *page; /* the current page; NULL once consumed */
     size_t at;                /* index of the next entry in the page */
     char *next; /* token for the next page; NULL on the last page */
@@ -41,17 +41,17 @@ struct feed {
     /* the cluster ID; "" until it is known */
     char cluster[CLUSTER_DIGITS_MAX + 1];
     int64_t zxid; /* all events up to this transaction have been delivered */
-    int64_t open; /* zxid of a partially delivered transaction, or 0 */
+    int64_t partial_zxid; /* zxid of a partially delivered transaction, or 0 */
     /* Identifies the credentials for which the events were filtered. */
     uint16_t tag;
-    struct pages changes;
+    struct page_reader changes;
 
     /* The root of the subtree whose state is being read, or NULL. */
     const char *subtree;
     /* The APPEARED entry that triggered the subtree read, or NULL while the
      * initial state is being read. */
     const struct corral_entry *appeared;
-    struct pages state;
+    struct page_reader state;
 
     bool begun;   /* at least one event with a cursor has been delivered */
     bool at_end;  /* the server has no more changes */
@@ -63,7 +63,7 @@ struct feed {
     char id[CORRAL_FEED_ID_SIZE];
 };
 
-bool feed_is_id(const char *text)
+bool feed_is_cursor(const char *text)
 {
     size_t cluster = strspn(text, HEX), zxid;
 
@@ -77,11 +77,11 @@ bool feed_is_id(const char *text)
     return zxid == 16 && text[zxid] == '\0' && text[0] < '8';
 }
 
-const char *feed_parse_beginning(const char *text, int64_t now_ms,
+const char *feed_parse_start(const char *text, int64_t now_ms,
                                  struct corral_follow_options *options)
 {
     struct moment moment = {.kind = CORRAL_AT_NOW};
-    bool is_id = feed_is_id(text);
+    bool is_id = feed_is_cursor(text);
     const char *wrong = is_id ? NULL : moment_parse(text, now_ms, &moment);
 
     *options = (struct corral_follow_options){
@@ -124,18 +124,18 @@ struct feed *feed_create(const char *path,
     return feed;
 }
 
-static void pages_finish(struct pages *pages)
+static void page_reader_reset(struct page_reader *pages)
 {
     corral_page_free(pages->page);
     mem_free(pages->next);
-    *pages = (struct pages){.page = NULL};
+    *pages = (struct page_reader){.page = NULL};
 }
 
 void feed_destroy(struct feed *feed)
 {
     if (feed != NULL) {
-        pages_finish(&feed->changes);
-        pages_finish(&feed->state);
+        page_reader_reset(&feed->changes);
+        page_reader_reset(&feed->state);
         mem_free(feed->path);
         mem_free(feed);
     }
@@ -143,7 +143,7 @@ void feed_destroy(struct feed *feed)
 
 /* ---- events -------------------------------------------------------------- */
 
-static const struct corral_feed_event *give(struct feed *feed,
+static const struct corral_feed_event *make_event(struct feed *feed,
                                             enum corral_feed_type type,
                                             const struct corral_entry *entry)
 {
@@ -154,7 +154,7 @@ static const struct corral_feed_event *give(struct feed *feed,
 
 /* Advances the feed's position to zxid, and returns an event that carries the
  * corresponding cursor. */
-static const struct corral_feed_event *give_id(struct feed *feed,
+static const struct corral_feed_event *make_event_with_cursor(struct feed *feed,
                                                enum corral_feed_type type,
                                                const struct corral_entry *entry,
                                                int64_t zxid)
@@ -165,11 +165,11 @@ static const struct corral_feed_event *give_id(struct feed *feed,
         (void)snprintf(tag, sizeof(tag), "%04x", (unsigned)feed->tag);
     }
     feed->zxid = zxid;
-    feed->open = 0;
+    feed->partial_zxid = 0;
     feed->begun = true;
     (void)snprintf(feed->id, sizeof(feed->id), "%s%s-%016" PRIx64,
                    feed->cluster, tag, (uint64_t)zxid);
-    (void)give(feed, type, entry);
+    (void)make_event(feed, type, entry);
     feed->event.id = feed->id;
     return &feed->event;
 }
@@ -177,13 +177,13 @@ static const struct corral_feed_event *give_id(struct feed *feed,
 /* Returns the event for a znode from a STATE page, or NULL if the znode is
  * unreadable or has already been reported. */
 static const struct corral_feed_event *
-give_node(struct feed *feed, const struct corral_entry *node)
+make_znode_event(struct feed *feed, const struct corral_entry *node)
 {
     if ((node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
         return NULL;
     }
     if (feed->appeared == NULL) {
-        return give(feed, CORRAL_FEED_ENTRY, node);
+        return make_event(feed, CORRAL_FEED_ENTRY, node);
     }
     if (strcmp(node->path, feed->subtree) == 0) {
         return NULL;
@@ -195,16 +195,16 @@ give_node(struct feed *feed, const struct corral_entry *node)
     feed->entry.session = feed->appeared->session;
     feed->entry.address = feed->appeared->address;
     feed->entry.users = feed->appeared->users;
-    return give(feed, CORRAL_FEED_ENTRY, &feed->entry);
+    return make_event(feed, CORRAL_FEED_ENTRY, &feed->entry);
 }
 
-static const struct corral_feed_event *next_of_state(struct feed *feed)
+static const struct corral_feed_event *next_state_event(struct feed *feed)
 {
-    struct pages *state = &feed->state;
+    struct page_reader *state = &feed->state;
 
     while (state->at < state->page->entries_count) {
         const struct corral_feed_event *event =
-            give_node(feed, &state->page->entries[state->at++]);
+            make_znode_event(feed, &state->page->entries[state->at++]);
 
         if (event != NULL) {
             return event;
@@ -217,20 +217,20 @@ static const struct corral_feed_event *next_of_state(struct feed *feed)
     }
     feed->subtree = NULL;
     return feed->appeared == NULL
-               ? give_id(feed, CORRAL_FEED_MARK, NULL, feed->zxid)
+               ? make_event_with_cursor(feed, CORRAL_FEED_MARK, NULL, feed->zxid)
                : NULL;
 }
 
 /* Releases a consumed page of changes. Returns a CURRENT or MARK event if one
  * is due, or NULL. */
-static const struct corral_feed_event *end_page(struct feed *feed)
+static const struct corral_feed_event *finish_changes_page(struct feed *feed)
 {
     int64_t zxid = feed->changes.page->zxid;
-    bool was_open = feed->open != 0;
+    bool was_open = feed->partial_zxid != 0;
 
     corral_page_free(feed->changes.page);
     feed->changes.page = NULL;
-    if (zxid < feed->open) {
+    if (zxid < feed->partial_zxid) {
         return NULL;
     }
     feed->at_end = feed->changes.next == NULL;
@@ -240,40 +240,40 @@ static const struct corral_feed_event *end_page(struct feed *feed)
     if (feed->at_end && !feed->current) {
         feed->current = true;
         feed->wants_mark = false;
-        return give_id(feed, CORRAL_FEED_CURRENT, NULL, feed->zxid);
+        return make_event_with_cursor(feed, CORRAL_FEED_CURRENT, NULL, feed->zxid);
     }
     if (feed->wants_mark || was_open) {
         feed->wants_mark = false;
-        return give_id(feed, CORRAL_FEED_MARK, NULL, feed->zxid);
+        return make_event_with_cursor(feed, CORRAL_FEED_MARK, NULL, feed->zxid);
     }
     return NULL;
 }
 
-static const struct corral_feed_event *next_of_changes(struct feed *feed)
+static const struct corral_feed_event *next_change_event(struct feed *feed)
 {
-    struct pages *changes = &feed->changes;
+    struct page_reader *changes = &feed->changes;
     const struct corral_entry *entry;
 
     if (!feed->begun) {
-        return give_id(feed, CORRAL_FEED_MARK, NULL, feed->zxid);
+        return make_event_with_cursor(feed, CORRAL_FEED_MARK, NULL, feed->zxid);
     }
     if (changes->at == changes->page->entries_count) {
-        return end_page(feed);
+        return finish_changes_page(feed);
     }
     entry = &changes->page->entries[changes->at];
-    if (feed->open != 0 && entry->zxid != feed->open) {
-        return give_id(feed, CORRAL_FEED_MARK, NULL, feed->open);
+    if (feed->partial_zxid != 0 && entry->zxid != feed->partial_zxid) {
+        return make_event_with_cursor(feed, CORRAL_FEED_MARK, NULL, feed->partial_zxid);
     }
     changes->at++;
-    feed->open = entry->zxid;
+    feed->partial_zxid = entry->zxid;
     if (entry->kind == CORRAL_ENTRY_APPEARED &&
         entry->stat.children_count > 0) {
         feed->subtree = entry->path;
         feed->appeared = entry;
     } else if ((entry->flags & CORRAL_ENTRY_ENDS_TXN) != 0) {
-        return give_id(feed, CORRAL_FEED_ENTRY, entry, entry->zxid);
+        return make_event_with_cursor(feed, CORRAL_FEED_ENTRY, entry, entry->zxid);
     }
-    return give(feed, CORRAL_FEED_ENTRY, entry);
+    return make_event(feed, CORRAL_FEED_ENTRY, entry);
 }
 
 const struct corral_feed_event *feed_next(struct feed *feed)
@@ -281,27 +281,27 @@ const struct corral_feed_event *feed_next(struct feed *feed)
     const struct corral_feed_event *event = NULL;
 
     if (feed->state.page != NULL) {
-        event = next_of_state(feed);
+        event = next_state_event(feed);
     }
     if (event == NULL && feed->subtree == NULL && feed->changes.page != NULL) {
-        event = next_of_changes(feed);
+        event = next_change_event(feed);
     }
     if (event == NULL && feed->wants_stale) {
         feed->wants_stale = feed->at_end = false;
         if (feed->current) {
             feed->current = false;
-            event = give(feed, CORRAL_FEED_STALE, NULL);
+            event = make_event(feed, CORRAL_FEED_STALE, NULL);
         }
     }
     return event;
 }
 
-void feed_want_stale(struct feed *feed)
+void feed_request_stale_event(struct feed *feed)
 {
     feed->wants_stale = true;
 }
 
-void feed_want_mark(struct feed *feed)
+void feed_request_bookmark(struct feed *feed)
 {
     feed->wants_mark = true;
     feed->at_end = false;
@@ -316,7 +316,7 @@ bool feed_is_at_end(const struct feed *feed)
 
 /* Builds the query that resolves the starting point to a zxid. A STATE query is
  * unsuitable, because it reports no zxid if the znode does not exist. */
-static void ask_for_beginning(const struct feed *feed,
+static void build_start_query(const struct feed *feed,
                               struct corral_history_options *options)
 {
     if (feed->moment == CORRAL_AT_START) {
@@ -329,7 +329,7 @@ static void ask_for_beginning(const struct feed *feed,
     }
 }
 
-const char *feed_question(const struct feed *feed,
+const char *feed_next_query(const struct feed *feed,
                           struct corral_history_options *options)
 {
     *options = (struct corral_history_options){
@@ -337,7 +337,7 @@ const char *feed_question(const struct feed *feed,
         .cluster = feed->cluster[0] == '\0' ? NULL : feed->cluster,
     };
     if (!feed->found) {
-        ask_for_beginning(feed, options);
+        build_start_query(feed, options);
         return feed->path;
     }
     options->moment = CORRAL_AT_ZXID;
@@ -359,7 +359,7 @@ const char *feed_question(const struct feed *feed,
 
 /* Returns the oldest zxid from which the history has no gaps up to the
  * present. */
-static int64_t start_of(const struct corral_page *page)
+static int64_t oldest_contiguous_zxid(const struct corral_page *page)
 {
     size_t i = page->chapters_count;
 
@@ -372,7 +372,7 @@ static int64_t start_of(const struct corral_page *page)
     return page->chapters[i].first;
 }
 
-static enum feed_outcome take_beginning(struct feed *feed,
+static enum feed_outcome resolve_start_zxid(struct feed *feed,
                                         const struct corral_page *page)
 {
     if (feed->moment == CORRAL_AT_ZXID && feed->at > page->zxid) {
@@ -380,19 +380,19 @@ static enum feed_outcome take_beginning(struct feed *feed,
     }
     feed->found = true;
     feed->zxid = feed->moment == CORRAL_AT_ZXID    ? feed->at
-                 : feed->moment == CORRAL_AT_START ? start_of(page)
+                 : feed->moment == CORRAL_AT_START ? oldest_contiguous_zxid(page)
                                                    : page->zxid;
     (void)snprintf(feed->cluster, sizeof(feed->cluster), "%s", page->cluster);
     if (feed->with_state) {
         feed->subtree = feed->path;
     }
-    return FEED_TAKEN;
+    return FEED_ACCEPTED;
 }
 
 /* Returns true if the error code of a STATE query only means that the subtree
  * is empty for this client. If a subtree has become unreadable again since it
  * appeared, a later change will report that. */
-static bool has_no_state(const struct feed *feed, int code)
+static bool error_means_empty_subtree(const struct feed *feed, int code)
 {
     return feed->subtree != NULL &&
            (code == CORRAL_NO_NODE ||
@@ -423,19 +423,19 @@ bool feed_use_credentials(struct feed *feed, const uint16_t *tags, size_t count)
     return included;
 }
 
-enum feed_outcome feed_take(struct feed *feed, const struct corral_page *page)
+enum feed_outcome feed_handle_page(struct feed *feed, const struct corral_page *page)
 {
-    struct pages *pages = feed->subtree != NULL ? &feed->state : &feed->changes;
+    struct page_reader *pages = feed->subtree != NULL ? &feed->state : &feed->changes;
 
-    if (page->code != CORRAL_OK && !has_no_state(feed, page->code)) {
+    if (page->code != CORRAL_OK && !error_means_empty_subtree(feed, page->code)) {
         return FEED_REFUSED;
     }
     if (!feed->found) {
-        return take_beginning(feed, page);
+        return resolve_start_zxid(feed, page);
     }
     feed->at_end = false;
-    pages_finish(pages);
+    page_reader_reset(pages);
     pages->page = corral_page_keep(page);
     pages->next = page->next == NULL ? NULL : mem_copy_text(page->next);
-    return FEED_TAKEN;
+    return FEED_ACCEPTED;
 }

@@ -16,7 +16,7 @@
 #include "client-lib/sized.h"
 #include "client-lib/wait.h"
 
-SIZED_IS_FULL(struct corral_history_options, wait_ms);
+SIZED_ASSERT_NO_PADDING(struct corral_history_options, wait_ms);
 
 #define FIRST_CHUNK 1024
 /* The smallest reply size limit that fits a full page plus one znode of the
@@ -26,7 +26,7 @@ SIZED_IS_FULL(struct corral_history_options, wait_ms);
     (CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS | \
      CORRAL_HISTORY_ONLY_DELETED)
 
-struct question {
+struct history_query {
     struct corral *client;
     struct arena *arena; /* holds this struct and the request's data */
     struct client_request request;
@@ -40,7 +40,7 @@ struct question {
 
 /* Invokes the query's callback with page, and then frees the query and the
  * page. */
-static void answer(struct question *question, struct corral_page *page)
+static void complete_query(struct history_query *question, struct corral_page *page)
 {
     if (page->code != CORRAL_OK) {
         reason_set(page->reason);
@@ -52,38 +52,38 @@ static void answer(struct question *question, struct corral_page *page)
     arena_destroy(question->arena);
 }
 
-static void fail(struct question *question, int code)
+static void fail_query(struct history_query *question, int code)
 {
-    answer(question,
-           history_page_failed(code, code == CORRAL_UNIMPLEMENTED
+    complete_query(question,
+           history_page_create_error(code, code == CORRAL_UNIMPLEMENTED
                                          ? "this server has no history: it is "
                                            "Apache's, or of release 0.2.0 or "
                                            "older"
                                          : corral_reason()));
 }
 
-static void submit(struct question *question, struct client_request *request,
+static void submit_request(struct history_query *question, struct client_request *request,
                    corral_done_fn *done)
 {
     struct completion asked = {.done = done, .arg = question};
     int code = client_submit(question->client, request, &asked);
 
     if (code != CORRAL_OK) {
-        fail(question, code);
+        fail_query(question, code);
     }
 }
 
 static void on_page(void *arg, const struct corral_result *result)
 {
-    struct question *question = arg;
+    struct history_query *question = arg;
     const struct zk_history_response *response = result->data;
 
     if (result->code != CORRAL_OK) {
-        fail(question, result->code);
+        fail_query(question, result->code);
     } else if (response->outcome == ZK_HISTORY_BUSY &&
                (question->wait_ms == 0 ||
                 clock_boot_ms() - question->sent_ms < question->wait_ms)) {
-        submit(question, &question->request, on_page);
+        submit_request(question, &question->request, on_page);
     } else {
         struct corral *client = question->client;
         struct corral_page *page =
@@ -93,45 +93,45 @@ static void on_page(void *arg, const struct corral_result *result)
             (void)snprintf(client->conn.link.cluster, CLUSTER_TEXT_SIZE, "%s",
                            page->cluster);
         }
-        answer(question, page);
+        complete_query(question, page);
     }
 }
 
-static void send_first(struct question *question)
+static void send_first_attempt(struct history_query *question)
 {
     question->sent_ms = clock_boot_ms();
-    submit(question, &question->request, on_page);
+    submit_request(question, &question->request, on_page);
 }
 
 static void on_probe(void *arg, const struct corral_result *result)
 {
-    struct question *question = arg;
+    struct history_query *question = arg;
     struct link *link = &question->client->conn.link;
 
     if (result->code == CORRAL_OK) {
         link->has_history = true;
-        send_first(question);
+        send_first_attempt(question);
     } else if (result->code == CORRAL_NO_NODE ||
                result->code == CORRAL_BAD_ARGUMENTS) {
-        fail(question, CORRAL_UNIMPLEMENTED);
+        fail_query(question, CORRAL_UNIMPLEMENTED);
     } else {
-        fail(question, result->code);
+        fail_query(question, result->code);
     }
 }
 
 /* Sends the query, or a probe if the connection's history support is unknown.
  * Because this function runs on the client's thread, the request cannot be sent
  * on a later connection that has not been probed. */
-static void begin(void *arg)
+static void start_query(void *arg)
 {
-    struct question *question = arg;
+    struct history_query *question = arg;
     struct client_request probe = {
         .op = ZK_OP_EXISTS, .path_watch.path = SLICE_LITERAL(ZK_HISTORY_PROBE)};
 
     if (question->client->conn.link.has_history) {
-        send_first(question);
+        send_first_attempt(question);
     } else {
-        submit(question, &probe, on_probe);
+        submit_request(question, &probe, on_probe);
     }
 }
 
@@ -146,9 +146,9 @@ int client_history_probe(struct corral *client, corral_done_fn *done, void *arg)
                : CORRAL_UNIMPLEMENTED;
 }
 
-void client_history_add_bell(struct corral *client, struct history_bell *bell)
+void client_history_add_listener(struct corral *client, struct history_listener *bell)
 {
-    list_push_back(&client->conn.session.bells, &bell->link);
+    list_push_back(&client->conn.session.history_listeners, &bell->link);
 }
 
 const char *client_history_cluster(const struct corral *client)
@@ -156,7 +156,7 @@ const char *client_history_cluster(const struct corral *client)
     return client->conn.link.cluster;
 }
 
-uint64_t client_history_viewpoint(const struct corral *client)
+uint64_t client_history_auth_hash(const struct corral *client)
 {
     uint64_t hash = hash_bytes(0, slice_from_text(client->chroot));
 
@@ -183,7 +183,7 @@ static uint32_t stable_hash(uint32_t hash, struct slice bytes)
     return hash;
 }
 
-static uint16_t tag_of(struct slice scheme, struct slice credential)
+static uint16_t credential_tag(struct slice scheme, struct slice credential)
 {
     uint32_t hash = stable_hash(UINT32_C(2166136261), scheme);
 
@@ -203,7 +203,7 @@ size_t client_history_credentials(const struct corral *client, uint16_t *tags,
 
     if (client->conn.user != NULL && count < max) {
         tags[count++] =
-            tag_of(SLICE_LITERAL("sasl"),
+            credential_tag(SLICE_LITERAL("sasl"),
                    slice_from_text(sasl_user_name(client->conn.user)));
     }
     LIST_EACH (&client->conn.session.auths, at, after) {
@@ -214,7 +214,7 @@ size_t client_history_credentials(const struct corral *client, uint16_t *tags,
         if (count < max &&
             client_request_decode(slice_after(frame, sizeof(int32_t)), arena,
                                   &request) == 0) {
-            tags[count++] = tag_of(request.auth.scheme, request.auth.auth);
+            tags[count++] = credential_tag(request.auth.scheme, request.auth.auth);
         }
     }
     arena_destroy(arena);
@@ -230,14 +230,14 @@ int client_history_check_moment(enum corral_moment moment, int64_t at)
         case CORRAL_AT_START:
             return at == 0
                        ? CORRAL_OK
-                       : reason_bad("`at` needs the moment CORRAL_AT_ZXID or "
+                       : reason_bad_arguments("`at` needs the moment CORRAL_AT_ZXID or "
                                     "CORRAL_AT_TIME");
         case CORRAL_AT_ZXID:
-            return at >= 0 ? CORRAL_OK : reason_bad("a negative zxid");
+            return at >= 0 ? CORRAL_OK : reason_bad_arguments("a negative zxid");
         case CORRAL_AT_TIME:
             return CORRAL_OK;
         default: /* the application passed an invalid value */
-            return reason_bad("no kind of moment: %d", (int)moment);
+            return reason_bad_arguments("no kind of moment: %d", (int)moment);
     }
 }
 
@@ -245,11 +245,11 @@ int client_history_check_size(const struct corral *client)
 {
     return client->options.reply_size_max >= REPLY_SIZE_MIN
                ? CORRAL_OK
-               : reason_bad("the feed needs a reply_size_max of %d at least",
+               : reason_bad_arguments("the feed needs a reply_size_max of %d at least",
                             REPLY_SIZE_MIN);
 }
 
-static void set_moment(const struct corral_history_options *options,
+static void set_point_in_time(const struct corral_history_options *options,
                        struct zk_history_request *request)
 {
     request->zxid = options->moment == CORRAL_AT_ZXID    ? (uint64_t)options->at
@@ -275,40 +275,40 @@ static int make_request(const struct corral_history_options *options,
     };
     if (options->question < CORRAL_HISTORY_LOG ||
         options->question > CORRAL_HISTORY_FORGET) {
-        return reason_bad("no question: %d", (int)options->question);
+        return reason_bad_arguments("no question: %d", (int)options->question);
     }
     if (options->depth < CORRAL_ALL_DEPTHS ||
         (options->depth > 0 && options->question != CORRAL_HISTORY_STATE)) {
-        return reason_bad("this question has no depth %d", options->depth);
+        return reason_bad_arguments("this question has no depth %d", options->depth);
     }
     if (options->since_zxid < 0 || options->limit < 0 || options->wait_ms < 0) {
-        return reason_bad("since_zxid, limit or wait_ms is negative");
+        return reason_bad_arguments("since_zxid, limit or wait_ms is negative");
     }
     if (options->user != NULL) {
         request->user = arena_copy(arena, slice_from_text(options->user));
     }
     if (options->cluster != NULL &&
         !history_parse_cluster(options->cluster, arena, request)) {
-        return reason_bad("not the cluster of a page");
+        return reason_bad_arguments("not the cluster of a page");
     }
-    set_moment(options, request);
+    set_point_in_time(options, request);
     if (options->next != NULL &&
-        !history_parse_next(options->next, arena, request)) {
-        return reason_bad("not the `next` of a page");
+        !history_parse_page_token(options->next, arena, request)) {
+        return reason_bad_arguments("not the `next` of a page");
     }
     return client_history_check_moment(options->moment, options->at);
 }
 
-int client_history_ask(struct corral *client, const char *path,
+int client_history_query(struct corral *client, const char *path,
                        const struct corral_history_options *options,
                        corral_page_fn *done, void *arg)
 {
     struct arena *arena = arena_create(FIRST_CHUNK);
-    struct question *question = ARENA_NEW(arena, struct question, 1);
+    struct history_query *question = ARENA_NEW(arena, struct history_query, 1);
     struct full_path whole;
     int code;
 
-    *question = (struct question){
+    *question = (struct history_query){
         .client = client,
         .arena = arena,
         .request.op = ZK_OP_HISTORY,
@@ -322,7 +322,7 @@ int client_history_ask(struct corral *client, const char *path,
         code = make_request(options, arena, &question->request.history);
     }
     if (code == CORRAL_OK) {
-        code = client_end_code(client);
+        code = client_state_error(client);
     }
     if (code == CORRAL_OK) {
         code = full_path_init(&whole, client, path, false);
@@ -333,7 +333,7 @@ int client_history_ask(struct corral *client, const char *path,
     }
     question->request.history.path = arena_copy(arena, whole.path);
     full_path_finish(&whole);
-    corral_post(client, 0, begin, question);
+    corral_post(client, 0, start_query, question);
     return CORRAL_OK;
 }
 
@@ -345,26 +345,26 @@ int corral_history_sized(struct corral *client, const char *path,
     int code;
 
     if (given == NULL) {
-        return reason_bad("no options");
+        return reason_bad_arguments("no options");
     }
     code = sized_copy(&options, sizeof(options), given, size);
     if (code != CORRAL_OK) {
         return code;
     }
     if ((options.flags & ~PUBLIC_FLAGS) != 0) {
-        return reason_bad("unknown flags: %d", options.flags & ~PUBLIC_FLAGS);
+        return reason_bad_arguments("unknown flags: %d", options.flags & ~PUBLIC_FLAGS);
     }
-    return client_history_ask(client, path, &options, done, arg);
+    return client_history_query(client, path, &options, done, arg);
 }
 
-static void discard(void *page)
+static void discard_page(void *page)
 {
     corral_page_free(page);
 }
 
-static void on_awaited(void *waiter, const struct corral_page *page)
+static void wake_waiter(void *waiter, const struct corral_page *page)
 {
-    waiter_value(waiter, page->code, corral_page_keep(page), discard);
+    waiter_complete_with_value(waiter, page->code, corral_page_keep(page), discard_page);
 }
 
 int corral_history_wait_sized(struct corral *client, const char *path,
@@ -379,7 +379,7 @@ int corral_history_wait_sized(struct corral *client, const char *path,
         *page = NULL;
     }
     if (code == CORRAL_OK) {
-        code = corral_history_sized(client, path, options, on_awaited, waiting,
+        code = corral_history_sized(client, path, options, wake_waiter, waiting,
                                     size);
     }
     code = waiter_end(waiting, code, page == NULL ? NULL : &value);

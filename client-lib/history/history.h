@@ -11,7 +11,7 @@
 
 /* Like corral_history(), but accepts all flags of enum zk_history_option,
  * including the internal flags. */
-int client_history_ask(struct corral *client, const char *path,
+int client_history_query(struct corral *client, const char *path,
                        const struct corral_history_options *options,
                        corral_page_fn *done, void *arg);
 /* Requests the stat of ZK_HISTORY_PROBE. Returns UNIMPLEMENTED unless an
@@ -29,13 +29,13 @@ int client_history_check_size(const struct corral *client);
 
 /* A listener for the ZK_EVENT_CHANGES notifications of a path. Listeners may be
  * added, removed and called only on the client's thread. */
-struct history_bell {
+struct history_listener {
     struct list link; /* unregister the listener with list_remove() */
     const char *path;
     void (*fn)(void *arg); /* must not add or remove listeners */
     void *arg;
 };
-void client_history_add_bell(struct corral *client, struct history_bell *bell);
+void client_history_add_listener(struct corral *client, struct history_listener *bell);
 
 /* Returns the cluster ID from the last page received on this connection, or ""
  * if there was none. Must be called on the client's thread. */
@@ -43,7 +43,7 @@ const char *client_history_cluster(const struct corral *client);
 /* Returns a hash of the client's credentials and chroot, which together
  * determine what the client can see in the history. Must be called on the
  * client's thread. */
-uint64_t client_history_viewpoint(const struct corral *client);
+uint64_t client_history_auth_hash(const struct corral *client);
 /* Writes a tag for each of the client's first `max` credentials, and returns
  * the number of tags. Tags become part of change feed cursors, so a tag is a
  * stable hash that reveals only 16 bits of information about a password. Must

@@ -19,7 +19,7 @@ static const char not_a_moment[] = "not a moment (" MOMENT_EXAMPLES ")";
 
 /* Advances *text past word and returns true if *text starts with word, ignoring
  * case. word must be in lowercase. */
-static bool skip(const char **text, const char *word)
+static bool skip_word(const char **text, const char *word)
 {
     size_t len = 0;
 
@@ -39,7 +39,7 @@ static void skip_blanks(const char **text)
     *text += strspn(*text, " \t\r\n");
 }
 
-static bool ends(const char *text)
+static bool only_blanks_remain(const char *text)
 {
     skip_blanks(&text);
     return *text == '\0';
@@ -47,7 +47,7 @@ static bool ends(const char *text)
 
 /* Parses a decimal number of min to max digits and advances *text. Returns -1
  * if there are fewer than min digits. */
-static int64_t number(const char **text, size_t min, size_t max)
+static int64_t parse_digits(const char **text, size_t min, size_t max)
 {
     size_t len = strspn(*text, DIGITS);
     int64_t value = 0;
@@ -63,7 +63,7 @@ static int64_t number(const char **text, size_t min, size_t max)
 
 /* Parses an optional fraction of a second, such as ".25" or ",250000", and
  * returns it in milliseconds. Returns 0 if there is no fraction. */
-static int64_t fraction(const char **text)
+static int64_t parse_fraction_ms(const char **text)
 {
     int64_t ms = 0;
 
@@ -84,10 +84,10 @@ static bool parse_zxid(const char *text, int64_t *zxid)
         len <= 16 && parse_uint(slice_make(text, len), 16, INT64_MAX, &value);
 
     *zxid = (int64_t)value;
-    return valid && ends(text + len);
+    return valid && only_blanks_remain(text + len);
 }
 
-static int64_t unit_ms(const char **text)
+static int64_t parse_unit_ms(const char **text)
 {
     static const struct {
         const char *name;
@@ -101,9 +101,9 @@ static int64_t unit_ms(const char **text)
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
-        if (skip(text, units[i].name)) {
+        if (skip_word(text, units[i].name)) {
             if (strlen(units[i].name) > 2) {
-                (void)skip(text, "s"); /* accept the plural form too */
+                (void)skip_word(text, "s"); /* accept the plural form too */
             }
             return units[i].ms;
         }
@@ -115,50 +115,50 @@ static int64_t unit_ms(const char **text)
  * the "-5m" notation of journalctl. */
 static bool parse_age(const char *text, int64_t *ms)
 {
-    (void)skip(&text, "-"); /* the minus sign is optional */
+    (void)skip_word(&text, "-"); /* the minus sign is optional */
     *ms = 0;
     do {
-        int64_t count = number(&text, 1, 9), unit;
+        int64_t count = parse_digits(&text, 1, 9), unit;
 
         skip_blanks(&text);
-        unit = unit_ms(&text);
+        unit = parse_unit_ms(&text);
         if (count < 0 || unit == 0 || *ms > INT64_MAX / 2) {
             return false;
         }
         *ms += count * unit;
         skip_blanks(&text);
     } while (strspn(text, DIGITS) > 0);
-    (void)skip(&text, "ago");
-    return ends(text);
+    (void)skip_word(&text, "ago");
+    return only_blanks_remain(text);
 }
 
 /* A calendar date and time of day, with an optional UTC offset. */
-struct civil {
+struct civil_time {
     struct tm tm;
     bool has_date, has_day_word, has_zone;
     int days_ago;
     int64_t ms, zone_ms;
 };
 
-static bool parse_date(const char **text, struct civil *civil)
+static bool parse_date(const char **text, struct civil_time *civil)
 {
-    if (skip(text, "yesterday")) {
+    if (skip_word(text, "yesterday")) {
         civil->days_ago = 1;
         civil->has_day_word = true;
-    } else if (skip(text, "today")) {
+    } else if (skip_word(text, "today")) {
         civil->has_day_word = true;
     } else if (strspn(*text, DIGITS) == 4) {
         civil->has_date = true;
-        civil->tm.tm_year = (int)number(text, 4, 4) - 1900;
-        civil->tm.tm_mon = skip(text, "-") ? (int)number(text, 1, 2) - 1 : -1;
-        civil->tm.tm_mday = skip(text, "-") ? (int)number(text, 1, 2) : -1;
-        (void)skip(text, "t"); /* "T" or whitespace precedes the time */
+        civil->tm.tm_year = (int)parse_digits(text, 4, 4) - 1900;
+        civil->tm.tm_mon = skip_word(text, "-") ? (int)parse_digits(text, 1, 2) - 1 : -1;
+        civil->tm.tm_mday = skip_word(text, "-") ? (int)parse_digits(text, 1, 2) : -1;
+        (void)skip_word(text, "t"); /* "T" or whitespace precedes the time */
     }
     skip_blanks(text);
     return !civil->has_date || (civil->tm.tm_mon >= 0 && civil->tm.tm_mday > 0);
 }
 
-static bool parse_clock(const char **text, struct civil *civil)
+static bool parse_time_of_day(const char **text, struct civil_time *civil)
 {
     struct tm *tm = &civil->tm;
 
@@ -166,11 +166,11 @@ static bool parse_clock(const char **text, struct civil *civil)
         /* A date without a time of day means midnight. */
         return civil->has_date || civil->has_day_word;
     }
-    tm->tm_hour = (int)number(text, 1, 2);
-    tm->tm_min = skip(text, ":") ? (int)number(text, 2, 2) : -1;
-    if (skip(text, ":")) {
-        tm->tm_sec = (int)number(text, 2, 2);
-        civil->ms = fraction(text);
+    tm->tm_hour = (int)parse_digits(text, 1, 2);
+    tm->tm_min = skip_word(text, ":") ? (int)parse_digits(text, 2, 2) : -1;
+    if (skip_word(text, ":")) {
+        tm->tm_sec = (int)parse_digits(text, 2, 2);
+        civil->ms = parse_fraction_ms(text);
     }
     skip_blanks(text);
     return tm->tm_min >= 0 && tm->tm_sec >= 0;
@@ -178,15 +178,15 @@ static bool parse_clock(const char **text, struct civil *civil)
 
 /* Parses an optional time zone, such as "Z", "UTC", "+01:00", "-0330" or
  * "UTC+2". Returns false if the zone is invalid or other text follows it. */
-static bool parse_zone(const char *text, struct civil *civil)
+static bool parse_zone(const char *text, struct civil_time *civil)
 {
     civil->has_zone =
-        skip(&text, "z") || skip(&text, "utc") || skip(&text, "gmt");
+        skip_word(&text, "z") || skip_word(&text, "utc") || skip_word(&text, "gmt");
     if (*text == '+' || *text == '-') {
         int64_t sign = *text++ == '+' ? 1 : -1;
-        int64_t hours = number(&text, 1, 2);
+        int64_t hours = parse_digits(&text, 1, 2);
         int64_t minutes =
-            skip(&text, ":") || !ends(text) ? number(&text, 2, 2) : 0;
+            skip_word(&text, ":") || !only_blanks_remain(text) ? parse_digits(&text, 2, 2) : 0;
 
         if (hours < 0 || hours > 14 || minutes < 0 || minutes > 59) {
             return false;
@@ -194,11 +194,11 @@ static bool parse_zone(const char *text, struct civil *civil)
         civil->has_zone = true;
         civil->zone_ms = sign * (hours * 60 + minutes) * 60000;
     }
-    return ends(text);
+    return only_blanks_remain(text);
 }
 
 /* Sets the date in civil to the current date minus civil->days_ago. */
-static void take_today(struct civil *civil, int64_t now_ms)
+static void set_relative_date(struct civil_time *civil, int64_t now_ms)
 {
     time_t now = (time_t)((now_ms + civil->zone_ms) / 1000);
     struct tm day = {0};
@@ -215,12 +215,12 @@ static void take_today(struct civil *civil, int64_t now_ms)
 /* Converts civil to milliseconds since the Unix epoch, passing the second
  * argument to mktime() as tm_isdst. Returns false if the time does not exist,
  * such as February 30, or 02:30 on the day that daylight saving time begins. */
-static bool to_ms(const struct civil *civil, int summer, int64_t *ms)
+static bool civil_to_unix_ms(const struct civil_time *civil, int is_dst, int64_t *ms)
 {
     const struct tm *given = &civil->tm;
     struct tm tm = *given;
 
-    tm.tm_isdst = summer;
+    tm.tm_isdst = is_dst;
     *ms = (int64_t)(civil->has_zone ? timegm(&tm) : mktime(&tm)) * 1000 +
           civil->ms - civil->zone_ms;
     return tm.tm_mon == given->tm_mon && tm.tm_mday == given->tm_mday &&
@@ -230,12 +230,12 @@ static bool to_ms(const struct civil *civil, int summer, int64_t *ms)
 /* Converts civil to milliseconds since the Unix epoch. Returns NULL on success,
  * or an error message if the time does not exist or daylight saving time makes
  * it ambiguous. */
-static const char *resolve(const struct civil *civil, int64_t *ms)
+static const char *resolve_civil_time(const struct civil_time *civil, int64_t *ms)
 {
     int64_t summer_ms;
-    bool in_summer = to_ms(civil, 1, &summer_ms);
+    bool in_summer = civil_to_unix_ms(civil, 1, &summer_ms);
 
-    if (!to_ms(civil, 0, ms)) {
+    if (!civil_to_unix_ms(civil, 0, ms)) {
         *ms = summer_ms;
         return in_summer ? NULL : "there is no such date or time";
     }
@@ -271,12 +271,12 @@ static bool local_zone_is_known(void)
     return access(path, R_OK) == 0;
 }
 
-static const char *parse_civil(const char *text, int64_t now_ms, int64_t *ms)
+static const char *parse_date_time(const char *text, int64_t now_ms, int64_t *ms)
 {
-    struct civil civil = {0};
-    const char *wrong;
+    struct civil_time civil = {0};
+    const char *error;
 
-    if (!parse_date(&text, &civil) || !parse_clock(&text, &civil)) {
+    if (!parse_date(&text, &civil) || !parse_time_of_day(&text, &civil)) {
         return not_a_moment;
     }
     if (!parse_zone(text, &civil)) {
@@ -286,15 +286,15 @@ static const char *parse_civil(const char *text, int64_t now_ms, int64_t *ms)
         return "TZ names no installed time zone: add a zone, as +01:00";
     }
     if (!civil.has_date) {
-        take_today(&civil, now_ms);
+        set_relative_date(&civil, now_ms);
     }
-    wrong = resolve(&civil, ms);
+    error = resolve_civil_time(&civil, ms);
     if (!civil.has_date && !civil.has_day_word && *ms > now_ms) {
         civil.days_ago = 1;
-        take_today(&civil, now_ms);
-        wrong = resolve(&civil, ms);
+        set_relative_date(&civil, now_ms);
+        error = resolve_civil_time(&civil, ms);
     }
-    return wrong;
+    return error;
 }
 
 const char *moment_parse(const char *text, int64_t now_ms,
@@ -306,20 +306,20 @@ const char *moment_parse(const char *text, int64_t now_ms,
     skip_blanks(&text);
     rest = text;
     *moment = (struct moment){.kind = CORRAL_AT_TIME};
-    if (skip(&rest, "now") || skip(&rest, "start")) {
+    if (skip_word(&rest, "now") || skip_word(&rest, "start")) {
         moment->kind = rest - text == 3 ? CORRAL_AT_NOW : CORRAL_AT_START;
-        return ends(rest) ? NULL : not_a_moment;
+        return only_blanks_remain(rest) ? NULL : not_a_moment;
     }
-    if (skip(&rest, "0x")) {
+    if (skip_word(&rest, "0x")) {
         moment->kind = CORRAL_AT_ZXID;
         return parse_zxid(rest, &moment->at) ? NULL : "not a zxid";
     }
-    if (skip(&rest, "@")) {
-        moment->at = number(&rest, 1, 11) * 1000;
-        moment->at += moment->at < 0 ? 0 : fraction(&rest);
-        return moment->at >= 0 && ends(rest) ? NULL : not_a_moment;
+    if (skip_word(&rest, "@")) {
+        moment->at = parse_digits(&rest, 1, 11) * 1000;
+        moment->at += moment->at < 0 ? 0 : parse_fraction_ms(&rest);
+        return moment->at >= 0 && only_blanks_remain(rest) ? NULL : not_a_moment;
     }
-    if (*text != '\0' && ends(text + strspn(text, DIGITS))) {
+    if (*text != '\0' && only_blanks_remain(text + strspn(text, DIGITS))) {
         return "a number alone is ambiguous: add a unit (90s, 10m), or write a "
                "zxid as 0x...";
     }
@@ -327,5 +327,5 @@ const char *moment_parse(const char *text, int64_t now_ms,
         moment->at = age_ms < now_ms ? now_ms - age_ms : 0;
         return NULL;
     }
-    return parse_civil(text, now_ms, &moment->at);
+    return parse_date_time(text, now_ms, &moment->at);
 }

@@ -36,7 +36,7 @@ static const char digits[] = "0123456789abcdef";
 
 /* ---- tokens and names ---------------------------------------------------- */
 
-static const char *hex_of(struct slice bytes, struct arena *arena)
+static const char *encode_hex(struct slice bytes, struct arena *arena)
 {
     char *text = ARENA_NEW(arena, char, 2 * bytes.len + 1);
 
@@ -48,10 +48,10 @@ static const char *hex_of(struct slice bytes, struct arena *arena)
     return text;
 }
 
-static const char *next_of(const struct zk_history_response *from,
+static const char *format_page_token(const struct zk_history_response *from,
                            const char *cluster, struct arena *arena)
 {
-    const char *next = hex_of(from->next, arena);
+    const char *next = encode_hex(from->next, arena);
     size_t size = 16 + strlen(cluster) + strlen(next) + 3;
     char *text = ARENA_NEW(arena, char, size);
 
@@ -62,7 +62,7 @@ static const char *next_of(const struct zk_history_response *from,
 
 /* Decodes pairs of hexadecimal digits into bytes, and advances *text past the
  * digits. */
-static struct slice take_hex(const char **text, struct arena *arena)
+static struct slice decode_hex(const char **text, struct arena *arena)
 {
     size_t len = strspn(*text, digits) / 2;
     uint8_t *bytes = ARENA_NEW(arena, uint8_t, len);
@@ -77,25 +77,25 @@ static struct slice take_hex(const char **text, struct arena *arena)
 bool history_parse_cluster(const char *text, struct arena *arena,
                            struct zk_history_request *request)
 {
-    request->cluster = take_hex(&text, arena);
+    request->cluster = decode_hex(&text, arena);
     return *text == '\0' && request->cluster.len > 0;
 }
 
-bool history_parse_next(const char *text, struct arena *arena,
+bool history_parse_page_token(const char *text, struct arena *arena,
                         struct zk_history_request *request)
 {
-    struct slice zxid = take_hex(&text, arena);
+    struct slice zxid = decode_hex(&text, arena);
 
     if (zxid.len != 8 || *text++ != '.') {
         return false;
     }
     request->zxid = bytes_load64(zxid.ptr);
     request->options &= ~ZK_HISTORY_BY_TIME;
-    request->cluster = take_hex(&text, arena);
+    request->cluster = decode_hex(&text, arena);
     if (*text++ != '.') {
         return false;
     }
-    request->next = take_hex(&text, arena);
+    request->next = decode_hex(&text, arena);
     return *text == '\0';
 }
 
@@ -120,7 +120,7 @@ const char *corral_entry_text(enum corral_entry_kind kind)
 
 /* Splits the author of a change, in the form "ADDRESS USERS", into the entry's
  * address and users fields. */
-static void take_who(struct slice who, struct arena *arena,
+static void parse_author(struct slice who, struct arena *arena,
                      struct corral_entry *entry)
 {
     size_t len = 0;
@@ -131,11 +131,11 @@ static void take_who(struct slice who, struct arena *arena,
     while (len < who.len && who.ptr[len] != ' ') {
         len++;
     }
-    entry->address = result_text(slice_make(who.ptr, len), arena);
-    entry->users = result_text(slice_after(who, len + (len < who.len)), arena);
+    entry->address = result_copy_string(slice_make(who.ptr, len), arena);
+    entry->users = result_copy_string(slice_after(who, len + (len < who.len)), arena);
 }
 
-static void take_owner(uint64_t owner, struct corral_entry *entry)
+static void decode_node_kind(uint64_t owner, struct corral_entry *entry)
 {
     switch (zk_owner_kind(owner)) {
         case ZK_NODE_PERSISTENT:
@@ -154,7 +154,7 @@ static void take_owner(uint64_t owner, struct corral_entry *entry)
     }
 }
 
-static struct corral_entry entry_of(const struct zk_history_entry *from,
+static struct corral_entry convert_entry(const struct zk_history_entry *from,
                                     size_t chroot_len, struct arena *arena)
 {
     struct corral_entry entry = {
@@ -162,18 +162,18 @@ static struct corral_entry entry_of(const struct zk_history_entry *from,
         .flags = from->flags,
         .zxid = (int64_t)from->zxid,
         .time = from->time,
-        .path = result_path(from->path, chroot_len, arena),
+        .path = result_convert_path(from->path, chroot_len, arena),
         .session = (int64_t)from->session,
-        .acl = {result_acl(from->acl, from->acl_count, arena), from->acl_count},
-        .stat = result_stat(&from->stat),
+        .acl = {result_convert_acl(from->acl, from->acl_count, arena), from->acl_count},
+        .stat = result_convert_stat(&from->stat),
     };
 
     if (!slice_is_absent(from->data)) {
-        entry.data = result_text(from->data, arena);
+        entry.data = result_copy_string(from->data, arena);
         entry.data_len = from->data.len;
     }
-    take_who(from->who, arena, &entry);
-    take_owner(from->owner, &entry);
+    parse_author(from->who, arena, &entry);
+    decode_node_kind(from->owner, &entry);
     return entry;
 }
 
@@ -185,13 +185,13 @@ static struct owned_page *page_create(int code, struct slice reason)
     struct owned_page *owned = ARENA_NEW(arena, struct owned_page, 1);
 
     owned->page = (struct corral_page){
-        .code = code, .reason = result_text(reason, arena), .cluster = ""};
+        .code = code, .reason = result_copy_string(reason, arena), .cluster = ""};
     atomic_init(&owned->refs, 1);
     owned->arena = arena;
     return owned;
 }
 
-static int code_of(int32_t outcome)
+static int outcome_to_code(int32_t outcome)
 {
     switch (outcome) {
         case ZK_HISTORY_ANSWERED:
@@ -211,7 +211,7 @@ struct corral_page *history_page_create(const struct zk_history_response *from,
                                         size_t chroot_len)
 {
     struct owned_page *owned =
-        page_create(code_of(from->outcome), from->reason);
+        page_create(outcome_to_code(from->outcome), from->reason);
     struct corral_page *page = &owned->page;
     struct arena *arena = owned->arena;
     struct corral_entry *entries =
@@ -220,7 +220,7 @@ struct corral_page *history_page_create(const struct zk_history_response *from,
         ARENA_NEW(arena, struct corral_chapter, from->chapters_count);
 
     for (size_t i = 0; i < from->entries_count; i++) {
-        entries[i] = entry_of(&from->entries[i], chroot_len, arena);
+        entries[i] = convert_entry(&from->entries[i], chroot_len, arena);
     }
     for (size_t i = 0; i < from->chapters_count; i++) {
         const struct zk_history_chapter *chapter = &from->chapters[i];
@@ -235,9 +235,9 @@ struct corral_page *history_page_create(const struct zk_history_response *from,
     }
     page->notes = from->notes;
     page->zxid = (int64_t)from->zxid;
-    page->cluster = hex_of(from->cluster, arena);
+    page->cluster = encode_hex(from->cluster, arena);
     if (!slice_is_absent(from->next)) {
-        page->next = next_of(from, page->cluster, arena);
+        page->next = format_page_token(from, page->cluster, arena);
     }
     page->entries = entries;
     page->entries_count = from->entries_count;
@@ -246,7 +246,7 @@ struct corral_page *history_page_create(const struct zk_history_response *from,
     return page;
 }
 
-struct corral_page *history_page_failed(int code, const char *reason)
+struct corral_page *history_page_create_error(int code, const char *reason)
 {
     return &page_create(code, slice_from_text(reason))->page;
 }

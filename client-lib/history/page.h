@@ -14,13 +14,13 @@ struct corral_page *history_page_create(const struct zk_history_response *from,
                                         size_t chroot_len);
 /* Creates an empty page that reports an error. The caller must free the result
  * with corral_page_free(). */
-struct corral_page *history_page_failed(int code, const char *reason);
+struct corral_page *history_page_create_error(int code, const char *reason);
 
 /* These functions parse a page's cluster ID and its next-page token,
  * respectively, into request. They return false if the text is malformed. */
 bool history_parse_cluster(const char *text, struct arena *arena,
                            struct zk_history_request *request);
-bool history_parse_next(const char *text, struct arena *arena,
+bool history_parse_page_token(const char *text, struct arena *arena,
                         struct zk_history_request *request);
 
 #endif

@@ -51,7 +51,7 @@ struct plan {
     bool has_system;
     struct corral_step *steps;
     /* The operations of the multi. The array has one spare element for
-     * plan_try(). */
+     * plan_dry_run(). */
     struct corral_op *ops;
     size_t ops_count;
     /* The client and the callback of the call in progress. */
@@ -68,13 +68,13 @@ struct plan_row *plan_find_row(const struct plan *plan, struct slice path);
 struct plan_row *plan_add_row(struct plan *plan, struct slice path);
 /* Computes the plan's steps and multi operations from its rows, whose states
  * must all be known. Performs no I/O. */
-void plan_decide(struct plan *plan);
+void plan_build_steps(struct plan *plan);
 
 /* Sets the plan's result code and error message, and invokes the callback. */
-void plan_end(struct plan *plan, int code, const char *format, ...)
+void plan_complete(struct plan *plan, int code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Checks with a dry run whether the leader would accept the multi, and then
  * invokes the callback. */
-void plan_try(struct plan *plan);
+void plan_dry_run(struct plan *plan);
 
 #endif

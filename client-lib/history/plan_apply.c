@@ -14,21 +14,21 @@
 #define REASON_MAX 2048
 /* The command to suggest when a single multi cannot restore the znodes. This
  * format string takes a zxid. */
-#define BY_COPY "corral export --at 0x%" PRIx64 " PATH | corral import"
+#define EXPORT_IMPORT_HINT "corral export --at 0x%" PRIx64 " PATH | corral import"
 
-static void set_outcome(struct plan *plan, int code, const char *reason)
+static void set_plan_result(struct plan *plan, int code, const char *reason)
 {
     plan->out.code = code;
     plan->out.reason = entries_copy_text(plan->arena, reason);
 }
 
-static void call_back(struct plan *plan)
+static void invoke_callback(struct plan *plan)
 {
     reason_set(plan->out.reason);
     plan->done(plan->arg, &plan->out);
 }
 
-void plan_end(struct plan *plan, int code, const char *format, ...)
+void plan_complete(struct plan *plan, int code, const char *format, ...)
 {
     char reason[REASON_MAX];
     va_list args;
@@ -36,13 +36,13 @@ void plan_end(struct plan *plan, int code, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(reason, sizeof(reason), format, args);
     va_end(args);
-    set_outcome(plan, code, reason);
-    call_back(plan);
+    set_plan_result(plan, code, reason);
+    invoke_callback(plan);
 }
 
 /* ---- error reporting ----------------------------------------------------- */
 
-static void end_too_large(struct plan *plan, const char *how)
+static void fail_too_large(struct plan *plan, const char *how)
 {
     char by_copy[128] = "";
     size_t deletions = 0;
@@ -52,10 +52,10 @@ static void end_too_large(struct plan *plan, const char *how)
     }
     if (deletions < plan->out.changes) {
         (void)snprintf(by_copy, sizeof(by_copy),
-                       "; or copy old nodes one by one: " BY_COPY,
+                       "; or copy old nodes one by one: " EXPORT_IMPORT_HINT,
                        (uint64_t)plan->out.zxid);
     }
-    plan_end(plan, CORRAL_MARSHALLING_ERROR,
+    plan_complete(plan, CORRAL_MARSHALLING_ERROR,
              "%zu changes do not fit into one transaction (%s). Take smaller "
              "subtrees%s%s",
              plan->out.changes, how,
@@ -63,23 +63,23 @@ static void end_too_large(struct plan *plan, const char *how)
              by_copy);
 }
 
-static void end_forbidden(struct plan *plan, const struct corral_op *op)
+static void fail_permission_denied(struct plan *plan, const struct corral_op *op)
 {
     const struct plan_row *row = plan_find_row(plan, slice_from_text(op->path));
     const struct plan_row *parent = row == NULL ? NULL : row->parent;
 
     if (op->type == CORRAL_OP_CREATE && parent != NULL &&
         parent->states[PLAN_NOW] == NULL) {
-        plan_end(
+        plan_complete(
             plan, CORRAL_NO_AUTH,
             "the ACL that %.512s gets back, or a fence, does not let you "
             "create its children, and a transaction cannot set the ACL "
             "after them. The superuser may do it. An import sets such ACLs "
-            "last: " BY_COPY,
+            "last: " EXPORT_IMPORT_HINT,
             parent->path, (uint64_t)plan->out.zxid);
         return;
     }
-    plan_end(plan, CORRAL_NO_AUTH, "you may not %s %.512s",
+    plan_complete(plan, CORRAL_NO_AUTH, "you may not %s %.512s",
              op->type == CORRAL_OP_CREATE   ? "create"
              : op->type == CORRAL_OP_DELETE ? "delete"
              : op->type == CORRAL_OP_SET    ? "set"
@@ -87,7 +87,7 @@ static void end_forbidden(struct plan *plan, const struct corral_op *op)
              op->path);
 }
 
-static void end_part_failed(struct plan *plan, const struct corral_op *op,
+static void report_op_failure(struct plan *plan, const struct corral_op *op,
                             int code)
 {
     for (size_t i = 0; i < plan->out.steps_count; i++) {
@@ -98,7 +98,7 @@ static void end_part_failed(struct plan *plan, const struct corral_op *op,
     }
     if (code == CORRAL_NO_NODE && op->type == CORRAL_OP_CREATE &&
         strcmp(op->path, "/") == 0) {
-        plan_end(plan, code,
+        plan_complete(plan, code,
                  "the parent of the chroot is missing: connect without the "
                  "chroot, and name the whole path");
         return;
@@ -108,7 +108,7 @@ static void end_part_failed(struct plan *plan, const struct corral_op *op,
         case CORRAL_NO_NODE:
         case CORRAL_NODE_EXISTS:
         case CORRAL_NOT_EMPTY:
-            plan_end(plan, CORRAL_BAD_VERSION,
+            plan_complete(plan, CORRAL_BAD_VERSION,
                      "%.512s has changed since the plan was made (%s)",
                      op->path,
                      code == CORRAL_BAD_VERSION   ? "written, or created again"
@@ -118,10 +118,10 @@ static void end_part_failed(struct plan *plan, const struct corral_op *op,
                                                     : "deleted");
             return;
         case CORRAL_NO_AUTH:
-            end_forbidden(plan, op);
+            fail_permission_denied(plan, op);
             return;
         default:
-            plan_end(plan, code, "%s: %.512s",
+            plan_complete(plan, code, "%s: %.512s",
                      code == CORRAL_UNIMPLEMENTED
                          ? "the servers have TTL nodes turned off"
                          : corral_code_text(code),
@@ -131,33 +131,33 @@ static void end_part_failed(struct plan *plan, const struct corral_op *op,
 
 /* Completes the plan with an error that applies to the whole multi, such as a
  * size limit or a lost connection. */
-static void end_multi_failed(struct plan *plan, int code)
+static void report_multi_failure(struct plan *plan, int code)
 {
-    if (code == CORRAL_BAD_ARGUMENTS && reason_is_size()) {
-        end_too_large(plan, corral_reason());
+    if (code == CORRAL_BAD_ARGUMENTS && reason_is_too_big()) {
+        fail_too_large(plan, corral_reason());
     } else if (code == CORRAL_MARSHALLING_ERROR) {
-        end_too_large(plan, "the leader's limit is jute.maxbuffer");
+        fail_too_large(plan, "the leader's limit is jute.maxbuffer");
     } else if (code == CORRAL_UNIMPLEMENTED) {
-        plan_end(
+        plan_complete(
             plan, code,
             "the leader cannot check nodes by czxid: its release is older, "
             "or peerProtocolVersion is below 5");
     } else if (plan->sent && (code == CORRAL_CONNECTION_LOSS ||
                               code == CORRAL_OPERATION_TIMEOUT)) {
-        plan_end(
+        plan_complete(
             plan, code,
             "%s: all of the transaction or none of it was done; a new plan "
             "shows which",
             corral_code_text(code));
     } else {
-        plan_end(plan, code, "%s",
+        plan_complete(plan, code, "%s",
                  code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
     }
 }
 
 /* Returns the index of the first failed operation, or parts_count if none
  * failed. */
-static size_t failed_part(const struct corral_result *result)
+static size_t first_failed_op_index(const struct corral_result *result)
 {
     size_t i = 0;
 
@@ -167,39 +167,39 @@ static size_t failed_part(const struct corral_result *result)
     return i;
 }
 
-static void end_failed(struct plan *plan, const struct corral_result *result)
+static void report_failure(struct plan *plan, const struct corral_result *result)
 {
-    size_t i = failed_part(result);
+    size_t i = first_failed_op_index(result);
 
     if (i < result->parts_count && i < plan->ops_count) {
-        end_part_failed(plan, &plan->ops[i], result->code);
+        report_op_failure(plan, &plan->ops[i], result->code);
     } else {
-        end_multi_failed(plan, result->code);
+        report_multi_failure(plan, result->code);
     }
 }
 
 /* ---- dry run ------------------------------------------------------------- */
 
-static void on_tried(void *arg, const struct corral_result *result)
+static void on_dry_run_done(void *arg, const struct corral_result *result)
 {
     struct plan *plan = arg;
 
-    if (result->parts_count > 0 && failed_part(result) == plan->ops_count) {
-        call_back(plan);
+    if (result->parts_count > 0 && first_failed_op_index(result) == plan->ops_count) {
+        invoke_callback(plan);
     } else {
-        end_failed(plan, result);
+        report_failure(plan, result);
     }
 }
 
 /* Appends a check for an impossible czxid, so that the multi always fails and
  * changes nothing. The dry run succeeds if that check is the first failure. */
-void plan_try(struct plan *plan)
+void plan_dry_run(struct plan *plan)
 {
     static const struct corral_stat impossible = {.czxid = -1};
     int code;
 
     if (plan->ops_count == 0) {
-        call_back(plan);
+        invoke_callback(plan);
         return;
     }
     if (plan->ops_count >= ZK_MULTI_PARTS_MAX) {
@@ -208,7 +208,7 @@ void plan_try(struct plan *plan)
         (void)snprintf(how, sizeof(how),
                        "%zu operations with the checks, at most %d",
                        plan->ops_count, ZK_MULTI_PARTS_MAX - 1);
-        end_too_large(plan, how);
+        fail_too_large(plan, how);
         return;
     }
     plan->ops[plan->ops_count] =
@@ -216,10 +216,10 @@ void plan_try(struct plan *plan)
                            .path = plan->ops[0].path,
                            .data = &impossible,
                            .len = sizeof(impossible)};
-    code = corral_multi(plan->client, plan->ops, plan->ops_count + 1, on_tried,
+    code = corral_multi(plan->client, plan->ops, plan->ops_count + 1, on_dry_run_done,
                         plan);
     if (code != CORRAL_OK) {
-        end_multi_failed(plan, code);
+        report_multi_failure(plan, code);
     }
 }
 
@@ -227,7 +227,7 @@ void plan_try(struct plan *plan)
 
 static void on_acl_set(void *arg, const struct corral_result *result);
 
-static void note_acl_failed(struct plan *plan, struct corral_step *step,
+static void record_acl_failure(struct plan *plan, struct corral_step *step,
                             int code, const char *what)
 {
     char reason[REASON_MAX];
@@ -237,7 +237,7 @@ static void note_acl_failed(struct plan *plan, struct corral_step *step,
         (void)snprintf(reason, sizeof(reason),
                        "the transaction is done, but the ACL of %.512s %s (%s)",
                        step->path, what, corral_code_text(code));
-        set_outcome(plan, code, reason);
+        set_plan_result(plan, code, reason);
     }
 }
 
@@ -257,9 +257,9 @@ static void set_next_acl(struct plan *plan)
         if (code == CORRAL_OK) {
             return;
         }
-        note_acl_failed(plan, step, code, "was not set");
+        record_acl_failure(plan, step, code, "was not set");
     }
-    call_back(plan);
+    invoke_callback(plan);
 }
 
 static void on_acl_set(void *arg, const struct corral_result *result)
@@ -269,14 +269,14 @@ static void on_acl_set(void *arg, const struct corral_result *result)
 
     step->done = result->code == CORRAL_OK;
     if (!step->done) {
-        note_acl_failed(plan, step, result->code,
+        record_acl_failure(plan, step, result->code,
                         result->code == CORRAL_CONNECTION_LOSS
                             ? "may not be set"
                             : "was not set");
     } else if (result->stat->czxid != step->now->stat.czxid) {
         /* setACL checks only the aversion, so it also succeeds on a znode that
          * was deleted and re-created. */
-        note_acl_failed(plan, step, CORRAL_BAD_VERSION,
+        record_acl_failure(plan, step, CORRAL_BAD_VERSION,
                         "was set on a node that had just been created again");
     }
     set_next_acl(plan);
@@ -287,7 +287,7 @@ static void on_applied(void *arg, const struct corral_result *result)
     struct plan *plan = arg;
 
     if (result->code != CORRAL_OK) {
-        end_failed(plan, result);
+        report_failure(plan, result);
         return;
     }
     plan->out.applied = result->zxid;
@@ -305,7 +305,7 @@ int corral_plan_apply(struct corral *client, struct corral_plan *out,
     int code;
 
     if (plan == NULL || done == NULL) {
-        return reason_bad("no plan, or no callback");
+        return reason_bad_arguments("no plan, or no callback");
     }
     if (out->code != CORRAL_OK || out->changes == 0 || plan->sent) {
         reason_set("the plan is refused, has no changes, or was applied");
@@ -322,14 +322,14 @@ int corral_plan_apply(struct corral *client, struct corral_plan *out,
     return code;
 }
 
-static void on_awaited(void *waiter, struct corral_plan *plan)
+static void wake_waiter(void *waiter, struct corral_plan *plan)
 {
-    waiter_code(waiter, plan->code);
+    waiter_complete_with_code(waiter, plan->code);
 }
 
-static int apply_wait(struct corral *client, struct corral_plan *plan)
+static int apply_plan_and_wait(struct corral *client, struct corral_plan *plan)
 {
-    WAIT_FOR(NULL, corral_plan_apply(client, plan, on_awaited, waiting));
+    WAIT_FOR(NULL, corral_plan_apply(client, plan, wake_waiter, waiting));
 }
 
 /* This wait cannot be canceled, because the callbacks write to the caller's
@@ -339,7 +339,7 @@ int corral_plan_apply_wait(struct corral *client, struct corral_plan *plan)
     int code;
 
     cancel_block();
-    code = apply_wait(client, plan);
+    code = apply_plan_and_wait(client, plan);
     cancel_unblock();
     return code;
 }

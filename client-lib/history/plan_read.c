@@ -14,30 +14,30 @@
 #define WHOLE_NODES (CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS)
 /* The longest pause between two deletions that are considered part of the same
  * recursive deletion. */
-#define RUN_PAUSE_MS 5000
+#define DELETION_PAUSE_MAX_MS 5000
 
-struct reading {
+struct plan_reader {
     struct plan *plan;
     const char *path, *cluster;
     struct corral_plan_options options;
     /* The query in progress, and the function that handles its result. */
     struct corral_history_options question;
-    void (*take)(struct reading *job, const struct corral_page *page);
+    void (*handle_page)(struct plan_reader *job, const struct corral_page *page);
     struct map_link *row;  /* the next row whose states must be fetched */
     enum plan_state state; /* the state that the current query fetches */
     bool saw_gap; /* the search for a deletion crossed a gap in the history */
 };
 
-SIZED_IS_FULL(struct corral_plan_options, unused);
+SIZED_ASSERT_NO_PADDING(struct corral_plan_options, unused);
 
-static void fail(struct reading *job, int code, const char *reason)
+static void fail_plan(struct plan_reader *job, int code, const char *reason)
 {
-    plan_end(job->plan, code, "%s", reason);
+    plan_complete(job->plan, code, "%s", reason);
 }
 
 static void on_page(void *arg, const struct corral_page *page)
 {
-    struct reading *job = arg;
+    struct plan_reader *job = arg;
     struct plan *plan = job->plan;
     bool about_node =
         job->question.question == CORRAL_HISTORY_STATE &&
@@ -47,18 +47,18 @@ static void on_page(void *arg, const struct corral_page *page)
         plan->out.chapters =
             chapters_copy(plan->arena, page->chapters, page->chapters_count);
         plan->out.chapters_count = page->chapters_count;
-        fail(job, page->code, page->reason);
+        fail_plan(job, page->code, page->reason);
     } else if (arena_used(plan->arena) > job->options.bytes_max) {
-        fail(job, CORRAL_MARSHALLING_ERROR,
+        fail_plan(job, CORRAL_MARSHALLING_ERROR,
              "the plan is too large to keep: take a smaller subtree");
     } else {
-        job->take(job, page);
+        job->handle_page(job, page);
     }
 }
 
 static bool is_cancelled(void *arg)
 {
-    const struct reading *job = arg;
+    const struct plan_reader *job = arg;
 
     return job->options.cancelled != NULL &&
            job->options.cancelled(job->plan->arg);
@@ -66,7 +66,7 @@ static bool is_cancelled(void *arg)
 
 /* Sends the job's current query for path. next is the token from the previous
  * page, or NULL for the first page. */
-static void ask(struct reading *job, const char *path, const char *next)
+static void send_query(struct plan_reader *job, const char *path, const char *next)
 {
     int code = CORRAL_CLOSING;
 
@@ -77,7 +77,7 @@ static void ask(struct reading *job, const char *path, const char *next)
                               job);
     }
     if (code != CORRAL_OK) {
-        fail(job, code, code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
+        fail_plan(job, code, code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
     }
 }
 
@@ -85,7 +85,7 @@ static void ask(struct reading *job, const char *path, const char *next)
 
 /* Adds a row for the parent of a znode that the plan may re-create, because the
  * parent may have to be re-created too. */
-static void add_parent(struct plan *plan, const struct plan_row *row)
+static void add_parent_row(struct plan *plan, const struct plan_row *row)
 {
     struct slice path = row->link.key.bytes;
 
@@ -99,7 +99,7 @@ static void add_parent(struct plan *plan, const struct plan_row *row)
 
 /* Queries the next unknown state of a row. Once all states are known, builds
  * the plan's steps and starts the dry run. */
-static void complete_rows(struct reading *job)
+static void fetch_missing_states(struct plan_reader *job)
 {
     struct plan *plan = job->plan;
     const int64_t zxids[PLAN_STATES] = {plan->out.zxid, plan->out.zxid + 1,
@@ -119,17 +119,17 @@ static void complete_rows(struct reading *job)
                     .flags = row->only_parent && state == PLAN_NOW
                                  ? 0
                                  : WHOLE_NODES};
-                ask(job, row->path, NULL);
+                send_query(job, row->path, NULL);
                 return;
             }
         }
-        add_parent(plan, row);
+        add_parent_row(plan, row);
     }
-    plan_decide(plan);
-    plan_try(plan);
+    plan_build_steps(plan);
+    plan_dry_run(plan);
 }
 
-static void take_state(struct reading *job, const struct corral_page *page)
+static void handle_state_page(struct plan_reader *job, const struct corral_page *page)
 {
     struct plan_row *row = MAP_ENTRY(job->row, struct plan_row, link);
     const struct corral_entry unreadable = {.flags = CORRAL_ENTRY_NAME_ONLY,
@@ -137,7 +137,7 @@ static void take_state(struct reading *job, const struct corral_page *page)
 
     if (page->code == CORRAL_OK && page->entries_count == 0 &&
         page->next != NULL) {
-        ask(job, row->path, page->next);
+        send_query(job, row->path, page->next);
         return;
     }
     row->known[job->state] = true;
@@ -146,21 +146,21 @@ static void take_state(struct reading *job, const struct corral_page *page)
             job->plan->arena,
             page->entries_count > 0 ? &page->entries[0] : &unreadable);
     }
-    complete_rows(job);
+    fetch_missing_states(job);
 }
 
-static void begin_completing(struct reading *job)
+static void start_fetching_states(struct plan_reader *job)
 {
     job->row = map_first(&job->plan->rows);
-    job->take = take_state;
-    complete_rows(job);
+    job->handle_page = handle_state_page;
+    fetch_missing_states(job);
 }
 
 /* ---- undo ---------------------------------------------------------------- */
 
 /* Records one change of the transaction being undone in the row for its
  * znode. */
-static void take_change(struct plan *plan, const struct corral_entry *given)
+static void record_change(struct plan *plan, const struct corral_entry *given)
 {
     struct slice path = slice_from_text(given->path);
     struct plan_row *row = plan_find_row(plan, path);
@@ -181,7 +181,7 @@ static void take_change(struct plan *plan, const struct corral_entry *given)
     row->known[PLAN_AFTER] = true;
 }
 
-static void take_transaction(struct reading *job,
+static void handle_transaction_page(struct plan_reader *job,
                              const struct corral_page *page)
 {
     struct plan *plan = job->plan;
@@ -191,28 +191,28 @@ static void take_transaction(struct reading *job,
         const struct corral_entry *entry = &page->entries[i];
 
         if (entry->kind == CORRAL_ENTRY_GAP && entry->zxid >= job->options.at) {
-            plan_end(plan, CORRAL_HISTORY_UNKNOWN,
+            plan_complete(plan, CORRAL_HISTORY_UNKNOWN,
                      "this server's history does not have 0x%" PRIx64, zxid);
             return;
         }
         if (entry->kind != CORRAL_ENTRY_GAP && entry->zxid == job->options.at &&
             path_is_valid(slice_from_text(entry->path))) {
-            take_change(plan, entry);
+            record_change(plan, entry);
         }
     }
     if (page->next != NULL) {
-        ask(job, job->path, page->next);
+        send_query(job, job->path, page->next);
     } else if (plan->out.cause == NULL) {
-        plan_end(plan, CORRAL_NO_NODE,
+        plan_complete(plan, CORRAL_NO_NODE,
                  "no transaction 0x%" PRIx64 " has changed a node that you may "
                  "read, at or below this path",
                  zxid);
     } else {
-        begin_completing(job);
+        start_fetching_states(job);
     }
 }
 
-static void begin_undo(struct reading *job)
+static void begin_undo(struct plan_reader *job)
 {
     job->plan->out.zxid = job->options.at - 1;
     job->question =
@@ -222,15 +222,15 @@ static void begin_undo(struct reading *job)
                                         .since_zxid = job->options.at - 1,
                                         .depth = CORRAL_ALL_DEPTHS,
                                         .flags = WHOLE_NODES};
-    job->take = take_transaction;
-    ask(job, job->path, NULL);
+    job->handle_page = handle_transaction_page;
+    send_query(job, job->path, NULL);
 }
 
 /* ---- revert -------------------------------------------------------------- */
 
 static void on_compared(void *arg, struct corral_diff *diff)
 {
-    struct reading *job = arg;
+    struct plan_reader *job = arg;
     struct plan *plan = job->plan;
 
     plan->diff = diff;
@@ -239,14 +239,14 @@ static void on_compared(void *arg, struct corral_diff *diff)
     plan->out.chapters = diff->chapters;
     plan->out.chapters_count = diff->chapters_count;
     if (diff->code != CORRAL_OK) {
-        fail(job, diff->code,
+        fail_plan(job, diff->code,
              diff->code == CORRAL_NO_NODE
                  ? "the node was not there at that moment, and is not there now"
                  : diff->reason);
         return;
     }
     if ((diff->notes & CORRAL_PAGE_NO_SUCH_ZXID) != 0) {
-        plan_end(plan, CORRAL_NO_NODE,
+        plan_complete(plan, CORRAL_NO_NODE,
                  "there was no transaction 0x%" PRIx64 ": is a digit missing?",
                  (uint64_t)diff->from_zxid);
         return;
@@ -262,7 +262,7 @@ static void on_compared(void *arg, struct corral_diff *diff)
          * in time would delete everything that the user wanted to restore. */
         if (job->options.kind == CORRAL_PLAN_REVERT && item->from == NULL &&
             strcmp(item->path, job->path) == 0) {
-            plan_end(plan, CORRAL_NO_NODE,
+            plan_complete(plan, CORRAL_NO_NODE,
                      "the node was not there at 0x%" PRIx64
                      ": name a later moment, or delete it yourself",
                      (uint64_t)diff->from_zxid);
@@ -277,10 +277,10 @@ static void on_compared(void *arg, struct corral_diff *diff)
             memset(row->known, true, sizeof(row->known));
         }
     }
-    begin_completing(job);
+    start_fetching_states(job);
 }
 
-static void begin_revert(struct reading *job, enum corral_moment moment,
+static void begin_revert(struct plan_reader *job, enum corral_moment moment,
                          int64_t at)
 {
     const struct corral_diff_options options = {
@@ -297,7 +297,7 @@ static void begin_revert(struct reading *job, enum corral_moment moment,
                               on_compared, job);
 
     if (code != CORRAL_OK) {
-        fail(job, code, code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
+        fail_plan(job, code, code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
     }
 }
 
@@ -308,13 +308,13 @@ static void begin_revert(struct reading *job, enum corral_moment moment,
  * plan->out.cause is the earliest one found so far. Returns false if the
  * recursive deletion began after entry. Session IDs are 0 unless the client is
  * an administrator. */
-static bool extend_run(struct plan *plan, const struct corral_entry *entry)
+static bool extend_recursive_deletion(struct plan *plan, const struct corral_entry *entry)
 {
     const struct corral_entry *first = plan->out.cause;
 
     if (first != NULL) {
         if (entry->kind == CORRAL_ENTRY_GAP ||
-            first->time - entry->time > RUN_PAUSE_MS) {
+            first->time - entry->time > DELETION_PAUSE_MAX_MS) {
             return false;
         }
         if (entry->session != first->session) {
@@ -335,7 +335,7 @@ static bool extend_run(struct plan *plan, const struct corral_entry *entry)
  * the log of the znode itself back to its last deletion, and then the log of
  * the subtree backward from that point. If the znode was never deleted, the
  * subtree search starts at the present. */
-static void take_deletions(struct reading *job, const struct corral_page *page)
+static void handle_deletions_page(struct plan_reader *job, const struct corral_page *page)
 {
     struct plan *plan = job->plan;
     bool alone = job->question.depth == 0, more = true;
@@ -343,13 +343,13 @@ static void take_deletions(struct reading *job, const struct corral_page *page)
 
     for (size_t i = 0; more && i < page->entries_count; i++) {
         job->saw_gap |= page->entries[i].kind == CORRAL_ENTRY_GAP;
-        more = extend_run(plan, &page->entries[i]) &&
+        more = extend_recursive_deletion(plan, &page->entries[i]) &&
                !(alone && plan->out.cause != NULL);
     }
     cause = plan->out.cause;
     if (more && page->next != NULL &&
         (cause == NULL || job->question.since_time != 0)) {
-        ask(job, job->path, page->next);
+        send_query(job, job->path, page->next);
     } else if (alone ? job->options.depth != 0
                      : more && cause != NULL &&
                            (cause->zxid < job->question.at ||
@@ -359,14 +359,14 @@ static void take_deletions(struct reading *job, const struct corral_page *page)
         job->question.depth = CORRAL_ALL_DEPTHS;
         job->question.at = cause != NULL ? cause->zxid : plan->out.base;
         job->question.since_time = cause == NULL ? 0
-                                   : cause->time > RUN_PAUSE_MS
-                                       ? cause->time - RUN_PAUSE_MS
+                                   : cause->time > DELETION_PAUSE_MAX_MS
+                                       ? cause->time - DELETION_PAUSE_MAX_MS
                                        : 1;
-        ask(job, job->path, NULL);
+        send_query(job, job->path, NULL);
     } else if (cause != NULL) {
         begin_revert(job, CORRAL_AT_ZXID, cause->zxid - 1);
     } else {
-        fail(job, job->saw_gap ? CORRAL_HISTORY_UNKNOWN : CORRAL_NO_NODE,
+        fail_plan(job, job->saw_gap ? CORRAL_HISTORY_UNKNOWN : CORRAL_NO_NODE,
              "this server's history has no deletion there that you may read");
     }
 }
@@ -375,20 +375,20 @@ static void take_deletions(struct reading *job, const struct corral_page *page)
 
 /* Records the zxid on which the plan is based, and starts the queries for the
  * requested kind of plan. */
-static void take_base(struct reading *job, const struct corral_page *page)
+static void handle_base_zxid_page(struct plan_reader *job, const struct corral_page *page)
 {
     struct plan *plan = job->plan;
 
     plan->out.base = page->zxid;
     job->cluster = entries_copy_text(plan->arena, page->cluster);
     if (job->options.base > page->zxid) {
-        plan_end(plan, CORRAL_BAD_ARGUMENTS,
+        plan_complete(plan, CORRAL_BAD_ARGUMENTS,
                  "no plan has the base 0x%" PRIx64
                  ": the last transaction is 0x%" PRIx64,
                  (uint64_t)job->options.base, (uint64_t)page->zxid);
     } else if (job->options.moment == CORRAL_AT_ZXID &&
                job->options.at > page->zxid) {
-        plan_end(plan,
+        plan_complete(plan,
                  job->options.kind == CORRAL_PLAN_UNDO ? CORRAL_NO_NODE
                                                        : CORRAL_BAD_ARGUMENTS,
                  "there is no transaction 0x%" PRIx64
@@ -402,8 +402,8 @@ static void take_base(struct reading *job, const struct corral_page *page)
             (struct corral_history_options){.question = CORRAL_HISTORY_LOG,
                                             .moment = CORRAL_AT_ZXID,
                                             .at = page->zxid};
-        job->take = take_deletions;
-        ask(job, job->path, NULL);
+        job->handle_page = handle_deletions_page;
+        send_query(job, job->path, NULL);
     } else {
         begin_revert(job, job->options.moment, job->options.at);
     }
@@ -413,32 +413,32 @@ static void take_base(struct reading *job, const struct corral_page *page)
  * server that cannot sync may still serve its history. */
 static void on_synced(void *arg, const struct corral_result *result)
 {
-    struct reading *job = arg;
+    struct plan_reader *job = arg;
     int64_t base = job->options.base;
 
     (void)result;
     job->question =
-        entries_ask_moment(base == 0 ? CORRAL_AT_NOW : CORRAL_AT_ZXID, base);
-    job->take = take_base;
-    ask(job, job->path, NULL);
+        entries_zxid_query(base == 0 ? CORRAL_AT_NOW : CORRAL_AT_ZXID, base);
+    job->handle_page = handle_base_zxid_page;
+    send_query(job, job->path, NULL);
 }
 
 static int check_options(const struct corral_plan_options *options)
 {
     if (options->kind < CORRAL_PLAN_UNDO ||
         options->kind > CORRAL_PLAN_UNDELETE) {
-        return reason_bad("no kind of plan: %d", (int)options->kind);
+        return reason_bad_arguments("no kind of plan: %d", (int)options->kind);
     }
     if (options->kind == CORRAL_PLAN_UNDO &&
         (options->moment != CORRAL_AT_ZXID || options->at <= 0)) {
-        return reason_bad("an undo needs the zxid of a transaction");
+        return reason_bad_arguments("an undo needs the zxid of a transaction");
     }
     if (options->kind == CORRAL_PLAN_REVERT &&
         options->moment == CORRAL_AT_NOW) {
-        return reason_bad("a revert needs an earlier moment");
+        return reason_bad_arguments("a revert needs an earlier moment");
     }
     return options->base < 0 || options->unused != 0
-               ? reason_bad("base is negative, or unused is set")
+               ? reason_bad_arguments("base is negative, or unused is set")
                : CORRAL_OK;
 }
 
@@ -447,12 +447,12 @@ int corral_plan_make_sized(struct corral *client, const char *path,
                            corral_plan_fn *done, void *arg, size_t size)
 {
     struct corral_plan_options options;
-    struct reading *job;
+    struct plan_reader *job;
     struct plan *plan;
     int code;
 
     if (given == NULL || done == NULL) {
-        return reason_bad("no options, or no callback");
+        return reason_bad_arguments("no options, or no callback");
     }
     code = sized_copy(&options, sizeof(options), given, size);
     code = code == CORRAL_OK ? client_check(client) : code;
@@ -468,8 +468,8 @@ int corral_plan_make_sized(struct corral *client, const char *path,
     plan->client = client;
     plan->done = done;
     plan->arg = arg;
-    job = ARENA_NEW(plan->arena, struct reading, 1);
-    *job = (struct reading){.plan = plan,
+    job = ARENA_NEW(plan->arena, struct plan_reader, 1);
+    *job = (struct plan_reader){.plan = plan,
                             .path = entries_copy_text(plan->arena, path),
                             .options = options};
     code = corral_sync(client, path, on_synced, job);
@@ -479,14 +479,14 @@ int corral_plan_make_sized(struct corral *client, const char *path,
     return code;
 }
 
-static void discard(void *plan)
+static void discard_plan(void *plan)
 {
     corral_plan_free(plan);
 }
 
-static void on_awaited(void *waiter, struct corral_plan *plan)
+static void wake_waiter(void *waiter, struct corral_plan *plan)
 {
-    waiter_value(waiter, plan->code, plan, discard);
+    waiter_complete_with_value(waiter, plan->code, plan, discard_plan);
 }
 
 int corral_plan_make_wait_sized(struct corral *client, const char *path,
@@ -501,7 +501,7 @@ int corral_plan_make_wait_sized(struct corral *client, const char *path,
         *plan = NULL;
     }
     if (code == CORRAL_OK) {
-        code = corral_plan_make_sized(client, path, options, on_awaited,
+        code = corral_plan_make_sized(client, path, options, wake_waiter,
                                       waiting, size);
     }
     code = waiter_end(waiting, code, plan == NULL ? NULL : &value);

@@ -87,24 +87,24 @@ struct plan_row *plan_add_row(struct plan *plan, struct slice path)
 /* Appends a step to the row. If the last argument is not CORRAL_WHY_NONE, the
  * action is impossible, and a CORRAL_STEP_STAYS step with that reason is
  * appended instead. */
-static void add(struct plan_row *row, enum corral_action action,
-                enum corral_why against)
+static void add_step(struct plan_row *row, enum corral_action action,
+                enum corral_why skip_reason)
 {
     CHECK(row->steps_count < ARRAY_SIZE(row->steps));
-    if (against != CORRAL_WHY_NONE && row->steps_count > 0 &&
-        row->steps[row->steps_count - 1].why == against) {
+    if (skip_reason != CORRAL_WHY_NONE && row->steps_count > 0 &&
+        row->steps[row->steps_count - 1].why == skip_reason) {
         return;
     }
     row->steps[row->steps_count++] = (struct corral_step){
-        .action = against == CORRAL_WHY_NONE ? action : CORRAL_STEP_STAYS,
-        .why = against,
+        .action = skip_reason == CORRAL_WHY_NONE ? action : CORRAL_STEP_STAYS,
+        .why = skip_reason,
         .path = row->path,
         .then = row->states[PLAN_THEN],
         .now = row->states[PLAN_NOW],
     };
 }
 
-static bool does(const struct plan_row *row, enum corral_action action)
+static bool row_has_action(const struct plan_row *row, enum corral_action action)
 {
     for (size_t i = 0; i < row->steps_count; i++) {
         if (row->steps[i].action == action) {
@@ -114,21 +114,21 @@ static bool does(const struct plan_row *row, enum corral_action action)
     return false;
 }
 
-static enum corral_why against_acl(const struct corral_entry *then)
+static enum corral_why acl_skip_reason(const struct corral_entry *then)
 {
     return (then->flags & CORRAL_ENTRY_ACL_MASKED) != 0 ? CORRAL_WHY_ACL_MASKED
                                                         : CORRAL_WHY_NONE;
 }
 
-static bool takes_children(const struct plan_row *parent)
+static bool can_have_children(const struct plan_row *parent)
 {
     const struct corral_entry *now = parent->states[PLAN_NOW];
 
-    return now == NULL ? does(parent, CORRAL_STEP_CREATE)
+    return now == NULL ? row_has_action(parent, CORRAL_STEP_CREATE)
                        : now->node_kind != CORRAL_EPHEMERAL;
 }
 
-static enum corral_why against_create(const struct plan_row *row)
+static enum corral_why create_skip_reason(const struct plan_row *row)
 {
     const struct corral_entry *then = row->states[PLAN_THEN];
 
@@ -138,15 +138,15 @@ static enum corral_why against_create(const struct plan_row *row)
     if (row->states[PLAN_AFTER] != NULL) {
         return CORRAL_WHY_CHANGED;
     }
-    if (row->parent != NULL && !takes_children(row->parent)) {
+    if (row->parent != NULL && !can_have_children(row->parent)) {
         return CORRAL_WHY_NO_PARENT;
     }
-    return entry_why_no_value(then) != CORRAL_WHY_NONE
-               ? entry_why_no_value(then)
-               : against_acl(then);
+    return entry_missing_data_reason(then) != CORRAL_WHY_NONE
+               ? entry_missing_data_reason(then)
+               : acl_skip_reason(then);
 }
 
-static enum corral_why against_delete(const struct corral_entry *after,
+static enum corral_why delete_skip_reason(const struct corral_entry *after,
                                       const struct corral_entry *now)
 {
     if (now->node_kind == CORRAL_EPHEMERAL) {
@@ -159,7 +159,7 @@ static enum corral_why against_delete(const struct corral_entry *after,
 /* Adds the steps for a znode that exists in all three states. The data and the
  * ACL are compared separately and by content rather than by version, so that a
  * series of changes can be undone one at a time, newest first. */
-static void decide_change(struct plan_row *row)
+static void add_update_steps(struct plan_row *row)
 {
     const struct corral_entry *then = row->states[PLAN_THEN];
     const struct corral_entry *after = row->states[PLAN_AFTER];
@@ -171,7 +171,7 @@ static void decide_change(struct plan_row *row)
     if ((wanted & CORRAL_DIFFERS_REPLACED) != 0 &&
         (now->node_kind == CORRAL_EPHEMERAL ||
          then->node_kind == CORRAL_EPHEMERAL)) {
-        add(row, CORRAL_STEP_STAYS,
+        add_step(row, CORRAL_STEP_STAYS,
             now->node_kind == CORRAL_EPHEMERAL ? CORRAL_WHY_HELD
                                                : CORRAL_WHY_EPHEMERAL);
         return;
@@ -179,30 +179,30 @@ static void decide_change(struct plan_row *row)
     /* If the old ACL cannot be restored, do not restore the old data either,
      * because the data would stay readable under a different ACL. */
     if ((wanted & changed & CORRAL_DIFFERS_ACL) != 0 &&
-        against_acl(then) != CORRAL_WHY_NONE) {
-        add(row, CORRAL_STEP_STAYS, CORRAL_WHY_ACL_MASKED);
+        acl_skip_reason(then) != CORRAL_WHY_NONE) {
+        add_step(row, CORRAL_STEP_STAYS, CORRAL_WHY_ACL_MASKED);
         return;
     }
     if ((changed & ENTRIES_ANY_DATA) != 0 && (wanted & ENTRIES_ANY_DATA) != 0) {
-        add(row, CORRAL_STEP_SET,
+        add_step(row, CORRAL_STEP_SET,
             (since & (ENTRIES_ANY_DATA | CORRAL_DIFFERS_REPLACED)) != 0
                 ? CORRAL_WHY_CHANGED
-                : entry_why_no_value(then));
+                : entry_missing_data_reason(then));
     }
     if ((changed & ENTRIES_ANY_ACL) != 0 && (wanted & ENTRIES_ANY_ACL) != 0) {
-        add(row, CORRAL_STEP_SET_ACL,
+        add_step(row, CORRAL_STEP_SET_ACL,
             (since & (ENTRIES_ANY_ACL | CORRAL_DIFFERS_REPLACED)) != 0
                 ? CORRAL_WHY_CHANGED
-                : against_acl(then));
+                : acl_skip_reason(then));
     }
     if (then->node_kind != now->node_kind || then->ttl_ms != now->ttl_ms) {
-        add(row, CORRAL_STEP_STAYS, CORRAL_WHY_KIND);
+        add_step(row, CORRAL_STEP_STAYS, CORRAL_WHY_KIND);
     }
 }
 
 /* Adds the steps for one row. The row's parent must already have been
  * processed. */
-static void decide(const struct plan *plan, struct plan_row *row)
+static void add_row_steps(const struct plan *plan, struct plan_row *row)
 {
     const struct corral_entry *then = row->states[PLAN_THEN];
     const struct corral_entry *after = row->states[PLAN_AFTER];
@@ -214,24 +214,24 @@ static void decide(const struct plan *plan, struct plan_row *row)
     }
     if (plan->has_system && path_is_within(slice_from_text(row->path),
                                            SLICE_LITERAL("/zookeeper"))) {
-        add(row, CORRAL_STEP_STAYS, CORRAL_WHY_SYSTEM);
+        add_step(row, CORRAL_STEP_STAYS, CORRAL_WHY_SYSTEM);
     } else if (entry_is_unreadable(then) || entry_is_unreadable(after) ||
                entry_is_unreadable(now)) {
-        add(row, CORRAL_STEP_STAYS, CORRAL_WHY_UNREADABLE);
+        add_step(row, CORRAL_STEP_STAYS, CORRAL_WHY_UNREADABLE);
     } else if (then == NULL) {
-        add(row, CORRAL_STEP_DELETE, against_delete(after, now));
+        add_step(row, CORRAL_STEP_DELETE, delete_skip_reason(after, now));
     } else if (now == NULL) {
-        add(row, CORRAL_STEP_CREATE, against_create(row));
+        add_step(row, CORRAL_STEP_CREATE, create_skip_reason(row));
     } else if (after != NULL) {
-        decide_change(row);
+        add_update_steps(row);
     } else if ((entries_differ(then, now) & ~CORRAL_DIFFERS_REPLACED) != 0) {
-        add(row, CORRAL_STEP_STAYS, CORRAL_WHY_CHANGED);
+        add_step(row, CORRAL_STEP_STAYS, CORRAL_WHY_CHANGED);
     }
 }
 
 /* Returns the sequence number at the end of a sequential znode's name plus 1,
  * or 0 if the name has no sequence number. */
-static int64_t number_of(const char *path)
+static int64_t next_sequence_number(const char *path)
 {
     size_t len = strlen(path);
     const char *digits = path + len - min_size(len, SEQUENCE_DIGITS);
@@ -246,30 +246,30 @@ static int64_t number_of(const char *path)
 /* Adjusts a row's steps according to what happens to its children, for example
  * by canceling the deletion of a znode that keeps a child. The children must
  * already have been processed. */
-static void settle(struct plan_row *row)
+static void adjust_steps_for_children(struct plan_row *row)
 {
     struct corral_step *step = &row->steps[0];
     struct plan_row *parent = row->parent;
 
-    if (does(row, CORRAL_STEP_DELETE) &&
+    if (row_has_action(row, CORRAL_STEP_DELETE) &&
         step->now->stat.children_count != row->children_deleted) {
         step->action = CORRAL_STEP_STAYS;
         step->why = CORRAL_WHY_CHILDREN;
-    } else if (does(row, CORRAL_STEP_CREATE) && row->only_parent) {
+    } else if (row_has_action(row, CORRAL_STEP_CREATE) && row->only_parent) {
         row->steps_count = row->children_created > 0;
         step->why = CORRAL_WHY_PARENT;
     }
-    if (does(row, CORRAL_STEP_CREATE) &&
+    if (row_has_action(row, CORRAL_STEP_CREATE) &&
         row->last_number > row->children_created) {
         step->why = CORRAL_WHY_COUNTER;
     }
-    if (parent != NULL && does(row, CORRAL_STEP_CREATE)) {
-        int64_t number = number_of(row->path);
+    if (parent != NULL && row_has_action(row, CORRAL_STEP_CREATE)) {
+        int64_t number = next_sequence_number(row->path);
 
         parent->children_created++;
         parent->last_number =
             number > parent->last_number ? number : parent->last_number;
-    } else if (parent != NULL && does(row, CORRAL_STEP_DELETE)) {
+    } else if (parent != NULL && row_has_action(row, CORRAL_STEP_DELETE)) {
         parent->children_deleted++;
     }
 }
@@ -280,12 +280,12 @@ static void settle(struct plan_row *row)
  * plan was made. A create needs no check, because it fails if the znode exists.
  * The parent of a created znode must have the same czxid, but its data may
  * change. */
-static void add_check(struct plan *plan, const struct plan_row *row)
+static void add_check_op(struct plan *plan, const struct plan_row *row)
 {
     const struct corral_entry *now = row->states[PLAN_NOW];
-    bool changes = does(row, CORRAL_STEP_SET) ||
-                   does(row, CORRAL_STEP_DELETE) ||
-                   does(row, CORRAL_STEP_SET_ACL);
+    bool changes = row_has_action(row, CORRAL_STEP_SET) ||
+                   row_has_action(row, CORRAL_STEP_DELETE) ||
+                   row_has_action(row, CORRAL_STEP_SET_ACL);
     struct corral_stat *stat;
 
     if (now == NULL || entry_is_unreadable(now) ||
@@ -304,7 +304,7 @@ static void add_check(struct plan *plan, const struct plan_row *row)
                            .len = sizeof(*stat)};
 }
 
-static void add_write(struct plan *plan, const struct corral_step *step)
+static void add_write_op(struct plan *plan, const struct corral_step *step)
 {
     const struct corral_entry *then = step->then;
     struct corral_op *op = &plan->ops[plan->ops_count++];
@@ -321,33 +321,33 @@ static void add_write(struct plan *plan, const struct corral_step *step)
     }
 }
 
-static void make_multi(struct plan *plan, struct plan_row *const *rows,
+static void build_multi_ops(struct plan *plan, struct plan_row *const *rows,
                        size_t count)
 {
     plan->ops = ARENA_NEW(plan->arena, struct corral_op, 2 * count + 1);
     for (size_t i = 0; i < count; i++) {
-        add_check(plan, rows[i]);
+        add_check_op(plan, rows[i]);
     }
     for (size_t i = plan->out.steps_count; i-- > 0;) {
         if (plan->steps[i].action == CORRAL_STEP_DELETE) {
-            add_write(plan, &plan->steps[i]);
+            add_write_op(plan, &plan->steps[i]);
         }
     }
     for (size_t i = 0; i < plan->out.steps_count; i++) {
         if (plan->steps[i].action == CORRAL_STEP_CREATE ||
             plan->steps[i].action == CORRAL_STEP_SET) {
-            add_write(plan, &plan->steps[i]);
+            add_write_op(plan, &plan->steps[i]);
         }
     }
 }
 
-static int by_path(const void *a, const void *b)
+static int compare_rows_by_path(const void *a, const void *b)
 {
     return path_text_compare((*(const struct plan_row *const *)a)->path,
                              (*(const struct plan_row *const *)b)->path);
 }
 
-void plan_decide(struct plan *plan)
+void plan_build_steps(struct plan *plan)
 {
     struct plan_row **rows =
         MEM_ARRAY(struct plan_row *, map_count(&plan->rows) + 1);
@@ -357,16 +357,16 @@ void plan_decide(struct plan *plan)
          link = map_next(&plan->rows, link)) {
         rows[count++] = MAP_ENTRY(link, struct plan_row, link);
     }
-    qsort(rows, count, sizeof(struct plan_row *), by_path);
+    qsort(rows, count, sizeof(struct plan_row *), compare_rows_by_path);
     for (size_t i = 0; i < count; i++) {
         struct slice path = rows[i]->link.key.bytes;
 
         rows[i]->parent =
             path.len > 1 ? plan_find_row(plan, path_parent(path)) : NULL;
-        decide(plan, rows[i]);
+        add_row_steps(plan, rows[i]);
     }
     for (size_t i = count; i-- > 0;) {
-        settle(rows[i]);
+        adjust_steps_for_children(rows[i]);
         steps += rows[i]->steps_count;
     }
     plan->steps = ARENA_NEW(plan->arena, struct corral_step, steps);
@@ -377,6 +377,6 @@ void plan_decide(struct plan *plan)
             plan->out.changes += rows[i]->steps[j].action != CORRAL_STEP_STAYS;
         }
     }
-    make_multi(plan, rows, count);
+    build_multi_ops(plan, rows, count);
     mem_free(rows);
 }

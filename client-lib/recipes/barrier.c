@@ -5,22 +5,22 @@
 #include "client-lib/wait.h"
 
 /* The state of a pending call that raises or lifts a barrier. */
-struct changing {
+struct barrier_update {
     struct path_call call;
     corral_code_fn *done;
     void *arg;
 };
 
-static void on_changed(void *arg, const struct corral_result *result)
+static void on_barrier_updated(void *arg, const struct corral_result *result)
 {
-    struct changing *changing = arg;
+    struct barrier_update *update = arg;
     int code = result->code;
 
-    if (changing->done != NULL) {
-        changing->done(changing->arg,
+    if (update->done != NULL) {
+        update->done(update->arg,
                        code == CORRAL_NO_NODE ? CORRAL_OK : code);
     }
-    mem_free(changing);
+    mem_free(update);
 }
 
 static int send_raise(void *arg, corral_done_fn *done, void *done_arg)
@@ -33,15 +33,15 @@ static int send_raise(void *arg, corral_done_fn *done, void *done_arg)
 int corral_barrier_raise(struct corral *client, const char *path,
                          corral_code_fn *done, void *arg)
 {
-    struct changing changing = {
+    struct barrier_update update = {
         .call = {.client = client, .path = path}, .done = done, .arg = arg};
 
-    return path_begin(&changing.call, sizeof(changing), send_raise, on_changed);
+    return path_call_start(&update.call, sizeof(update), send_raise, on_barrier_updated);
 }
 
 int corral_barrier_raise_wait(struct corral *client, const char *path)
 {
-    WAIT_FOR(NULL, corral_barrier_raise(client, path, waiter_code, waiting));
+    WAIT_FOR(NULL, corral_barrier_raise(client, path, waiter_complete_with_code, waiting));
 }
 
 static int send_lift(void *arg, corral_done_fn *done, void *done_arg)
@@ -54,15 +54,15 @@ static int send_lift(void *arg, corral_done_fn *done, void *done_arg)
 int corral_barrier_lift(struct corral *client, const char *path,
                         corral_code_fn *done, void *arg)
 {
-    struct changing changing = {
+    struct barrier_update update = {
         .call = {.client = client, .path = path}, .done = done, .arg = arg};
 
-    return path_begin(&changing.call, sizeof(changing), send_lift, on_changed);
+    return path_call_start(&update.call, sizeof(update), send_lift, on_barrier_updated);
 }
 
 int corral_barrier_lift_wait(struct corral *client, const char *path)
 {
-    WAIT_FOR(NULL, corral_barrier_lift(client, path, waiter_code, waiting));
+    WAIT_FOR(NULL, corral_barrier_lift(client, path, waiter_complete_with_code, waiting));
 }
 
 /* ---- waiting for a barrier ----------------------------------------------- */
@@ -81,7 +81,7 @@ struct await {
 };
 
 /* Reports the result to the caller, at most once, and destroys the wait. */
-static void finish(struct await *await, int code)
+static void finish_wait(struct await *await, int code)
 {
     if (await->finished) {
         return;
@@ -93,56 +93,56 @@ static void finish(struct await *await, int code)
     recipe_destroy(await);
 }
 
-static void on_barrier(void *arg, const struct corral_result *result)
+static void on_barrier_exists(void *arg, const struct corral_result *result)
 {
     struct await *await = arg;
 
     if (result->code == CORRAL_NO_NODE) {
-        finish(await, CORRAL_OK);
+        finish_wait(await, CORRAL_OK);
     } else if (result->code != CORRAL_OK) {
-        finish(await, result->code);
+        finish_wait(await, result->code);
     } else if (await->wait_ms == 0) {
-        finish(await, CORRAL_OPERATION_TIMEOUT);
+        finish_wait(await, CORRAL_OPERATION_TIMEOUT);
     }
 }
 
-static void start(void *arg)
+static void start_wait(void *arg)
 {
     struct await *await = arg;
     struct corral *client = await->recipe.client;
-    int code = result_of_state(corral_state(client));
+    int code = result_code_for_state(corral_state(client));
 
     await->started = true;
     if (code != CORRAL_OK) {
-        finish(await, code);
+        finish_wait(await, code);
         return;
     }
     if (await->wait_ms >= 0) {
         recipe_timer_set(&await->timer,
-                         recipe_bound_ms(client, await->wait_ms));
+                         recipe_timeout_ms(client, await->wait_ms));
     }
-    recipe_watch(&await->watch, client, RECIPE_EXISTS, await->path, on_barrier,
+    recipe_watch(&await->watch, client, RECIPE_EXISTS, await->path, on_barrier_exists,
                  await);
 }
 
-static void late(void *await)
+static void on_wait_timeout(void *await)
 {
-    finish(await, CORRAL_OPERATION_TIMEOUT);
+    finish_wait(await, CORRAL_OPERATION_TIMEOUT);
 }
 
-static void state(void *recipe, enum corral_state state)
+static void on_session_state(void *recipe, enum corral_state state)
 {
     struct await *await = recipe;
-    int code = result_of_state(state);
+    int code = result_code_for_state(state);
 
-    /* Ignore state changes until start() has run, because start() checks the
+    /* Ignore state changes until start_wait() has run, because start_wait() checks the
      * state itself. */
     if (code != CORRAL_OK && await->started) {
-        finish(await, code);
+        finish_wait(await, code);
     }
 }
 
-static void end(void *recipe)
+static void stop_wait(void *recipe)
 {
     struct await *await = recipe;
 
@@ -150,7 +150,7 @@ static void end(void *recipe)
     recipe_timer_stop(&await->timer);
 }
 
-static void await_free(void *recipe)
+static void free_barrier_wait(void *recipe)
 {
     struct await *await = recipe;
 
@@ -163,8 +163,8 @@ int corral_barrier_await(struct corral *client, const char *path, int wait_ms,
                          corral_code_fn *done, void *arg)
 {
     static const struct recipe_type type = {
-        .state = state, .end = end, .free = await_free};
-    int code = recipe_check(client, path);
+        .state = on_session_state, .end = stop_wait, .free = free_barrier_wait};
+    int code = recipe_check_client_path(client, path);
 
     if (code == CORRAL_OK) {
         struct await *await = MEM_NEW(struct await);
@@ -174,8 +174,8 @@ int corral_barrier_await(struct corral *client, const char *path, int wait_ms,
         await->done = done;
         await->arg = arg;
         recipe_init(&await->recipe, client, &type);
-        recipe_timer_init(&await->timer, &await->recipe, late);
-        recipe_call(&await->recipe, start, await);
+        recipe_timer_init(&await->timer, &await->recipe, on_wait_timeout);
+        recipe_call(&await->recipe, start_wait, await);
     }
     return code;
 }
@@ -183,5 +183,5 @@ int corral_barrier_await(struct corral *client, const char *path, int wait_ms,
 int corral_barrier_wait(struct corral *client, const char *path, int wait_ms)
 {
     WAIT_FOR(NULL,
-             corral_barrier_await(client, path, wait_ms, waiter_code, waiting));
+             corral_barrier_await(client, path, wait_ms, waiter_complete_with_code, waiting));
 }

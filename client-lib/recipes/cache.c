@@ -4,33 +4,33 @@
 
 #include "base/mem.h"
 
-enum { MARK_MS = 15000 };
+enum { CURSOR_REFRESH_MS = 15000 };
 
-void cache_die(struct corral_cache *cache, int code)
+void cache_fail(struct corral_cache *cache, int code)
 {
     cache->dead = true;
-    recipe_timer_stop(&cache->mark);
-    cache_read_none(cache);
+    recipe_timer_stop(&cache->cursor_timer);
+    cache_cancel_reads(cache);
     recipe_ref(&cache->recipe);
     cache_set_stale(cache);
-    settled_set(&cache->settled, code);
+    settled_set_result(&cache->settled, code);
     recipe_unref(&cache->recipe);
 }
 
-void cache_broken(struct corral_cache *cache)
+void cache_retry_later(struct corral_cache *cache)
 {
-    cache_read_none(cache);
+    cache_cancel_reads(cache);
     recipe_ref(&cache->recipe);
     cache_set_stale(cache);
     if (!cache->recipe.ended && !cache->dead) {
         /* If the client reconnects before the timer fires, the state callback
          * refreshes the cache immediately. */
-        recipe_timer_set(&cache->pause, 1 + recipe_pause_ms(cache->tries++));
+        recipe_timer_set(&cache->retry_timer, 1 + recipe_backoff_ms(cache->tries++));
     }
     recipe_unref(&cache->recipe);
 }
 
-static void on_event(void *arg, const struct corral_event *event)
+static void on_watch_event(void *arg, const struct corral_event *event)
 {
     struct corral_cache *cache = arg;
 
@@ -38,21 +38,21 @@ static void on_event(void *arg, const struct corral_event *event)
         return;
     }
     recipe_ref(&cache->recipe);
-    cache_read_event(cache, event);
+    cache_handle_event(cache, event);
     recipe_unref(&cache->recipe);
 }
 
 /* Handles the release of the watch. If the cache did not remove the watch
  * itself, it must set the watch again and refresh. With no_watch_reset, this
  * happens on every reconnect. */
-static void on_release(void *arg)
+static void on_watch_released(void *arg)
 {
     struct corral_cache *cache = arg;
 
     if (cache->watched) {
         cache->watched = false;
         if (!cache->recipe.ended && !cache->dead) {
-            cache_broken(cache);
+            cache_retry_later(cache);
         }
     }
     recipe_unref(&cache->recipe);
@@ -61,7 +61,7 @@ static void on_release(void *arg)
 static void remove_watch(struct corral_cache *cache)
 {
     struct corral_watch watch = {
-        .fn = on_event, .arg = cache, .release = on_release};
+        .fn = on_watch_event, .arg = cache, .release = on_watch_released};
 
     cache->watched = false;
     /* Ignore errors, because closing the client also releases the watch. */
@@ -70,11 +70,11 @@ static void remove_watch(struct corral_cache *cache)
                                 &watch, NULL, NULL);
 }
 
-static void on_watch(void *arg, const struct corral_result *result)
+static void on_watch_added(void *arg, const struct corral_result *result)
 {
     struct corral_cache *cache = arg;
 
-    cache->watch_asked = false;
+    cache->watch_pending = false;
     cache->watched = result->code == CORRAL_OK;
     if (cache->recipe.ended) {
         if (cache->watched) {
@@ -86,9 +86,9 @@ static void on_watch(void *arg, const struct corral_result *result)
         cache->tries = 0;
         cache_catch_up(cache);
     } else if (recipe_may_retry(result->code)) {
-        cache_broken(cache);
+        cache_retry_later(cache);
     } else {
-        cache_die(cache, result->code);
+        cache_fail(cache, result->code);
     }
     recipe_unref(&cache->recipe);
 }
@@ -98,28 +98,28 @@ static void on_watch(void *arg, const struct corral_result *result)
 static void set_watch(struct corral_cache *cache)
 {
     struct corral_watch watch = {
-        .fn = on_event, .arg = cache, .release = on_release};
+        .fn = on_watch_event, .arg = cache, .release = on_watch_released};
     int code;
 
-    if (cache->watch_asked) {
+    if (cache->watch_pending) {
         return;
     }
-    cache->watch_asked = true;
+    cache->watch_pending = true;
     recipe_ref(&cache->recipe);
     recipe_ref(&cache->recipe);
     code = corral_add_watch(cache->recipe.client, cache->path,
-                            CORRAL_WATCH_RECURSIVE, &watch, on_watch, cache);
+                            CORRAL_WATCH_RECURSIVE, &watch, on_watch_added, cache);
     if (code != CORRAL_OK) {
         struct corral_result result = {.code = code};
 
         /* Drop the watch's reference, because the watch was never set. */
         recipe_unref(&cache->recipe);
-        on_watch(cache, &result);
+        on_watch_added(cache, &result);
     }
 }
 
 /* Refreshes the cache, setting the watch first if necessary. */
-static void go_on(struct corral_cache *cache)
+static void resume_refresh(struct corral_cache *cache)
 {
     if (cache->watched) {
         cache_catch_up(cache);
@@ -128,40 +128,40 @@ static void go_on(struct corral_cache *cache)
     }
 }
 
-static void start(void *arg)
+static void start_cache(void *arg)
 {
     struct corral_cache *cache = arg;
-    int code = result_of_state(corral_state(cache->recipe.client));
+    int code = result_code_for_state(corral_state(cache->recipe.client));
 
     cache->started = true;
     if (code != CORRAL_OK) {
-        cache_die(cache, code);
+        cache_fail(cache, code);
     } else {
-        recipe_timer_set(&cache->mark, MARK_MS);
+        recipe_timer_set(&cache->cursor_timer, CURSOR_REFRESH_MS);
         set_watch(cache);
     }
 }
 
-static void pause_due(void *arg)
+static void on_retry_timer(void *arg)
 {
     struct corral_cache *cache = arg;
 
     if (!cache->recipe.ended && !cache->dead) {
-        go_on(cache);
+        resume_refresh(cache);
     }
 }
 
 /* Periodically advances the cursor, which would otherwise become too old if the
  * subtree does not change. Also detects znodes that have become readable or
  * unreadable. */
-static void mark_due(void *arg)
+static void on_cursor_timer(void *arg)
 {
     struct corral_cache *cache = arg;
 
-    recipe_timer_set(&cache->mark, MARK_MS);
+    recipe_timer_set(&cache->cursor_timer, CURSOR_REFRESH_MS);
     recipe_ref(&cache->recipe);
     if (cache->known) {
-        cache_read_mark(cache);
+        cache_advance_cursor(cache);
     }
     if (cache->known && !cache->recipe.ended) {
         cache_check_permissions(cache);
@@ -169,34 +169,34 @@ static void mark_due(void *arg)
     recipe_unref(&cache->recipe);
 }
 
-static void state(void *recipe, enum corral_state state)
+static void on_session_state(void *recipe, enum corral_state state)
 {
     struct corral_cache *cache = recipe;
-    int code = result_of_state(state);
+    int code = result_code_for_state(state);
 
     if (!cache->started || cache->dead) {
         return;
     }
     if (code != CORRAL_OK) {
-        cache_die(cache, code);
+        cache_fail(cache, code);
     } else if (state == CORRAL_STATE_CONNECTED ||
                state == CORRAL_STATE_READ_ONLY) {
-        recipe_timer_stop(&cache->pause);
-        go_on(cache);
+        recipe_timer_stop(&cache->retry_timer);
+        resume_refresh(cache);
     } else { /* CONNECTING or LOST */
-        cache_read_none(cache);
+        cache_cancel_reads(cache);
         cache_set_stale(cache);
     }
 }
 
-static void end(void *recipe)
+static void stop_cache(void *recipe)
 {
     struct corral_cache *cache = recipe;
 
-    recipe_timer_stop(&cache->pause);
-    recipe_timer_stop(&cache->mark);
-    cache_read_none(cache);
-    settled_set(&cache->settled, CORRAL_CLOSING);
+    recipe_timer_stop(&cache->retry_timer);
+    recipe_timer_stop(&cache->cursor_timer);
+    cache_cancel_reads(cache);
+    settled_set_result(&cache->settled, CORRAL_CLOSING);
     if (cache->watched) {
         remove_watch(cache);
     }
@@ -206,7 +206,7 @@ static void cache_free(void *recipe)
 {
     struct corral_cache *cache = recipe;
 
-    cache_read_none(cache);
+    cache_cancel_reads(cache);
     map_finish(&cache->queued);
     cache_free_nodes(cache);
     mem_free(cache->path);
@@ -215,17 +215,17 @@ static void cache_free(void *recipe)
 
 /* Creates a cache. If earlier is not NULL, the new cache starts with a copy of
  * its znodes and its history cursor. */
-static int create(struct corral *client, const char *path,
+static int create_cache(struct corral *client, const char *path,
                   struct corral_cache *earlier, corral_cache_fn *fn, void *arg,
                   struct corral_cache **cache)
 {
     static const struct recipe_type type = {
-        .state = state, .end = end, .free = cache_free};
-    int code = recipe_check(client, path);
+        .state = on_session_state, .end = stop_cache, .free = cache_free};
+    int code = recipe_check_client_path(client, path);
     struct corral_cache *made;
 
     if (cache == NULL) {
-        return reason_null("cache");
+        return reason_null_argument("cache");
     }
     *cache = NULL;
     if (code != CORRAL_OK) {
@@ -249,9 +249,9 @@ static int create(struct corral *client, const char *path,
         recipe_unlock(&earlier->recipe);
     }
     recipe_init(&made->recipe, client, &type);
-    recipe_timer_init(&made->pause, &made->recipe, pause_due);
-    recipe_timer_init(&made->mark, &made->recipe, mark_due);
-    recipe_call(&made->recipe, start, made);
+    recipe_timer_init(&made->retry_timer, &made->recipe, on_retry_timer);
+    recipe_timer_init(&made->cursor_timer, &made->recipe, on_cursor_timer);
+    recipe_call(&made->recipe, start_cache, made);
     *cache = made;
     return CORRAL_OK;
 }
@@ -260,7 +260,7 @@ int corral_cache_create(struct corral *client, const char *path,
                         corral_cache_fn *fn, void *arg,
                         struct corral_cache **cache)
 {
-    return create(client, path, NULL, fn, arg, cache);
+    return create_cache(client, path, NULL, fn, arg, cache);
 }
 
 int corral_cache_create_from(struct corral *client,
@@ -275,7 +275,7 @@ int corral_cache_create_from(struct corral *client,
         }
         return code;
     }
-    return create(client, earlier->path, earlier, fn, arg, cache);
+    return create_cache(client, earlier->path, earlier, fn, arg, cache);
 }
 
 void corral_cache_destroy(struct corral_cache *cache)
@@ -318,7 +318,7 @@ static struct corral_result *copy_node(const struct cache_node *node)
     names = MEM_ARRAY(const char *, count + 1);
     LIST_EACH (&node->children, at, after) {
         names[result.names_count++] =
-            recipe_name(LIST_ENTRY(at, struct cache_node, sibling)->path);
+            recipe_basename(LIST_ENTRY(at, struct cache_node, sibling)->path);
     }
     result.names = names;
     copy = result_copy(&result);
@@ -332,7 +332,7 @@ int corral_cache_get(const struct corral_cache *cache, const char *path,
     /* Cast away const to take the mutex. The cache itself is not modified. */
     struct corral_cache *locked = (struct corral_cache *)(uintptr_t)cache;
     const struct cache_node *node;
-    int code = path == NULL ? reason_null("path") : recipe_check_handle(cache);
+    int code = path == NULL ? reason_null_argument("path") : recipe_check_handle(cache);
 
     if (result != NULL) {
         *result = NULL;

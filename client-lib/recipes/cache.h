@@ -38,7 +38,7 @@ struct cache_node {
 
 /* The cache's cursor: the position in the server's change history up to which
  * the cached znodes are current. */
-struct cache_place {
+struct cache_cursor {
     char cluster[CLUSTER_TEXT_SIZE]; /* the cluster ID, or "" if unknown */
     /* The cached znodes reflect all changes up to this zxid, which is 0 if
      * unknown. */
@@ -46,9 +46,9 @@ struct cache_place {
     /* The cached znodes reflect all permission changes up to this zxid, which
      * is 0 if unknown. */
     int64_t checked;
-    /* The value of client_history_viewpoint() when the znodes were read. It
+    /* The value of client_history_auth_hash() when the znodes were read. It
      * changes with the client's credentials. */
-    uint64_t viewpoint;
+    uint64_t auth_generation;
 };
 
 struct corral_cache {
@@ -57,9 +57,9 @@ struct corral_cache {
     corral_cache_fn *fn;
     void *arg;
     struct settled settled; /* becomes OK once the cache is up to date */
-    struct recipe_timer pause, mark;
+    struct recipe_timer retry_timer, cursor_timer;
     bool started, dead;
-    bool watch_asked, watched;
+    bool watch_pending, watched;
     int tries;
 
     /* The following fields are protected by the recipe's mutex. */
@@ -67,7 +67,7 @@ struct corral_cache {
     struct list root; /* contains the subtree's root znode if it exists */
     bool ever_known;
     bool denied; /* the client may not read the root */
-    struct cache_place place;
+    struct cache_cursor place;
 
     /* The number of the current walk. Replies to the requests of earlier walks
      * are ignored. */
@@ -75,7 +75,7 @@ struct corral_cache {
     uint64_t full_walks; /* the number of walks started from the root */
     struct list jobs;
     struct map queued; /* unsent jobs that read a znode's data, by path */
-    size_t under_way;  /* the number of requests in flight */
+    size_t in_flight;  /* the number of requests in flight */
     size_t walk_left;  /* unfinished jobs of the current walk */
     bool walking, known;
     bool checking; /* cache_check_permissions() is in progress. */
@@ -88,7 +88,7 @@ struct corral_cache {
 
 /* Marks the cache as up to date, and notifies the application and any
  * waiters. */
-void cache_set_known(struct corral_cache *cache);
+void cache_mark_current(struct corral_cache *cache);
 
 /* Records whether the last read of the root was refused. */
 void cache_set_denied(struct corral_cache *cache, bool denied);
@@ -100,13 +100,13 @@ struct cache_node *cache_find(const struct corral_cache *cache,
 
 /* Returns the list in which the znode at path belongs, which is normally its
  * parent's list of children. Returns NULL if the parent is not cached. */
-struct list *cache_place_of(struct corral_cache *cache, const char *path);
+struct list *cache_sibling_list(struct corral_cache *cache, const char *path);
 
 /* Removes a znode and its descendants from the cache, and reports each removal.
  * node may be NULL. Returns false if a callback destroyed the cache. */
 bool cache_remove(struct corral_cache *cache, struct cache_node *node);
 
-enum cache_stored { STORED_SAME, STORED_NEW, STORED_OTHER };
+enum cache_stored { STORED_SAME, STORED_NEW, STORED_CHANGED };
 
 /* Adds or updates a cached znode and returns it. The caller must then call
  * cache_report_stored(). Returns NULL if the parent is not cached or if a
@@ -132,21 +132,21 @@ void cache_free_nodes(struct corral_cache *cache);
 void cache_read_all(struct corral_cache *cache);
 
 /* Refresh selected znodes instead of the whole subtree. After
- * cache_read_none(), call cache_read_want() for each path, and then
- * cache_read_wanted() to start the reads. */
-void cache_read_want(struct corral_cache *cache, const char *path);
-void cache_read_wanted(struct corral_cache *cache);
+ * cache_cancel_reads(), call cache_queue_read() for each path, and then
+ * cache_start_queued_reads() to start the reads. */
+void cache_queue_read(struct corral_cache *cache, const char *path);
+void cache_start_queued_reads(struct corral_cache *cache);
 
 /* Sends an exists request, so that the zxid of its reply advances the history
  * cursor. */
-void cache_read_mark(struct corral_cache *cache);
+void cache_advance_cursor(struct corral_cache *cache);
 
 /* Discards the queued reads, and causes the replies to reads in flight to be
  * ignored. */
-void cache_read_none(struct corral_cache *cache);
+void cache_cancel_reads(struct corral_cache *cache);
 
 /* Handles a watch event by removing the znode or reading it again. */
-void cache_read_event(struct corral_cache *cache,
+void cache_handle_event(struct corral_cache *cache,
                       const struct corral_event *event);
 
 /* ---- cache_feed.c -------------------------------------------------------- */
@@ -162,10 +162,10 @@ void cache_check_permissions(struct corral_cache *cache);
 /* ---- cache.c ------------------------------------------------------------- */
 
 /* Marks the cache as stale after a transient error, and schedules a refresh. */
-void cache_broken(struct corral_cache *cache);
+void cache_retry_later(struct corral_cache *cache);
 
 /* Stops updating the cache permanently, and reports the error code to
  * waiters. */
-void cache_die(struct corral_cache *cache, int code);
+void cache_fail(struct corral_cache *cache, int code);
 
 #endif

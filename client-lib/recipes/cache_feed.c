@@ -21,21 +21,21 @@ enum {
     CHANGES_MIN = 2000,
     /* The number of changes charged for each page, to account for the server's
      * cost of scanning the history. */
-    CHANGES_OF_PAGE = 100
+    PAGE_COST = 100
 };
 
 /* The state of a history query that may span several pages. */
 struct catch_up {
     struct corral_cache *cache;
     uint64_t walk;
-    struct cache_place from;
+    struct cache_cursor from;
     size_t changes;
 };
 
 /* ---- full reload --------------------------------------------------------- */
 
 /* Copies the cluster ID that the client last received into the cursor. */
-static void take_cluster(struct corral_cache *cache)
+static void save_cluster_id(struct corral_cache *cache)
 {
     recipe_lock(&cache->recipe);
     (void)snprintf(cache->place.cluster, CLUSTER_TEXT_SIZE, "%s",
@@ -48,7 +48,7 @@ static void on_chapters(void *arg, const struct corral_page *page)
     struct corral_cache *cache = arg;
 
     if (page->cluster[0] != '\0') {
-        take_cluster(cache);
+        save_cluster_id(cache);
     }
     recipe_unref(&cache->recipe);
 }
@@ -56,7 +56,7 @@ static void on_chapters(void *arg, const struct corral_page *page)
 /* Resets the cursor and reloads the whole subtree. If the cluster ID is not yet
  * known on this connection, obtains it with a CHAPTERS query, which does not
  * need the history index. */
-static void read_all(struct corral_cache *cache)
+static void reload_subtree(struct corral_cache *cache)
 {
     static const struct corral_history_options chapters = {
         .question = CORRAL_HISTORY_CHAPTERS, .wait_ms = 1};
@@ -64,9 +64,9 @@ static void read_all(struct corral_cache *cache)
 
     recipe_lock(&cache->recipe);
     cache->place =
-        (struct cache_place){.viewpoint = client_history_viewpoint(client)};
+        (struct cache_cursor){.auth_generation = client_history_auth_hash(client)};
     recipe_unlock(&cache->recipe);
-    take_cluster(cache);
+    save_cluster_id(cache);
     if (cache->place.cluster[0] == '\0' &&
         client_history_check_size(client) == CORRAL_OK &&
         corral_history(client, "/", &chapters, on_chapters, cache) ==
@@ -80,7 +80,7 @@ static void read_all(struct corral_cache *cache)
 
 /* Requests the next page of changes. Returns false if the client could not
  * queue the query. */
-static bool ask(struct catch_up *catch_up, const char *next,
+static bool request_changes(struct catch_up *catch_up, const char *next,
                 corral_page_fn *done)
 {
     struct corral_cache *cache = catch_up->cache;
@@ -108,7 +108,7 @@ static bool is_current(const struct catch_up *catch_up)
  * the last page. A znode whose readability changed is removed first and then
  * read as a new znode, because the history omits the changes below an
  * unreadable znode. */
-static void take_changes(struct catch_up *catch_up,
+static void queue_changed_nodes(struct catch_up *catch_up,
                          const struct corral_page *page)
 {
     struct corral_cache *cache = catch_up->cache;
@@ -121,10 +121,10 @@ static void take_changes(struct catch_up *catch_up,
             !cache_remove(cache, cache_find(cache, entry->path))) {
             return;
         }
-        cache_read_want(cache, entry->path);
+        cache_queue_read(cache, entry->path);
     }
     if (page->next == NULL) {
-        cache_read_wanted(cache);
+        cache_start_queued_reads(cache);
     }
 }
 
@@ -133,23 +133,23 @@ static void on_changes(void *arg, const struct corral_page *page)
     struct catch_up *catch_up = arg;
     struct corral_cache *cache = catch_up->cache;
 
-    catch_up->changes += CHANGES_OF_PAGE + page->entries_count;
+    catch_up->changes += PAGE_COST + page->entries_count;
     if (!is_current(catch_up)) {
         /* Ignore the page, because a newer refresh has superseded this one. */
     } else if (recipe_session_ended(page->code)) {
-        cache_die(cache, page->code);
+        cache_fail(cache, page->code);
     } else if (page->code == CORRAL_CONNECTION_LOSS) {
-        cache_broken(cache);
+        cache_retry_later(cache);
     } else if (page->code != CORRAL_OK ||
                catch_up->changes > CHANGES_MIN + 2 * map_count(&cache->nodes)) {
-        read_all(cache);
+        reload_subtree(cache);
     } else {
-        take_changes(catch_up, page);
+        queue_changed_nodes(catch_up, page);
         if (is_current(catch_up) && page->next != NULL) {
-            if (ask(catch_up, page->next, on_changes)) {
+            if (request_changes(catch_up, page->next, on_changes)) {
                 return;
             }
-            read_all(cache);
+            reload_subtree(cache);
         }
     }
     mem_free(catch_up);
@@ -162,12 +162,12 @@ void cache_catch_up(struct corral_cache *cache)
     struct catch_up *catch_up;
 
     if (cache->place.zxid == 0 || cache->place.cluster[0] == '\0' ||
-        cache->place.viewpoint != client_history_viewpoint(client) ||
+        cache->place.auth_generation != client_history_auth_hash(client) ||
         client_history_check_size(client) != CORRAL_OK) {
-        read_all(cache);
+        reload_subtree(cache);
         return;
     }
-    cache_read_none(cache);
+    cache_cancel_reads(cache);
     /* A new session may be connected to a server that lags behind the cache,
      * which would cause changes to be reported twice. Send a sync first, so
      * that the server catches up before it answers the query. Ignore the
@@ -177,11 +177,11 @@ void cache_catch_up(struct corral_cache *cache)
     catch_up = MEM_NEW(struct catch_up);
     *catch_up = (struct catch_up){
         .cache = cache, .walk = cache->walk, .from = cache->place};
-    if (ask(catch_up, NULL, on_changes)) {
+    if (request_changes(catch_up, NULL, on_changes)) {
         recipe_ref(&cache->recipe);
     } else {
         mem_free(catch_up);
-        read_all(cache);
+        reload_subtree(cache);
     }
 }
 
@@ -189,7 +189,7 @@ void cache_catch_up(struct corral_cache *cache)
 
 /* Finishes and frees a permission check. Unless zxid is 0, records that the
  * cache reflects all permission changes up to zxid. */
-static void end_check(struct catch_up *check, int64_t zxid)
+static void finish_permission_check(struct catch_up *check, int64_t zxid)
 {
     struct corral_cache *cache = check->cache;
 
@@ -218,43 +218,43 @@ static bool changes_permissions(const struct corral_page *page)
  * subtree again if permissions may have changed. That read reports only
  * differences, so it does not repeat events from the watch. If the connection
  * is lost, the next check starts at the same zxid. */
-static void on_checked_page(void *arg, const struct corral_page *page)
+static void on_permission_page(void *arg, const struct corral_page *page)
 {
     struct catch_up *check = arg;
     struct corral_cache *cache = check->cache;
     bool unchanged = page->code == CORRAL_OK && !changes_permissions(page);
 
-    check->changes += CHANGES_OF_PAGE + page->entries_count;
+    check->changes += PAGE_COST + page->entries_count;
     if (!is_current(check) || page->code == CORRAL_CONNECTION_LOSS ||
         recipe_session_ended(page->code)) {
-        end_check(check, 0);
+        finish_permission_check(check, 0);
     } else if (unchanged && page->next == NULL) {
-        end_check(check, page->zxid);
+        finish_permission_check(check, page->zxid);
     } else if (!unchanged ||
                check->changes > CHANGES_MIN + 2 * map_count(&cache->nodes) ||
-               !ask(check, page->next, on_checked_page)) {
-        read_all(cache);
-        end_check(check, 0);
+               !request_changes(check, page->next, on_permission_page)) {
+        reload_subtree(cache);
+        finish_permission_check(check, 0);
     }
 }
 
 /* Handles the reply to a permission probe, in which mzxid is the zxid of the
  * server's last permission change. Queries the history if that change is newer
  * than the last check. */
-static void on_probe(void *arg, const struct corral_result *result)
+static void on_permission_probe(void *arg, const struct corral_result *result)
 {
     struct catch_up *check = arg;
 
     if (!is_current(check) || result->code != CORRAL_OK) {
-        end_check(check, 0);
+        finish_permission_check(check, 0);
     } else if (result->stat->mzxid <= check->from.zxid) {
         /* A server of release 0.3.0 always reports an mzxid of 0, so
          * permissions may have changed anyway. */
-        end_check(check, result->stat->mzxid == 0 ? 0 : result->zxid);
+        finish_permission_check(check, result->stat->mzxid == 0 ? 0 : result->zxid);
     } else if (check->from.cluster[0] == '\0' ||
-               !ask(check, NULL, on_checked_page)) {
-        read_all(check->cache);
-        end_check(check, 0);
+               !request_changes(check, NULL, on_permission_page)) {
+        reload_subtree(check->cache);
+        finish_permission_check(check, 0);
     }
 }
 
@@ -266,8 +266,8 @@ void cache_check_permissions(struct corral_cache *cache)
     if (cache->checking || cache->walk_left > 0) {
         return;
     }
-    if (cache->place.viewpoint != client_history_viewpoint(client)) {
-        read_all(cache);
+    if (cache->place.auth_generation != client_history_auth_hash(client)) {
+        reload_subtree(cache);
         return;
     }
     check = MEM_NEW(struct catch_up);
@@ -276,7 +276,7 @@ void cache_check_permissions(struct corral_cache *cache)
     check->from.zxid = cache->place.checked;
     cache->checking = true;
     recipe_ref(&cache->recipe);
-    if (client_history_probe(client, on_probe, check) != CORRAL_OK) {
-        end_check(check, 0);
+    if (client_history_probe(client, on_permission_probe, check) != CORRAL_OK) {
+        finish_permission_check(check, 0);
     }
 }

@@ -9,7 +9,7 @@
 
 /* Calls the application's callback. Returns false if the application has
  * destroyed the cache. */
-static bool report(struct corral_cache *cache, enum corral_cache_change change,
+static bool notify_change(struct corral_cache *cache, enum corral_cache_change change,
                    const struct cache_node *node)
 {
     if (!cache->recipe.ended && cache->fn != NULL) {
@@ -25,15 +25,15 @@ void cache_set_stale(struct corral_cache *cache)
 {
     if (cache->known) {
         cache->known = false;
-        settled_set(&cache->settled, CORRAL_BUSY);
-        (void)report(cache, CORRAL_CACHE_STALE, NULL);
+        settled_set_result(&cache->settled, CORRAL_BUSY);
+        (void)notify_change(cache, CORRAL_CACHE_STALE, NULL);
     }
 }
 
 /* Completes the pending corral_cache_await() calls. */
-static void settle(struct corral_cache *cache)
+static void wake_waiters(struct corral_cache *cache)
 {
-    settled_set(&cache->settled, cache->denied ? CORRAL_NO_AUTH : CORRAL_OK);
+    settled_set_result(&cache->settled, cache->denied ? CORRAL_NO_AUTH : CORRAL_OK);
 }
 
 void cache_set_denied(struct corral_cache *cache, bool denied)
@@ -49,11 +49,11 @@ void cache_set_denied(struct corral_cache *cache, bool denied)
                     CORRAL_NO_AUTH);
     }
     if (cache->known) {
-        settle(cache);
+        wake_waiters(cache);
     }
 }
 
-void cache_set_known(struct corral_cache *cache)
+void cache_mark_current(struct corral_cache *cache)
 {
     if (cache->known) {
         return;
@@ -63,8 +63,8 @@ void cache_set_known(struct corral_cache *cache)
     recipe_lock(&cache->recipe);
     cache->ever_known = true;
     recipe_unlock(&cache->recipe);
-    settle(cache);
-    (void)report(cache, CORRAL_CACHE_KNOWN, NULL);
+    wake_waiters(cache);
+    (void)notify_change(cache, CORRAL_CACHE_KNOWN, NULL);
 }
 
 void cache_report_stored(struct corral_cache *cache,
@@ -72,7 +72,7 @@ void cache_report_stored(struct corral_cache *cache,
                          enum cache_stored stored)
 {
     if (stored != STORED_SAME) {
-        (void)report(cache,
+        (void)notify_change(cache,
                      stored == STORED_NEW ? CORRAL_CACHE_ADDED
                                           : CORRAL_CACHE_CHANGED,
                      node);
@@ -97,7 +97,7 @@ static void node_free(struct cache_node *node)
     mem_free(node);
 }
 
-struct list *cache_place_of(struct corral_cache *cache, const char *path)
+struct list *cache_sibling_list(struct corral_cache *cache, const char *path)
 {
     struct cache_node *parent;
     char *parent_path;
@@ -105,7 +105,7 @@ struct list *cache_place_of(struct corral_cache *cache, const char *path)
     if (strcmp(path, cache->path) == 0) {
         return &cache->root;
     }
-    parent_path = recipe_parent(path);
+    parent_path = recipe_parent_path(path);
     parent = cache_find(cache, parent_path);
     mem_free(parent_path);
     return parent == NULL ? NULL : &parent->children;
@@ -128,21 +128,21 @@ bool cache_remove(struct corral_cache *cache, struct cache_node *node)
         list_remove(&leaf->sibling);
         map_remove(&cache->nodes, &leaf->link);
         recipe_unlock(&cache->recipe);
-        more &= report(cache, CORRAL_CACHE_REMOVED, leaf);
+        more &= notify_change(cache, CORRAL_CACHE_REMOVED, leaf);
         node_free(leaf);
     }
     return !cache->recipe.ended;
 }
 
 static struct cache_node *add_node(struct corral_cache *cache,
-                                   struct list *place, const char *path)
+                                   struct list *siblings, const char *path)
 {
     struct cache_node *node = MEM_NEW(struct cache_node);
 
     node->path = mem_copy_text(path);
     list_init(&node->children);
-    node->place = place;
-    list_push_back(place, &node->sibling);
+    node->place = siblings;
+    list_push_back(siblings, &node->sibling);
     map_add_bytes(&cache->nodes, &node->link, slice_from_text(node->path));
     return node;
 }
@@ -150,7 +150,7 @@ static struct cache_node *add_node(struct corral_cache *cache,
 static void set_data(struct cache_node *node, struct slice data)
 {
     mem_free(node->data);
-    node->data = data.ptr == NULL ? NULL : recipe_copy(data.ptr, data.len);
+    node->data = data.ptr == NULL ? NULL : recipe_copy_bytes(data.ptr, data.len);
     node->len = data.len;
 }
 
@@ -160,7 +160,7 @@ struct cache_node *cache_store(struct corral_cache *cache, const char *path,
                                enum cache_stored *stored)
 {
     struct cache_node *node = cache_find(cache, path);
-    struct list *place;
+    struct list *siblings;
 
     /* A different czxid means that the znode was deleted and re-created. */
     if (node != NULL && node->stat.czxid != stat->czxid) {
@@ -169,8 +169,8 @@ struct cache_node *cache_store(struct corral_cache *cache, const char *path,
         }
         node = NULL;
     }
-    place = node == NULL ? cache_place_of(cache, path) : NULL;
-    if (node == NULL && place == NULL) {
+    siblings = node == NULL ? cache_sibling_list(cache, path) : NULL;
+    if (node == NULL && siblings == NULL) {
         return NULL;
     }
     /* Compare the data as well as the mzxid, because after a restore the same
@@ -179,10 +179,10 @@ struct cache_node *cache_store(struct corral_cache *cache, const char *path,
               : node->stat.mzxid == stat->mzxid &&
                       slice_equal(slice_make(node->data, node->len), data)
                   ? STORED_SAME
-                  : STORED_OTHER;
+                  : STORED_CHANGED;
     recipe_lock(&cache->recipe);
     if (node == NULL) {
-        node = add_node(cache, place, path);
+        node = add_node(cache, siblings, path);
     }
     if (*stored != STORED_SAME) {
         set_data(node, data);
@@ -196,7 +196,7 @@ struct cache_node *cache_store(struct corral_cache *cache, const char *path,
 
 /* ---- pre-order traversal ------------------------------------------------- */
 
-static struct cache_node *first_of(const struct list *nodes)
+static struct cache_node *first_node(const struct list *nodes)
 {
     return list_empty(nodes)
                ? NULL
@@ -205,15 +205,15 @@ static struct cache_node *first_of(const struct list *nodes)
 
 /* Returns the znode that follows node in pre-order, or NULL after the last
  * one. */
-static struct cache_node *next_of(const struct corral_cache *cache,
+static struct cache_node *next_node_preorder(const struct corral_cache *cache,
                                   const struct cache_node *node)
 {
     if (!list_empty(&node->children)) {
-        return first_of(&node->children);
+        return first_node(&node->children);
     }
     while (node->place != &cache->root) {
         if (node->sibling.next != node->place) {
-            return first_of(&node->sibling);
+            return first_node(&node->sibling);
         }
         node = LIST_ENTRY(node->place, struct cache_node, children);
     }
@@ -222,10 +222,10 @@ static struct cache_node *next_of(const struct corral_cache *cache,
 
 void cache_copy_nodes(struct corral_cache *to, const struct corral_cache *from)
 {
-    for (const struct cache_node *node = first_of(&from->root); node != NULL;
-         node = next_of(from, node)) {
+    for (const struct cache_node *node = first_node(&from->root); node != NULL;
+         node = next_node_preorder(from, node)) {
         struct cache_node *copy =
-            add_node(to, cache_place_of(to, node->path), node->path);
+            add_node(to, cache_sibling_list(to, node->path), node->path);
 
         set_data(copy, slice_make(node->data, node->len));
         copy->stat = node->stat;

@@ -10,11 +10,11 @@ enum { READS_MAX = 64 };
 enum job_kind {
     JOB_NODE,
     JOB_LIST, /* list a znode's children */
-    JOB_MARK  /* send an exists request just to learn the current zxid */
+    JOB_CURSOR  /* send an exists request just to learn the current zxid */
 };
 
 /* A read request that is queued or in flight. */
-struct job {
+struct read_job {
     struct list link;    /* entry in corral_cache.jobs until it is sent */
     struct map_link key; /* entry in corral_cache.queued (JOB_NODE only) */
     struct corral_cache *cache;
@@ -26,19 +26,19 @@ struct job {
 
 /* ---- queuing reads ------------------------------------------------------- */
 
-static void job_free(struct job *job)
+static void job_free(struct read_job *job)
 {
     mem_free(job->path);
     mem_free(job);
 }
 
-void cache_read_none(struct corral_cache *cache)
+void cache_cancel_reads(struct corral_cache *cache)
 {
     cache->walk++;
     cache->walk_left = 0;
     cache->walking = false;
     LIST_EACH (&cache->jobs, at, after) {
-        struct job *job = LIST_ENTRY(at, struct job, link);
+        struct read_job *job = LIST_ENTRY(at, struct read_job, link);
 
         list_remove(at);
         if (job->kind == JOB_NODE) {
@@ -51,7 +51,7 @@ void cache_read_none(struct corral_cache *cache)
 static void add_job(struct corral_cache *cache, const char *path,
                     enum job_kind kind, bool walks)
 {
-    struct job *job = MEM_NEW(struct job);
+    struct read_job *job = MEM_NEW(struct read_job);
 
     job->cache = cache;
     job->path = mem_copy_text(path);
@@ -67,7 +67,7 @@ static void add_job(struct corral_cache *cache, const char *path,
 
 /* Queues a read of path, unless one is already queued, in which case that read
  * will see the latest change. */
-static void want(struct corral_cache *cache, const char *path, bool walks)
+static void queue_node_read(struct corral_cache *cache, const char *path, bool walks)
 {
     struct map_link *link =
         map_find_bytes(&cache->queued, slice_from_text(path));
@@ -76,7 +76,7 @@ static void want(struct corral_cache *cache, const char *path, bool walks)
         add_job(cache, path, JOB_NODE, walks);
         return;
     }
-    struct job *job = MAP_ENTRY(link, struct job, key);
+    struct read_job *job = MAP_ENTRY(link, struct read_job, key);
 
     if (walks && !job->walks) {
         job->walks = true;
@@ -88,7 +88,7 @@ static void want(struct corral_cache *cache, const char *path, bool walks)
 
 /* Applies the result of a data read to the cache, and queues a listing of the
  * znode's children if necessary. */
-static void take_node(struct corral_cache *cache, const struct job *job,
+static void handle_node_data(struct corral_cache *cache, const struct read_job *job,
                       const struct corral_result *result)
 {
     struct cache_node *node;
@@ -119,7 +119,7 @@ static void take_node(struct corral_cache *cache, const struct job *job,
 
 /* Queues a read for each listed child, and removes the cached children that are
  * no longer listed. */
-static void take_list(struct corral_cache *cache, const struct job *job,
+static void handle_child_list(struct corral_cache *cache, const struct read_job *job,
                       const struct corral_result *result)
 {
     struct cache_node *node = cache_find(cache, job->path);
@@ -133,13 +133,13 @@ static void take_list(struct corral_cache *cache, const struct job *job,
         LIST_ENTRY(at, struct cache_node, sibling)->listed = false;
     }
     for (size_t i = 0; i < result->names_count; i++) {
-        char *path = recipe_path(job->path, result->names[i]);
+        char *path = recipe_join_path(job->path, result->names[i]);
         struct cache_node *child = cache_find(cache, path);
 
         if (child != NULL) {
             child->listed = true;
         }
-        want(cache, path, job->walks);
+        queue_node_read(cache, path, job->walks);
         mem_free(path);
     }
     LIST_EACH (&node->children, at, after) {
@@ -155,7 +155,7 @@ static void take_list(struct corral_cache *cache, const struct job *job,
  * as up to date. If no reads remain, also advances the cursor to the reply's
  * zxid, which is safe because all events up to that zxid arrived before the
  * reply. */
-static void count_answer(struct corral_cache *cache, const struct job *job,
+static void record_job_done(struct corral_cache *cache, const struct read_job *job,
                          int64_t zxid)
 {
     cache->walk_left -= job->walks;
@@ -168,44 +168,44 @@ static void count_answer(struct corral_cache *cache, const struct job *job,
     if (!cache->walking || cache->walk_left > 0) {
         return;
     }
-    if (cache->under_way == 0 && list_empty(&cache->jobs) && zxid > 0) {
+    if (cache->in_flight == 0 && list_empty(&cache->jobs) && zxid > 0) {
         recipe_lock(&cache->recipe);
         cache->place.zxid = zxid;
         recipe_unlock(&cache->recipe);
     }
-    cache_set_known(cache);
+    cache_mark_current(cache);
 }
 
-static void pump(struct corral_cache *cache);
+static void send_queued_reads(struct corral_cache *cache);
 
-static void on_answer(void *arg, const struct corral_result *result)
+static void on_read_reply(void *arg, const struct corral_result *result)
 {
-    struct job *job = arg;
+    struct read_job *job = arg;
     struct corral_cache *cache = job->cache;
 
-    cache->under_way--;
+    cache->in_flight--;
     if (!cache->recipe.ended && job->walk == cache->walk) {
         if (recipe_may_retry(result->code)) {
-            cache_broken(cache);
+            cache_retry_later(cache);
         } else if (recipe_session_ended(result->code)) {
-            cache_die(cache, result->code);
+            cache_fail(cache, result->code);
         } else {
             if (job->kind == JOB_LIST) {
-                take_list(cache, job, result);
+                handle_child_list(cache, job, result);
             } else if (job->kind == JOB_NODE) {
-                take_node(cache, job, result);
+                handle_node_data(cache, job, result);
             } else if (cache->denied != (result->code == CORRAL_NO_AUTH)) {
                 /* Read the root again, because permission changes trigger no
                  * watch event. */
-                want(cache, cache->path, job->walks);
+                queue_node_read(cache, cache->path, job->walks);
             }
             if (!cache->recipe.ended && job->walk == cache->walk) {
-                count_answer(cache, job, result->zxid);
+                record_job_done(cache, job, result->zxid);
             }
         }
     }
     if (!cache->recipe.ended) {
-        pump(cache);
+        send_queued_reads(cache);
     }
     job_free(job);
     recipe_unref(&cache->recipe);
@@ -213,23 +213,23 @@ static void on_answer(void *arg, const struct corral_result *result)
 
 /* Sends a job's request. Returns false if the client rejected it, in which case
  * the job has been requeued or freed. */
-static bool send_read(struct job *job)
+static bool send_read(struct read_job *job)
 {
     struct corral_cache *cache = job->cache;
     int code;
 
-    cache->under_way++;
+    cache->in_flight++;
     recipe_ref(&cache->recipe);
-    code = recipe_ask(cache->recipe.client,
+    code = recipe_send_read(cache->recipe.client,
                       job->kind == JOB_NODE   ? RECIPE_GET
                       : job->kind == JOB_LIST ? RECIPE_CHILDREN
                                               : RECIPE_EXISTS,
-                      job->path, NULL, on_answer, job);
+                      job->path, NULL, on_read_reply, job);
     if (code != CORRAL_OK) {
         /* The client has too many outstanding requests or is no longer
          * usable. */
-        cache->under_way--;
-        if (code == CORRAL_BUSY && cache->under_way > 0) {
+        cache->in_flight--;
+        if (code == CORRAL_BUSY && cache->in_flight > 0) {
             /* Requeue the job, and retry when the next reply frees capacity. */
             list_push_front(&cache->jobs, &job->link);
             if (job->kind == JOB_NODE) {
@@ -241,9 +241,9 @@ static bool send_read(struct job *job)
         }
         job_free(job);
         if (recipe_may_retry(code)) {
-            cache_broken(cache);
+            cache_retry_later(cache);
         } else {
-            cache_die(cache, code);
+            cache_fail(cache, code);
         }
         recipe_unref(&cache->recipe);
     }
@@ -251,10 +251,10 @@ static bool send_read(struct job *job)
 }
 
 /* Sends queued jobs until READS_MAX requests are in flight. */
-static void pump(struct corral_cache *cache)
+static void send_queued_reads(struct corral_cache *cache)
 {
-    while (!list_empty(&cache->jobs) && cache->under_way < READS_MAX) {
-        struct job *job = LIST_ENTRY(cache->jobs.next, struct job, link);
+    while (!list_empty(&cache->jobs) && cache->in_flight < READS_MAX) {
+        struct read_job *job = LIST_ENTRY(cache->jobs.next, struct read_job, link);
 
         list_remove(&job->link);
         if (job->kind == JOB_NODE) {
@@ -270,42 +270,42 @@ static void pump(struct corral_cache *cache)
 
 void cache_read_all(struct corral_cache *cache)
 {
-    cache_read_none(cache);
+    cache_cancel_reads(cache);
     cache->walking = true;
     cache->full_walks++;
-    want(cache, cache->path, true);
-    pump(cache);
+    queue_node_read(cache, cache->path, true);
+    send_queued_reads(cache);
 }
 
-void cache_read_want(struct corral_cache *cache, const char *path)
+void cache_queue_read(struct corral_cache *cache, const char *path)
 {
-    want(cache, path, true);
+    queue_node_read(cache, path, true);
 }
 
-void cache_read_wanted(struct corral_cache *cache)
+void cache_start_queued_reads(struct corral_cache *cache)
 {
     cache->walking = true;
-    add_job(cache, cache->path, JOB_MARK, true);
-    pump(cache);
+    add_job(cache, cache->path, JOB_CURSOR, true);
+    send_queued_reads(cache);
 }
 
-void cache_read_mark(struct corral_cache *cache)
+void cache_advance_cursor(struct corral_cache *cache)
 {
-    add_job(cache, cache->path, JOB_MARK, false);
-    pump(cache);
+    add_job(cache, cache->path, JOB_CURSOR, false);
+    send_queued_reads(cache);
 }
 
-void cache_read_event(struct corral_cache *cache,
+void cache_handle_event(struct corral_cache *cache,
                       const struct corral_event *event)
 {
     if (event->type == CORRAL_EVENT_DELETED) {
         (void)cache_remove(cache, cache_find(cache, event->path));
     } else if ((event->type == CORRAL_EVENT_CREATED ||
                 event->type == CORRAL_EVENT_DATA) &&
-               cache_place_of(cache, event->path) != NULL) {
+               cache_sibling_list(cache, event->path) != NULL) {
         /* Read the znode only if its parent is cached. Otherwise, the pending
          * listing of the parent will find it. */
-        want(cache, event->path, false);
-        pump(cache);
+        queue_node_read(cache, event->path, false);
+        send_queued_reads(cache);
     }
 }

@@ -30,12 +30,12 @@
 
 /* ---- releasing and losing the lock --------------------------------------- */
 
-static void on_removed(void *arg, int code)
+static void on_node_removed(void *arg, int code)
 {
     struct corral_claim *claim = arg;
 
     if (--claim->removing == 0 || code != CORRAL_OK) {
-        settled_set(&claim->removed, code);
+        settled_set_result(&claim->removed, code);
     }
     recipe_unref(&claim->recipe);
 }
@@ -45,9 +45,9 @@ static void remove_node(struct corral_claim *claim, struct recipe_node **node)
 {
     if (*node != NULL) {
         claim->removing++;
-        settled_set(&claim->removed, CORRAL_BUSY);
+        settled_set_result(&claim->removed, CORRAL_BUSY);
         recipe_ref(&claim->recipe);
-        recipe_node_remove(*node, on_removed, claim);
+        recipe_node_remove(*node, on_node_removed, claim);
         *node = NULL;
     }
 }
@@ -55,13 +55,13 @@ static void remove_node(struct corral_claim *claim, struct recipe_node **node)
 /* Marks the lock as free in the state that other threads see. Returns false if
  * the application has already released the lock or started acquiring it
  * again. */
-static bool set_free(struct corral_claim *claim, int loss)
+static bool publish_released(struct corral_claim *claim, int loss)
 {
     struct claim_shared *shared = &claim->shared;
     bool ours;
 
     recipe_lock(&claim->recipe);
-    ours = shared->ticket == claim->ask.ticket && shared->phase != CLAIM_FREE;
+    ours = shared->ticket == claim->request.ticket && shared->phase != CLAIM_FREE;
     if (ours) {
         shared->phase = CLAIM_FREE;
         shared->token = 0;
@@ -75,10 +75,10 @@ static bool set_free(struct corral_claim *claim, int loss)
 
 /* Returns the lock to the IDLE state and removes all of its znodes. A pending
  * acquire call fails with code. cause describes why the lock was lost, as in
- * recipe_lost(). The caller must not use the claim afterward. */
-static void lose_by(struct corral_claim *claim, int code, int cause)
+ * recipe_lost_error(). The caller must not use the claim afterward. */
+static void abandon_claim_with_cause(struct corral_claim *claim, int code, int cause)
 {
-    struct claim_ask ask = claim->ask;
+    struct claim_request request = claim->request;
     bool held = claim->state == CLAIM_HELD;
     char reason[REASON_SIZE];
     bool ours;
@@ -88,35 +88,35 @@ static void lose_by(struct corral_claim *claim, int code, int cause)
     }
     /* Save the reason, because the requests below may overwrite it. */
     (void)snprintf(reason, sizeof(reason), "%s", corral_reason());
-    ours = set_free(claim, held ? cause : CORRAL_OK);
+    ours = publish_released(claim, held ? cause : CORRAL_OK);
     claim->state = CLAIM_IDLE;
     recipe_timer_stop(&claim->timer);
     recipe_unwatch(&claim->own);
-    recipe_unwatch(&claim->line_watch);
+    recipe_unwatch(&claim->queue_watch);
     recipe_unwatch(&claim->revoke);
     recipe_unwatch(&claim->size);
     recipe_unwatch(&claim->vacancy);
     remove_node(claim, &claim->lease);
-    remove_node(claim, &claim->place);
-    if (!held && ask.done != NULL) {
+    remove_node(claim, &claim->queue_node);
+    if (!held && request.done != NULL) {
         reason_set(reason);
-        ask.done(ask.arg, code == CORRAL_LOST ? recipe_lost(cause) : code);
+        request.done(request.arg, code == CORRAL_LOST ? recipe_lost_error(cause) : code);
     } else if (held && ours && !claim->recipe.ended && claim->changed != NULL) {
-        claim->changed(claim->changed_arg, recipe_lost(cause));
+        claim->changed(claim->changed_arg, recipe_lost_error(cause));
     }
 }
 
-static void lose(struct corral_claim *claim, int code)
+static void abandon_claim(struct corral_claim *claim, int code)
 {
-    lose_by(claim, code, code);
+    abandon_claim_with_cause(claim, code, code);
 }
 
 static void on_session_checked(void *arg, const struct corral_result *result)
 {
     if (recipe_session_ended(result->code)) {
-        lose(arg, result->code);
+        abandon_claim(arg, result->code);
     } else {
-        lose_by(arg, CORRAL_LOST, CORRAL_NO_NODE);
+        abandon_claim_with_cause(arg, CORRAL_LOST, CORRAL_NO_NODE);
     }
 }
 
@@ -124,36 +124,36 @@ static void on_session_checked(void *arg, const struct corral_result *result)
  * expires, the deletion of its znodes is reported before the expiration. A
  * waiting client therefore sends one more request to determine the cause, but a
  * lock holder must report the loss immediately. */
-static void lose_node(struct corral_claim *claim, int code)
+static void handle_node_error(struct corral_claim *claim, int code)
 {
     if (code == CORRAL_NO_NODE &&
         (claim->state == CLAIM_LOOKING || claim->state == CLAIM_COUNTING)) {
-        recipe_unwatch(&claim->line_watch);
+        recipe_unwatch(&claim->queue_watch);
         recipe_unwatch(&claim->vacancy);
         recipe_read(&claim->own, claim->recipe.client, RECIPE_EXISTS,
-                    claim->line, on_session_checked, claim);
+                    claim->queue_path, on_session_checked, claim);
     } else {
-        lose_by(claim, code == CORRAL_NO_NODE ? CORRAL_LOST : code, code);
+        abandon_claim_with_cause(claim, code == CORRAL_NO_NODE ? CORRAL_LOST : code, code);
     }
 }
 
-void claim_timeout(void *claim)
+void claim_on_timeout(void *claim)
 {
-    lose(claim, CORRAL_OPERATION_TIMEOUT);
+    abandon_claim(claim, CORRAL_OPERATION_TIMEOUT);
 }
 
 /* ---- the contender's own znode ------------------------------------------- */
 
 /* Returns the path of the contender's lease, or of its znode in the wait
  * queue. */
-static const char *own_path(const struct corral_claim *claim)
+static const char *own_node_path(const struct corral_claim *claim)
 {
     const char *lease =
         claim->lease == NULL ? NULL : recipe_node_path(claim->lease);
 
     /* Until the lease exists, the znode in the wait queue represents this
      * contender. */
-    return lease != NULL ? lease : recipe_node_path(claim->place);
+    return lease != NULL ? lease : recipe_node_path(claim->queue_node);
 }
 
 static void notify_revoked(struct corral_claim *claim)
@@ -168,7 +168,7 @@ static void notify_revoked(struct corral_claim *claim)
 
 /* Checks whether another client has written a revocation request to the
  * contender's znode. */
-static void on_revoke(void *arg, const struct corral_result *result)
+static void on_own_node_data(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
 
@@ -182,13 +182,13 @@ static void on_revoke(void *arg, const struct corral_result *result)
 
 /* Marks the lock as held in the state that other threads see. Returns false if
  * the application has already called release, and that call is still queued. */
-static bool set_held(struct corral_claim *claim)
+static bool publish_held(struct corral_claim *claim)
 {
     struct claim_shared *shared = &claim->shared;
     bool ours;
 
     recipe_lock(&claim->recipe);
-    ours = shared->ticket == claim->ask.ticket && shared->phase == CLAIM_ASKED;
+    ours = shared->ticket == claim->request.ticket && shared->phase == CLAIM_REQUESTED;
     if (ours) {
         shared->phase = CLAIM_TAKEN;
         shared->token = claim->czxid;
@@ -198,11 +198,11 @@ static bool set_held(struct corral_claim *claim)
 }
 
 /* Completes an acquisition and notifies the caller. If the znode's czxid, which
- * is the fencing token, is not known yet, on_own() calls this function again
+ * is the fencing token, is not known yet, on_own_node_stat() calls this function again
  * later. */
-static void settle(struct corral_claim *claim)
+static void complete_acquire(struct corral_claim *claim)
 {
-    struct claim_ask ask = claim->ask;
+    struct claim_request request = claim->request;
 
     claim->state = CLAIM_SETTLING;
     if (claim->czxid == 0) {
@@ -210,50 +210,50 @@ static void settle(struct corral_claim *claim)
     }
     if (corral_time_left_ms(claim->recipe.client) <= 0) {
         /* The replies arrived so late that the session may have expired. */
-        lose(claim, CORRAL_LOST);
+        abandon_claim(claim, CORRAL_LOST);
         return;
     }
-    if (!set_held(claim)) {
+    if (!publish_held(claim)) {
         return;
     }
     claim->state = CLAIM_HELD;
     recipe_timer_stop(&claim->timer);
-    recipe_unwatch(&claim->line_watch);
+    recipe_unwatch(&claim->queue_watch);
     recipe_unwatch(&claim->size);
     if (claim->lease != NULL) {
-        recipe_node_remove(claim->place, NULL, NULL);
-        claim->place = NULL;
+        recipe_node_remove(claim->queue_node, NULL, NULL);
+        claim->queue_node = NULL;
     }
     recipe_ref(&claim->recipe);
-    if (ask.done != NULL) {
-        ask.done(ask.arg, CORRAL_OK);
+    if (request.done != NULL) {
+        request.done(request.arg, CORRAL_OK);
     }
     notify_revoked(claim);
     recipe_unref(&claim->recipe);
 }
 
-static void on_own(void *arg, const struct corral_result *result)
+static void on_own_node_stat(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
 
     if (result->code != CORRAL_OK) {
-        lose_node(claim, result->code);
+        handle_node_error(claim, result->code);
         return;
     }
     claim->czxid = result->stat->czxid;
     if (result->stat->version != claim->version_seen) {
         claim->version_seen = result->stat->version;
         recipe_read(&claim->revoke, claim->recipe.client, RECIPE_GET,
-                    own_path(claim), on_revoke, claim);
+                    own_node_path(claim), on_own_node_data, claim);
     }
     if (claim->state == CLAIM_SETTLING) {
-        settle(claim);
+        complete_acquire(claim);
     }
 }
 
-static void watch_own(struct corral_claim *claim)
+static void watch_own_node(struct corral_claim *claim)
 {
-    const char *path = own_path(claim);
+    const char *path = own_node_path(claim);
 
     claim->czxid = 0;
     claim->version_seen = 0;
@@ -261,16 +261,16 @@ static void watch_own(struct corral_claim *claim)
     recipe_unwatch(&claim->revoke);
     recipe_lock(&claim->recipe);
     mem_free(claim->shared.node);
-    claim->shared.node = mem_copy_text(recipe_name(path));
+    claim->shared.node = mem_copy_text(recipe_basename(path));
     recipe_unlock(&claim->recipe);
-    recipe_watch(&claim->own, claim->recipe.client, RECIPE_EXISTS, path, on_own,
+    recipe_watch(&claim->own, claim->recipe.client, RECIPE_EXISTS, path, on_own_node_stat,
                  claim);
 }
 
 /* Creates a znode under parent, with a name that consists of a unique ID and
  * the given suffix in the format of the claim's layout. */
-static struct recipe_node *make_node(struct corral_claim *claim,
-                                     const char *parent, const char *word,
+static struct recipe_node *create_contender_node(struct corral_claim *claim,
+                                     const char *parent, const char *suffix,
                                      corral_code_fn *done)
 {
     struct recipe_node_options options = {.parent = parent,
@@ -281,12 +281,12 @@ static struct recipe_node *make_node(struct corral_claim *claim,
     char name[80];
 
     if (claim->layout == CORRAL_LAYOUT_CURATOR) {
-        recipe_uuid(id);
-        snprintf(name, sizeof(name), "_c_%s-%s", id, word);
+        recipe_generate_uuid(id);
+        snprintf(name, sizeof(name), "_c_%s-%s", id, suffix);
     } else {
-        recipe_id(id);
-        snprintf(name, sizeof(name), "%s%s", id, word);
-        if (*word == '\0') { /* kazoo's lease znodes are not sequential */
+        recipe_generate_id(id);
+        snprintf(name, sizeof(name), "%s%s", id, suffix);
+        if (*suffix == '\0') { /* kazoo's lease znodes are not sequential */
             options.kind = CORRAL_EPHEMERAL;
         }
     }
@@ -298,7 +298,7 @@ static struct recipe_node *make_node(struct corral_claim *claim,
 
 /* Checks that the number of leases matches the number that kazoo stores in the
  * semaphore's znode. */
-static void on_size(void *arg, const struct corral_result *result)
+static void on_lease_limit(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
     char text[16] = "";
@@ -314,72 +314,72 @@ static void on_size(void *arg, const struct corral_result *result)
     memcpy(text, result->data, result->data_len);
     leases = strtol(text, &end, 10);
     if (*end == '\0' && leases != claim->leases) {
-        lose(claim, reason_bad("others use it with %ld leases, not %d", leases,
+        abandon_claim(claim, reason_bad_arguments("others use it with %ld leases, not %d", leases,
                                claim->leases));
     }
 }
 
-static void on_leased(void *arg, int code)
+static void on_lease_created(void *arg, int code)
 {
     struct corral_claim *claim = arg;
     char text[16];
     int len;
 
     if (code != CORRAL_OK) {
-        lose(claim, code);
+        abandon_claim(claim, code);
         return;
     }
     if (claim->size_missing) {
         /* Store the number of leases, so that kazoo clients can check their own
          * setting against it. */
         len = snprintf(text, sizeof(text), "%d", claim->leases);
-        (void)corral_set(claim->recipe.client, claim->pool, text, (size_t)len,
+        (void)corral_set(claim->recipe.client, claim->lease_path, text, (size_t)len,
                          0, NULL, NULL);
     }
-    watch_own(claim);
+    watch_own_node(claim);
     claim->state = CLAIM_SETTLING;
 }
 
 /* Creates a lease if the list of existing leases shows that one is free. */
-static void on_pool(void *arg, const struct corral_result *result)
+static void on_lease_list(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
     bool kazoo = claim->layout == CORRAL_LAYOUT_KAZOO;
 
     if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
-        lose(claim, result->code);
+        abandon_claim(claim, result->code);
     } else if (result->names_count < (size_t)claim->leases) {
         claim->state = CLAIM_LEASING;
-        recipe_unwatch(&claim->line_watch);
+        recipe_unwatch(&claim->queue_watch);
         claim->lease =
-            make_node(claim, claim->pool, kazoo ? "" : "lease-", on_leased);
-    } else if (claim->ask.wait_ms == 0) {
-        lose(claim, CORRAL_OPERATION_TIMEOUT);
+            create_contender_node(claim, claim->lease_path, kazoo ? "" : "lease-", on_lease_created);
+    } else if (claim->request.wait_ms == 0) {
+        abandon_claim(claim, CORRAL_OPERATION_TIMEOUT);
     }
 }
 
-static void watch_vacancy(struct corral_claim *claim);
+static void watch_free_leases(struct corral_claim *claim);
 
-static void on_pool_created(void *arg, const struct corral_result *result)
+static void on_lease_parent_created(void *arg, const struct corral_result *result)
 {
     if (result->code == CORRAL_OK) {
-        watch_vacancy(arg);
+        watch_free_leases(arg);
     } else if (result->code != CORRAL_NO_NODE) {
-        lose(arg, result->code);
+        abandon_claim(arg, result->code);
     }
 }
 
-static void on_vacancy(void *arg, const struct corral_result *result)
+static void on_free_lease_check(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
 
     if (result->code == CORRAL_NO_NODE) {
         recipe_watch(&claim->vacancy, claim->recipe.client, RECIPE_EXISTS,
-                     claim->pool, on_pool_created, claim);
+                     claim->lease_path, on_lease_parent_created, claim);
     } else if (result->code != CORRAL_OK) {
-        lose(claim, result->code);
+        abandon_claim(claim, result->code);
     } else if (result->names_count >= (size_t)claim->leases) {
-        lose(claim, CORRAL_OPERATION_TIMEOUT);
+        abandon_claim(claim, CORRAL_OPERATION_TIMEOUT);
     }
 }
 
@@ -387,28 +387,28 @@ static void on_vacancy(void *arg, const struct corral_result *result)
  * While a lease is free, the clients ahead in the wait queue do not block. The
  * attempt therefore waits for its turn, and fails as soon as all leases are
  * taken. */
-static void watch_vacancy(struct corral_claim *claim)
+static void watch_free_leases(struct corral_claim *claim)
 {
     recipe_watch(&claim->vacancy, claim->recipe.client, RECIPE_CHILDREN,
-                 claim->pool, on_vacancy, claim);
+                 claim->lease_path, on_free_lease_check, claim);
 }
 
 /* ---- the wait queue ------------------------------------------------------ */
 
-static void read_line(struct corral_claim *claim);
+static void read_wait_queue(struct corral_claim *claim);
 
-static void on_before(void *arg, const struct corral_result *result)
+static void on_predecessor_stat(void *arg, const struct corral_result *result)
 {
     if (result->code == CORRAL_NO_NODE) {
-        read_line(arg);
+        read_wait_queue(arg);
     } else if (result->code != CORRAL_OK) {
-        lose(arg, result->code);
+        abandon_claim(arg, result->code);
     }
 }
 
 /* Examines the wait queue. Watches the contender's predecessor if there is one.
  * Otherwise, takes the lock or, for a semaphore, starts counting the leases. */
-static void on_line(void *arg, const struct corral_result *result)
+static void on_wait_queue_listed(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
     struct corral *client = claim->recipe.client;
@@ -416,54 +416,54 @@ static void on_line(void *arg, const struct corral_result *result)
     bool found;
 
     if (result->code != CORRAL_OK) {
-        lose_node(claim, result->code);
+        handle_node_error(claim, result->code);
         return;
     }
-    before = line_wait_for(result->names, result->names_count,
-                           recipe_node_name(claim->place), &found);
+    before = lock_queue_predecessor(result->names, result->names_count,
+                           recipe_node_name(claim->queue_node), &found);
     if (!found) {
-        lose_node(claim, CORRAL_NO_NODE);
-    } else if (before != NULL && claim->ask.wait_ms == 0 &&
-               claim->pool == NULL) {
-        lose(claim, CORRAL_OPERATION_TIMEOUT);
+        handle_node_error(claim, CORRAL_NO_NODE);
+    } else if (before != NULL && claim->request.wait_ms == 0 &&
+               claim->lease_path == NULL) {
+        abandon_claim(claim, CORRAL_OPERATION_TIMEOUT);
     } else if (before != NULL) {
-        char *path = recipe_path(claim->line, before);
+        char *path = recipe_join_path(claim->queue_path, before);
 
-        recipe_watch(&claim->line_watch, client, RECIPE_EXISTS, path, on_before,
+        recipe_watch(&claim->queue_watch, client, RECIPE_EXISTS, path, on_predecessor_stat,
                      claim);
         mem_free(path);
-        if (claim->ask.wait_ms == 0 && claim->vacancy == NULL) {
-            watch_vacancy(claim);
+        if (claim->request.wait_ms == 0 && claim->vacancy == NULL) {
+            watch_free_leases(claim);
         }
-    } else if (claim->pool != NULL) {
+    } else if (claim->lease_path != NULL) {
         claim->state = CLAIM_COUNTING;
         recipe_unwatch(&claim->vacancy);
-        recipe_watch(&claim->line_watch, client, RECIPE_CHILDREN, claim->pool,
-                     on_pool, claim);
+        recipe_watch(&claim->queue_watch, client, RECIPE_CHILDREN, claim->lease_path,
+                     on_lease_list, claim);
     } else {
-        settle(claim);
+        complete_acquire(claim);
     }
 }
 
-static void read_line(struct corral_claim *claim)
+static void read_wait_queue(struct corral_claim *claim)
 {
     claim->state = CLAIM_LOOKING;
-    recipe_read(&claim->line_watch, claim->recipe.client, RECIPE_CHILDREN,
-                claim->line, on_line, claim);
+    recipe_read(&claim->queue_watch, claim->recipe.client, RECIPE_CHILDREN,
+                claim->queue_path, on_wait_queue_listed, claim);
 }
 
-static void on_joined(void *arg, int code)
+static void on_queue_node_created(void *arg, int code)
 {
     if (code == CORRAL_OK) {
-        watch_own(arg);
-        read_line(arg);
+        watch_own_node(arg);
+        read_wait_queue(arg);
     } else {
-        lose(arg, code);
+        abandon_claim(arg, code);
     }
 }
 
 /* Returns the part of the znode name that identifies the kind of lock. */
-static const char *word_of(const struct corral_claim *claim)
+static const char *node_name_suffix(const struct corral_claim *claim)
 {
     bool curator = claim->layout == CORRAL_LAYOUT_CURATOR;
 
@@ -483,74 +483,74 @@ static const char *word_of(const struct corral_claim *claim)
 
 /* ---- calls from the public API ------------------------------------------- */
 
-void claim_acquire_call(void *arg)
+void claim_handle_acquire(void *arg)
 {
-    struct claim_ask *ask = arg;
-    struct corral_claim *claim = ask->claim;
+    struct claim_request *request = arg;
+    struct corral_claim *claim = request->claim;
     struct corral *client = claim->recipe.client;
-    int code = result_of_state(corral_state(client));
+    int code = result_code_for_state(corral_state(client));
 
     CHECK(claim->state == CLAIM_IDLE);
-    claim->ask = *ask;
-    mem_free(ask);
+    claim->request = *request;
+    mem_free(request);
     claim->state = CLAIM_JOINING;
     if (code != CORRAL_OK) {
-        lose(claim, code);
+        abandon_claim(claim, code);
         return;
     }
-    if (claim->ask.wait_ms >= 0) {
+    if (claim->request.wait_ms >= 0) {
         recipe_timer_set(&claim->timer,
-                         recipe_bound_ms(client, claim->ask.wait_ms));
+                         recipe_timeout_ms(client, claim->request.wait_ms));
     }
     claim->size_missing = false;
-    if (claim->pool != NULL && claim->layout == CORRAL_LAYOUT_KAZOO) {
-        recipe_read(&claim->size, client, RECIPE_GET, claim->pool, on_size,
+    if (claim->lease_path != NULL && claim->layout == CORRAL_LAYOUT_KAZOO) {
+        recipe_read(&claim->size, client, RECIPE_GET, claim->lease_path, on_lease_limit,
                     claim);
     }
-    claim->place = make_node(claim, claim->line, word_of(claim), on_joined);
+    claim->queue_node = create_contender_node(claim, claim->queue_path, node_name_suffix(claim), on_queue_node_created);
 }
 
-/* Completes the release call only after the znodes have been deleted. lose()
+/* Completes the release call only after the znodes have been deleted. abandon_claim()
  * starts those deletions. */
-void claim_release_call(void *arg)
+void claim_handle_release(void *arg)
 {
-    struct claim_ask *ask = arg;
-    struct corral_claim *claim = ask->claim;
+    struct claim_request *request = arg;
+    struct corral_claim *claim = request->claim;
 
-    (void)settled_await(&claim->removed, -1, ask->done, ask->arg);
-    mem_free(ask);
-    lose(claim, CORRAL_REVOKED);
+    (void)settled_await(&claim->removed, -1, request->done, request->arg);
+    mem_free(request);
+    abandon_claim(claim, CORRAL_REVOKED);
 }
 
-void claim_lost_call(void *arg)
+void claim_handle_session_loss(void *arg)
 {
-    struct claim_ask *ask = arg;
-    struct corral_claim *claim = ask->claim;
-    bool ours = claim->state == CLAIM_HELD && claim->ask.ticket == ask->ticket;
+    struct claim_request *request = arg;
+    struct corral_claim *claim = request->claim;
+    bool ours = claim->state == CLAIM_HELD && claim->request.ticket == request->ticket;
 
-    mem_free(ask);
+    mem_free(request);
     if (ours) {
-        lose(claim, CORRAL_LOST);
+        abandon_claim(claim, CORRAL_LOST);
     }
 }
 
 /* ---- lifecycle ----------------------------------------------------------- */
 
-static void on_state(void *claim, enum corral_state state)
+static void on_session_state(void *claim, enum corral_state state)
 {
     if (state == CORRAL_STATE_LOST) {
-        lose(claim, CORRAL_LOST);
-    } else if (result_of_state(state) != CORRAL_OK) {
-        lose(claim, result_of_state(state));
+        abandon_claim(claim, CORRAL_LOST);
+    } else if (result_code_for_state(state) != CORRAL_OK) {
+        abandon_claim(claim, result_code_for_state(state));
     }
 }
 
-static void end(void *recipe)
+static void stop_claim(void *recipe)
 {
     struct corral_claim *claim = recipe;
 
-    lose(claim, CORRAL_CLOSING);
-    settled_set(&claim->removed, CORRAL_CLOSING);
+    abandon_claim(claim, CORRAL_CLOSING);
+    settled_set_result(&claim->removed, CORRAL_CLOSING);
 }
 
 static void claim_free(void *recipe)
@@ -560,10 +560,10 @@ static void claim_free(void *recipe)
     CHECK(claim->state == CLAIM_IDLE);
     corral_result_free(claim->contents);
     mem_free(claim->shared.node);
-    mem_free(claim->line);
-    mem_free(claim->pool);
+    mem_free(claim->queue_path);
+    mem_free(claim->lease_path);
     mem_free(claim);
 }
 
 const struct recipe_type claim_type = {
-    .state = on_state, .end = end, .free = claim_free};
+    .state = on_session_state, .end = stop_claim, .free = claim_free};

@@ -24,7 +24,7 @@ enum claim_state {
 
 /* An acquire, release or loss notification that is forwarded to the client's
  * thread. */
-struct claim_ask {
+struct claim_request {
     struct corral_claim *claim;
     uint64_t ticket; /* identifies the acquisition that this call refers to */
     int wait_ms;
@@ -36,10 +36,10 @@ struct claim_ask {
  * recipe_lock(). The public functions update it immediately, before the state
  * machine processes their request. */
 struct claim_shared {
-    enum { CLAIM_FREE, CLAIM_ASKED, CLAIM_TAKEN } phase;
+    enum { CLAIM_FREE, CLAIM_REQUESTED, CLAIM_TAKEN } phase;
     uint64_t ticket; /* incremented by each acquire call */
     int64_t token;   /* the fencing token, or 0 if the lock is not held */
-    /* The cause of the last loss, for recipe_lost(), or OK if the lock was not
+    /* The cause of the last loss, for recipe_lost_error(), or OK if the lock was not
      * lost. */
     int loss;
     char *node; /* the name of the contender's znode, or NULL */
@@ -50,8 +50,8 @@ struct corral_claim {
     enum corral_claim_kind kind;
     enum corral_layout layout;
     int leases;
-    char *line; /* the parent path of the znodes in the wait queue */
-    char *pool; /* the parent path of a semaphore's leases, otherwise NULL */
+    char *queue_path; /* the parent path of the znodes in the wait queue */
+    char *lease_path; /* the parent path of a semaphore's leases, otherwise NULL */
     struct corral_result *contents; /* the data and ACL for new znodes */
     /* True if the caller supplied no data, in which case contents holds a
      * description of the owner. */
@@ -62,13 +62,13 @@ struct corral_claim {
 
     /* The remaining fields are used only on the client's thread. */
     enum claim_state state;
-    struct claim_ask ask;
+    struct claim_request request;
     struct recipe_timer timer;
-    struct recipe_node *place, *lease;
-    /* `own` watches the contender's znode. `line_watch` lists the wait queue,
+    struct recipe_node *queue_node, *lease;
+    /* `own` watches the contender's znode. `queue_watch` lists the wait queue,
      * and then watches the predecessor or the leases. `revoke` reads the data
      * of the contender's znode, and `size` reads kazoo's lease limit. */
-    struct recipe_watch *own, *line_watch, *revoke, *size;
+    struct recipe_watch *own, *queue_watch, *revoke, *size;
     /* Watches a semaphore's leases while an acquire call with wait_ms 0 is in
      * the wait queue. */
     struct recipe_watch *vacancy;
@@ -81,18 +81,18 @@ struct corral_claim {
 };
 
 /* Process an acquire or release call on the client's thread. They are scheduled
- * with recipe_call_locked(), and free arg, a struct claim_ask. */
-void claim_acquire_call(void *arg);
-void claim_release_call(void *arg);
+ * with recipe_call_locked(), and free arg, a struct claim_request. */
+void claim_handle_acquire(void *arg);
+void claim_handle_release(void *arg);
 
 /* Reports the loss of a lock after another thread has noticed that the session
- * timed out. arg is a struct claim_ask, whose ticket identifies the
+ * timed out. arg is a struct claim_request, whose ticket identifies the
  * acquisition. */
-void claim_lost_call(void *arg);
+void claim_handle_session_loss(void *arg);
 
 extern const struct recipe_type claim_type;
 
 /* Fails a pending acquire call when its wait_ms has elapsed. */
-void claim_timeout(void *claim);
+void claim_on_timeout(void *claim);
 
 #endif

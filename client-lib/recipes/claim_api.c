@@ -13,48 +13,48 @@
 
 /* Sets the paths of the wait queue and, for a semaphore, of the leases, using
  * the locations that kazoo or Curator expects. */
-static void lay_out(struct corral_claim *claim, const char *path)
+static void set_znode_paths(struct corral_claim *claim, const char *path)
 {
     size_t size = strlen(path) + sizeof("-__lock__");
 
     if (claim->kind != CORRAL_SEMAPHORE) {
-        claim->line = mem_copy_text(path);
+        claim->queue_path = mem_copy_text(path);
     } else if (claim->layout == CORRAL_LAYOUT_CURATOR) {
-        claim->line = recipe_path(path, "locks");
-        claim->pool = recipe_path(path, "leases");
+        claim->queue_path = recipe_join_path(path, "locks");
+        claim->lease_path = recipe_join_path(path, "leases");
     } else {
-        claim->line = mem_alloc(size);
-        snprintf(claim->line, size, "%s-__lock__", path);
-        claim->pool = mem_copy_text(path);
+        claim->queue_path = mem_alloc(size);
+        snprintf(claim->queue_path, size, "%s-__lock__", path);
+        claim->lease_path = mem_copy_text(path);
     }
 }
 
-SIZED_IS_FULL(struct corral_claim_options, changed_arg);
+SIZED_ASSERT_NO_PADDING(struct corral_claim_options, changed_arg);
 
-static int check(const struct corral_claim_options *options)
+static int check_options(const struct corral_claim_options *options)
 {
     if ((unsigned)options->kind > CORRAL_LEADER) {
-        return reason_bad("no kind of claim: %d", (int)options->kind);
+        return reason_bad_arguments("no kind of claim: %d", (int)options->kind);
     }
     if (options->kind == CORRAL_SEMAPHORE && options->leases < 1) {
-        return reason_bad("a semaphore with %d leases", options->leases);
+        return reason_bad_arguments("a semaphore with %d leases", options->leases);
     }
     if (options->layout != CORRAL_LAYOUT_KAZOO &&
         options->layout != CORRAL_LAYOUT_CURATOR) {
-        return reason_bad("no layout: %d", (int)options->layout);
+        return reason_bad_arguments("no layout: %d", (int)options->layout);
     }
     return options->data != NULL || options->data_len == 0
                ? CORRAL_OK
-               : reason_bad("data without bytes");
+               : reason_bad_arguments("data without bytes");
 }
 
 /* Returns the data and ACL for the lock's znodes. If the caller supplied no
  * data, uses a description of this process. */
 static struct corral_result *
-contents_of(const struct corral_claim_options *options)
+build_node_contents(const struct corral_claim_options *options)
 {
     char *identity = options->data == NULL ? recipe_identity(NULL) : NULL;
-    struct corral_result *contents = recipe_contents(
+    struct corral_result *contents = recipe_copy_contents(
         identity == NULL ? options->data : identity,
         identity == NULL ? options->data_len : strlen(identity), options->acl);
 
@@ -71,14 +71,14 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     int code = client_check(client);
 
     if (claim == NULL) {
-        return reason_null("claim");
+        return reason_null_argument("claim");
     }
     *claim = NULL;
     if (code == CORRAL_OK && given != NULL) {
         code = sized_copy(&options, sizeof(options), given, size);
     }
     if (code == CORRAL_OK) {
-        code = recipe_path_ok(path) ? check(&options) : CORRAL_BAD_ARGUMENTS;
+        code = recipe_path_ok(path) ? check_options(&options) : CORRAL_BAD_ARGUMENTS;
     }
     if (code != CORRAL_OK) {
         return code;
@@ -87,17 +87,17 @@ int corral_claim_create_sized(struct corral *client, const char *path,
     c->kind = options.kind;
     c->layout = options.layout;
     c->leases = options.leases;
-    lay_out(c, path);
+    set_znode_paths(c, path);
     /* Block cancellation, because building the default data reads a file. */
     cancel_block();
-    c->contents = contents_of(&options);
+    c->contents = build_node_contents(&options);
     cancel_unblock();
     c->default_data = options.data == NULL;
     c->changed = options.changed;
     c->changed_arg = options.changed_arg;
     settled_init(&c->removed, &c->recipe);
-    settled_set(&c->removed, CORRAL_OK);
-    recipe_timer_init(&c->timer, &c->recipe, claim_timeout);
+    settled_set_result(&c->removed, CORRAL_OK);
+    recipe_timer_init(&c->timer, &c->recipe, claim_on_timeout);
     recipe_init(&c->recipe, client, &claim_type);
     *claim = c;
     return CORRAL_OK;
@@ -109,7 +109,7 @@ void claim_describe_owner(struct corral_claim *claim, const char *description)
     const struct corral_acl_list acl = {old->acl, old->acl_count};
 
     if (claim->default_data) {
-        claim->contents = recipe_contents(description, strlen(description),
+        claim->contents = recipe_copy_contents(description, strlen(description),
                                           old->acl != NULL ? &acl : NULL);
         corral_result_free(old);
     }
@@ -123,15 +123,15 @@ void corral_claim_destroy(struct corral_claim *claim)
 /* Forwards a request to the client's thread. The caller must hold the recipe's
  * mutex, so that requests run in the same order as the phase changes that they
  * belong to. */
-static void call(struct corral_claim *claim, void (*fn)(void *ask),
-                 const struct claim_ask *given)
+static void forward_request(struct corral_claim *claim, void (*fn)(void *request),
+                 const struct claim_request *given)
 {
-    struct claim_ask *ask = MEM_NEW(struct claim_ask);
+    struct claim_request *request = MEM_NEW(struct claim_request);
 
-    *ask = *given;
-    ask->claim = claim;
-    ask->ticket = claim->shared.ticket;
-    recipe_call_locked(&claim->recipe, fn, ask);
+    *request = *given;
+    request->claim = claim;
+    request->ticket = claim->shared.ticket;
+    recipe_call_locked(&claim->recipe, fn, request);
 }
 
 /* Updates the phase on the calling thread, so that the caller's next call sees
@@ -139,7 +139,7 @@ static void call(struct corral_claim *claim, void (*fn)(void *ask),
 int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
                          corral_code_fn *done, void *arg)
 {
-    struct claim_ask ask = {.wait_ms = wait_ms, .done = done, .arg = arg};
+    struct claim_request request = {.wait_ms = wait_ms, .done = done, .arg = arg};
     int code = recipe_check_handle(claim);
 
     if (code != CORRAL_OK) {
@@ -152,9 +152,9 @@ int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
         code = recipe_invalid_state("the claim is already held or waiting");
     } else {
         claim->shared.loss = CORRAL_OK;
-        claim->shared.phase = CLAIM_ASKED;
+        claim->shared.phase = CLAIM_REQUESTED;
         claim->shared.ticket++;
-        call(claim, claim_acquire_call, &ask);
+        forward_request(claim, claim_handle_acquire, &request);
     }
     recipe_unlock(&claim->recipe);
     return code;
@@ -163,7 +163,7 @@ int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
 int corral_claim_release(struct corral_claim *claim, corral_code_fn *done,
                          void *arg)
 {
-    struct claim_ask ask = {.done = done, .arg = arg};
+    struct claim_request request = {.done = done, .arg = arg};
     int code = recipe_check_handle(claim);
 
     if (code != CORRAL_OK) {
@@ -177,13 +177,13 @@ int corral_claim_release(struct corral_claim *claim, corral_code_fn *done,
     } else {
         claim->shared.phase = CLAIM_FREE;
         claim->shared.token = 0;
-        call(claim, claim_release_call, &ask);
+        forward_request(claim, claim_handle_release, &request);
     }
     recipe_unlock(&claim->recipe);
     return code;
 }
 
-static void give_up(void *claim)
+static void release_on_cancel(void *claim)
 {
     (void)corral_claim_release(claim, NULL, NULL);
 }
@@ -196,9 +196,9 @@ int corral_claim_acquire_wait(struct corral_claim *claim, int wait_ms)
     volatile int code = waiter_begin(&waiting, recipe_client(claim), false);
 
     if (code == CORRAL_OK) {
-        code = corral_claim_acquire(claim, wait_ms, waiter_code, waiting);
+        code = corral_claim_acquire(claim, wait_ms, waiter_complete_with_code, waiting);
     }
-    pthread_cleanup_push(give_up, claim);
+    pthread_cleanup_push(release_on_cancel, claim);
     code = waiter_end(waiting, code, NULL);
     pthread_cleanup_pop(0);
     return code;
@@ -208,7 +208,7 @@ int corral_claim_release_wait(struct corral_claim *claim)
 {
     struct corral *client = recipe_client(claim);
 
-    WAIT_FOR(NULL, corral_claim_release(claim, waiter_code, waiting));
+    WAIT_FOR(NULL, corral_claim_release(claim, waiter_complete_with_code, waiting));
 }
 
 /* Also checks the session timeout, because after the process has been
@@ -228,11 +228,11 @@ int64_t corral_claim_token(const struct corral_claim *claim)
         corral_time_left_ms(self->recipe.client) <= 0) {
         self->shared.token = 0;
         self->shared.loss = CORRAL_LOST;
-        call(self, claim_lost_call, &(struct claim_ask){.wait_ms = 0});
+        forward_request(self, claim_handle_session_loss, &(struct claim_request){.wait_ms = 0});
     }
     token = self->shared.token;
     if (self->shared.loss != CORRAL_OK) {
-        (void)recipe_lost(self->shared.loss);
+        (void)recipe_lost_error(self->shared.loss);
     }
     recipe_unlock(&self->recipe);
     return token;

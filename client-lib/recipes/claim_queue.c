@@ -13,31 +13,31 @@ enum {
     DIGITS_MAX = 19 /* longer numbers do not fit in 64 bits */
 };
 
-static const struct word {
+static const struct role_suffix {
     const char *text;
-    enum line_role role;
-} words[] = {
-    {"__lock__", LINE_WRITER}, {"__rlock__", LINE_READER},
-    {"lock-", LINE_WRITER},    {"latch-", LINE_WRITER},
-    {"__WRIT__", LINE_WRITER}, {"__READ__", LINE_READER},
-    {"lease-", LINE_LEASE},
+    enum lock_role role;
+} role_suffixes[] = {
+    {"__lock__", LOCK_ROLE_WRITER}, {"__rlock__", LOCK_ROLE_READER},
+    {"lock-", LOCK_ROLE_WRITER},    {"latch-", LOCK_ROLE_WRITER},
+    {"__WRIT__", LOCK_ROLE_WRITER}, {"__READ__", LOCK_ROLE_READER},
+    {"lease-", LOCK_ROLE_LEASE},
 };
 
-static enum line_role role_of(struct slice head)
+static enum lock_role role_from_suffix(struct slice head)
 {
-    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-        if (slice_ends_with(head, slice_from_text(words[i].text))) {
-            return words[i].role;
+    for (size_t i = 0; i < sizeof(role_suffixes) / sizeof(role_suffixes[0]); i++) {
+        if (slice_ends_with(head, slice_from_text(role_suffixes[i].text))) {
+            return role_suffixes[i].role;
         }
     }
-    return LINE_NOBODY;
+    return LOCK_ROLE_NONE;
 }
 
-struct line_place line_place(const char *name)
+struct lock_queue_entry lock_queue_parse_name(const char *name)
 {
-    static const struct line_place nobody = {.role = LINE_NOBODY};
+    static const struct lock_queue_entry unrecognized = {.role = LOCK_ROLE_NONE};
     struct slice head = slice_from_text(name);
-    struct line_place place;
+    struct lock_queue_entry place;
     size_t count;
 
     while (head.len > 0 && head.ptr[head.len - 1] >= '0' &&
@@ -46,31 +46,31 @@ struct line_place line_place(const char *name)
     }
     count = strlen(name) - head.len;
     if (count > DIGITS_MAX) {
-        return nobody;
+        return unrecognized;
     }
     place.number =
         (int64_t)(strtoull(name + head.len, NULL, 10) & (uint64_t)INT64_MAX);
-    place.role = role_of(head);
-    if (place.role != LINE_NOBODY) {
-        return count >= DIGITS_MIN ? place : nobody;
+    place.role = role_from_suffix(head);
+    if (place.role != LOCK_ROLE_NONE) {
+        return count >= DIGITS_MIN ? place : unrecognized;
     }
     if (head.len > 0 && head.ptr[head.len - 1] == '-' &&
         count >= DIGITS_MIN_NEGATIVE) {
         head.len--;
         place.number = -place.number;
-        place.role = role_of(head);
+        place.role = role_from_suffix(head);
     }
     return place;
 }
 
-static bool fits_32(int64_t number)
+static bool fits_int32(int64_t number)
 {
     return number >= INT32_MIN && number <= INT32_MAX;
 }
 
-bool line_is_before(int64_t a, int64_t b)
+bool lock_queue_is_before(int64_t a, int64_t b)
 {
-    if (fits_32(a) && fits_32(b)) {
+    if (fits_int32(a) && fits_int32(b)) {
         /* Compare modulo 2^32, because a 32-bit sequence number can wrap
          * around. */
         uint32_t ahead = (uint32_t)b - (uint32_t)a;
@@ -80,27 +80,27 @@ bool line_is_before(int64_t a, int64_t b)
     return a < b;
 }
 
-const char *line_wait_for(const char *const *names, size_t count,
+const char *lock_queue_predecessor(const char *const *names, size_t count,
                           const char *own, bool *found)
 {
-    struct line_place place = line_place(own);
-    struct line_place last = {.number = 0};
+    struct lock_queue_entry place = lock_queue_parse_name(own);
+    struct lock_queue_entry last = {.number = 0};
     const char *before = NULL;
 
     *found = false;
     for (size_t i = 0; i < count; i++) {
-        struct line_place other = line_place(names[i]);
+        struct lock_queue_entry other = lock_queue_parse_name(names[i]);
 
         if (strcmp(names[i], own) == 0) {
             *found = true;
             continue;
         }
-        if (other.role != LINE_WRITER &&
-            (other.role != LINE_READER || place.role == LINE_READER)) {
+        if (other.role != LOCK_ROLE_WRITER &&
+            (other.role != LOCK_ROLE_READER || place.role == LOCK_ROLE_READER)) {
             continue;
         }
-        if (line_is_before(other.number, place.number) &&
-            (before == NULL || line_is_before(last.number, other.number))) {
+        if (lock_queue_is_before(other.number, place.number) &&
+            (before == NULL || lock_queue_is_before(last.number, other.number))) {
             before = names[i];
             last = other;
         }

@@ -15,36 +15,36 @@
  * The server assigns the sequence number. Apache ZooKeeper uses a signed 32-bit
  * number, which wraps around to "-2147483648" and then counts up to
  * "-000000001". Corral uses a 64-bit number that keeps increasing. */
-#ifndef CORRAL_RECIPES_CLAIM_LINE_H
-#define CORRAL_RECIPES_CLAIM_LINE_H
+#ifndef CORRAL_RECIPES_CLAIM_QUEUE_H
+#define CORRAL_RECIPES_CLAIM_QUEUE_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-enum line_role {
-    LINE_NOBODY, /* the name does not belong to any known lock recipe */
-    LINE_WRITER, /* needs exclusive access */
-    LINE_READER, /* shares the lock with other readers */
-    LINE_LEASE   /* a semaphore lease */
+enum lock_role {
+    LOCK_ROLE_NONE, /* the name does not belong to any known lock recipe */
+    LOCK_ROLE_WRITER, /* needs exclusive access */
+    LOCK_ROLE_READER, /* shares the lock with other readers */
+    LOCK_ROLE_LEASE   /* a semaphore lease */
 };
 
-struct line_place {
-    enum line_role role;
+struct lock_queue_entry {
+    enum lock_role role;
     int64_t number;
 };
 
 /* Parses a znode name into its role and sequence number. */
-struct line_place line_place(const char *name);
+struct lock_queue_entry lock_queue_parse_name(const char *name);
 
 /* Returns true if sequence number a was assigned before b. */
-bool line_is_before(int64_t a, int64_t b);
+bool lock_queue_is_before(int64_t a, int64_t b);
 
 /* Returns the element of names that the contender `own` must wait for: the
  * closest preceding writer if own is a reader, or the closest preceding
  * contender if own is a writer. Returns NULL if there is none. Sets *found to
  * whether names contains own, which the caller must check first. */
-const char *line_wait_for(const char *const *names, size_t count,
+const char *lock_queue_predecessor(const char *const *names, size_t count,
                           const char *own, bool *found);
 
 #endif

@@ -12,7 +12,7 @@
 #include "client-lib/wait.h"
 
 /* The state of a pending corral_claim_line() or corral_claim_revoke() call. */
-struct showing {
+struct queue_listing {
     struct path_call call;
     bool revokes; /* true to revoke the lock, false to list its queue */
     corral_done_fn *line_done;
@@ -24,16 +24,16 @@ struct showing {
 };
 
 /* The suffixes to append to a lock's path to get every parent that may contain
- * contenders or leases. They must match lay_out() in claim_api.c. */
-static const char *const ends[] = {"", "-__lock__", "/locks", "/leases"};
+ * contenders or leases. They must match set_znode_paths() in claim_api.c. */
+static const char *const parent_suffixes[] = {"", "-__lock__", "/locks", "/leases"};
 
-enum { ENDS = sizeof(ends) / sizeof(ends[0]) };
+enum { PARENT_SUFFIX_COUNT = sizeof(parent_suffixes) / sizeof(parent_suffixes[0]) };
 
 /* Returns the path of the parent to list next. The caller must free the
  * result. */
-static char *directory(const struct showing *showing)
+static char *current_parent_path(const struct queue_listing *listing)
 {
-    const char *path = showing->call.path, *end = ends[showing->at];
+    const char *path = listing->call.path, *end = parent_suffixes[listing->at];
     size_t size = strlen(path) + sizeof("-__lock__");
     char *text = mem_alloc(size);
 
@@ -42,62 +42,62 @@ static char *directory(const struct showing *showing)
     return text;
 }
 
-static struct line_place place_of(const char *path)
+static struct lock_queue_entry parse_contender_path(const char *path)
 {
-    const char *name = recipe_name(path);
-    struct line_place place = line_place(name);
+    const char *name = recipe_basename(path);
+    struct lock_queue_entry place = lock_queue_parse_name(name);
 
     if (strlen(name) == RECIPE_ID_SIZE - 1 &&
         strspn(name, "0123456789abcdef") == RECIPE_ID_SIZE - 1) {
-        place.role = LINE_LEASE; /* kazoo names its leases with a bare ID */
+        place.role = LOCK_ROLE_LEASE; /* kazoo names its leases with a bare ID */
     }
     return place;
 }
 
 /* Sorts leases first, followed by the waiting contenders in queue order. */
-static int compare(const void *a, const void *b)
+static int compare_contenders(const void *a, const void *b)
 {
     const char *left_path = *(char *const *)a, *right_path = *(char *const *)b;
-    struct line_place left = place_of(left_path), right = place_of(right_path);
+    struct lock_queue_entry left = parse_contender_path(left_path), right = parse_contender_path(right_path);
 
-    if ((left.role == LINE_LEASE) != (right.role == LINE_LEASE)) {
-        return left.role == LINE_LEASE ? -1 : 1;
+    if ((left.role == LOCK_ROLE_LEASE) != (right.role == LOCK_ROLE_LEASE)) {
+        return left.role == LOCK_ROLE_LEASE ? -1 : 1;
     }
     if (left.number == right.number) {
         return strcmp(left_path, right_path);
     }
-    return line_is_before(left.number, right.number) ? -1 : 1;
+    return lock_queue_is_before(left.number, right.number) ? -1 : 1;
 }
 
-static void forget(struct showing *showing)
+static void clear_paths(struct queue_listing *listing)
 {
-    for (size_t i = 0; i < showing->count; i++) {
-        mem_free(showing->paths[i]);
+    for (size_t i = 0; i < listing->count; i++) {
+        mem_free(listing->paths[i]);
     }
-    mem_free(showing->paths);
-    showing->paths = NULL;
-    showing->count = showing->capacity = showing->at = 0;
+    mem_free(listing->paths);
+    listing->paths = NULL;
+    listing->count = listing->capacity = listing->at = 0;
 }
 
-static void finish(struct showing *showing, int code)
+static void finish_listing(struct queue_listing *listing, int code)
 {
     struct corral_result result = {.code = code};
 
-    if (!showing->revokes) {
-        showing->line_done(showing->arg, &result);
-    } else if (showing->revoke_done != NULL) {
-        showing->revoke_done(showing->arg, code);
+    if (!listing->revokes) {
+        listing->line_done(listing->arg, &result);
+    } else if (listing->revoke_done != NULL) {
+        listing->revoke_done(listing->arg, code);
     }
-    forget(showing);
-    mem_free(showing);
+    clear_paths(listing);
+    mem_free(listing);
 }
 
-static int send_names(void *arg, corral_done_fn *done, void *done_arg)
+static int send_list_children(void *arg, corral_done_fn *done, void *done_arg)
 {
-    const struct showing *showing = arg;
-    char *path = directory(showing);
+    const struct queue_listing *listing = arg;
+    char *path = current_parent_path(listing);
     int code =
-        corral_children(showing->call.client, path, NULL, done, done_arg);
+        corral_children(listing->call.client, path, NULL, done, done_arg);
 
     mem_free(path);
     return code;
@@ -105,16 +105,16 @@ static int send_names(void *arg, corral_done_fn *done, void *done_arg)
 
 static int send_revoke(void *arg, corral_done_fn *done, void *done_arg)
 {
-    const struct showing *showing = arg;
+    const struct queue_listing *listing = arg;
 
-    return corral_set(showing->call.client, showing->paths[0], CLAIM_REVOKE,
+    return corral_set(listing->call.client, listing->paths[0], CLAIM_REVOKE,
                       strlen(CLAIM_REVOKE), -1, done, done_arg);
 }
 
 /* Returns true if path is in the wait queue of a semaphore. */
-static bool waits_for_lease(const struct showing *showing, const char *path)
+static bool waits_for_lease(const struct queue_listing *listing, const char *path)
 {
-    const char *root = showing->call.path;
+    const char *root = listing->call.path;
     size_t len = strcmp(root, "/") == 0 ? 0 : strlen(root);
 
     return strncmp(path + len, "-__lock__/", strlen("-__lock__/")) == 0 ||
@@ -125,116 +125,116 @@ static bool waits_for_lease(const struct showing *showing, const char *path)
  * of a Curator semaphore creates its lease before one is free, and stays in the
  * wait queue until it holds that lease. Because leases are sorted first, such a
  * lease is directly followed by its owner's znode in the wait queue. */
-static bool is_early_lease(const struct corral_result *line, size_t at)
+static bool is_pending_lease(const struct corral_result *line, size_t at)
 {
     const struct corral_stat *lease = line->parts[at].stat, *first;
 
     if (at + 1 == line->parts_count ||
-        line_place(line->names[at]).role != LINE_LEASE) {
+        lock_queue_parse_name(line->names[at]).role != LOCK_ROLE_LEASE) {
         return false;
     }
     first = line->parts[at + 1].stat;
     return lease != NULL && first != NULL &&
-           place_of(line->parts[at + 1].path).role != LINE_LEASE &&
+           parse_contender_path(line->parts[at + 1].path).role != LOCK_ROLE_LEASE &&
            lease->ephemeral_owner == first->ephemeral_owner &&
            lease->czxid > first->czxid;
 }
 
 /* Determines which contenders hold the lock, and passes the list to the
  * caller. */
-static void on_gathered(void *arg, const struct corral_result *result)
+static void on_contender_data(void *arg, const struct corral_result *result)
 {
-    struct showing *showing = arg;
-    struct corral_result whole = *result;
+    struct queue_listing *listing = arg;
+    struct corral_result complete = *result;
     struct corral_result *parts =
         MEM_ARRAY(struct corral_result, result->parts_count + 1);
     bool empty = true, writers = false;
 
     for (size_t i = 0; i < result->parts_count; i++) {
-        enum line_role role = place_of(result->parts[i].path).role;
+        enum lock_role role = parse_contender_path(result->parts[i].path).role;
 
         parts[i] = result->parts[i];
-        if (role == LINE_LEASE) {
-            parts[i].number = !is_early_lease(result, i);
-        } else if (!waits_for_lease(showing, parts[i].path)) {
-            parts[i].number = role == LINE_READER ? !writers : empty;
-            writers |= role == LINE_WRITER;
+        if (role == LOCK_ROLE_LEASE) {
+            parts[i].number = !is_pending_lease(result, i);
+        } else if (!waits_for_lease(listing, parts[i].path)) {
+            parts[i].number = role == LOCK_ROLE_READER ? !writers : empty;
+            writers |= role == LOCK_ROLE_WRITER;
             empty = false;
         }
     }
-    whole.parts = parts;
-    showing->line_done(showing->arg, &whole);
+    complete.parts = parts;
+    listing->line_done(listing->arg, &complete);
     mem_free(parts);
-    mem_free(showing);
+    mem_free(listing);
 }
 
-static void on_names(void *arg, const struct corral_result *result);
+static void on_children_listed(void *arg, const struct corral_result *result);
 
 static void on_revoked(void *arg, const struct corral_result *result)
 {
-    struct showing *showing = arg;
+    struct queue_listing *listing = arg;
 
     /* The holder has just left, so start over to find the next holder. */
     if (result->code == CORRAL_NO_NODE) {
-        forget(showing);
-        retry_in_session(showing->call.client, send_names, on_names, showing);
+        clear_paths(listing);
+        retry_until_session_lost(listing->call.client, send_list_children, on_children_listed, listing);
     } else {
-        finish(showing, result->code);
+        finish_listing(listing, result->code);
     }
 }
 
 /* Collects the contenders under one parent, treating a missing parent as empty.
  * After the last parent, reads the contenders' data or sends the revocation
  * request. */
-static void on_names(void *arg, const struct corral_result *result)
+static void on_children_listed(void *arg, const struct corral_result *result)
 {
-    struct showing *showing = arg;
-    struct corral *client = showing->call.client;
-    char *path = directory(showing);
+    struct queue_listing *listing = arg;
+    struct corral *client = listing->call.client;
+    char *path = current_parent_path(listing);
 
     for (size_t i = 0; i < result->names_count; i++) {
-        char *node = recipe_path(path, result->names[i]);
+        char *node = recipe_join_path(path, result->names[i]);
 
-        if (place_of(node).role == LINE_NOBODY) {
+        if (parse_contender_path(node).role == LOCK_ROLE_NONE) {
             mem_free(node);
             continue;
         }
-        showing->paths = mem_grow(showing->paths, &showing->capacity,
-                                  showing->count + 1, sizeof(char *));
-        showing->paths[showing->count++] = node;
+        listing->paths = mem_grow(listing->paths, &listing->capacity,
+                                  listing->count + 1, sizeof(char *));
+        listing->paths[listing->count++] = node;
     }
     mem_free(path);
     if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
-        finish(showing, result->code);
+        finish_listing(listing, result->code);
         return;
     }
-    if (++showing->at < ENDS) {
-        retry_in_session(client, send_names, on_names, showing);
+    if (++listing->at < PARENT_SUFFIX_COUNT) {
+        retry_until_session_lost(client, send_list_children, on_children_listed, listing);
         return;
     }
-    if (showing->count > 0) {
-        qsort(showing->paths, showing->count, sizeof(char *), compare);
+    if (listing->count > 0) {
+        qsort(listing->paths, listing->count, sizeof(char *), compare_contenders);
     }
-    if (!showing->revokes) {
-        gather(client, showing->paths, showing->count, on_gathered, showing);
-    } else if (showing->count == 0) {
-        finish(showing, CORRAL_NO_NODE);
+    if (!listing->revokes) {
+        gather_node_data(client, listing->paths, listing->count, on_contender_data, listing);
+    } else if (listing->count == 0) {
+        finish_listing(listing, CORRAL_NO_NODE);
     } else {
-        retry_in_session(client, send_revoke, on_revoked, showing);
+        retry_until_session_lost(client, send_revoke, on_revoked, listing);
     }
 }
 
 int corral_claim_line(struct corral *client, const char *path,
                       corral_done_fn *done, void *arg)
 {
-    struct showing showing = {.call = {.client = client, .path = path},
+    struct queue_listing listing = {.call = {.client = client, .path = path},
                               .line_done = done,
                               .arg = arg};
 
     if (done == NULL) {
-        return reason_null("done");
+        return reason_null_argument("done");
     }
-    return path_begin(&showing.call, sizeof(showing), send_names, on_names);
+    return path_call_start(&listing.call, sizeof(listing), send_list_children, on_children_listed);
 }
 
 int corral_claim_line_wait(struct corral *client, const char *path,
@@ -246,15 +246,15 @@ int corral_claim_line_wait(struct corral *client, const char *path,
 int corral_claim_revoke(struct corral *client, const char *path,
                         corral_code_fn *done, void *arg)
 {
-    struct showing showing = {.call = {.client = client, .path = path},
+    struct queue_listing listing = {.call = {.client = client, .path = path},
                               .revokes = true,
                               .revoke_done = done,
                               .arg = arg};
 
-    return path_begin(&showing.call, sizeof(showing), send_names, on_names);
+    return path_call_start(&listing.call, sizeof(listing), send_list_children, on_children_listed);
 }
 
 int corral_claim_revoke_wait(struct corral *client, const char *path)
 {
-    WAIT_FOR(NULL, corral_claim_revoke(client, path, waiter_code, waiting));
+    WAIT_FOR(NULL, corral_claim_revoke(client, path, waiter_complete_with_code, waiting));
 }

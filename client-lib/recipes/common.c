@@ -20,20 +20,20 @@ enum {
     PAUSE_MAX_MS = 500,
     DENIED_PAUSE_STEP_MS = 250,
     DENIED_PAUSE_MAX_MS = 5000,
-    BOUND_MS = 10000, /* used until the session timeout is known */
+    FALLBACK_TIMEOUT_MS = 10000, /* used until the session timeout is known */
     /* If a timer's callback runs more than EARLY_MS before its deadline, the
      * client is closing. */
     EARLY_MS = 50
 };
 
-struct call {
+struct queued_call {
     struct list link;
     void (*fn)(void *arg);
     void *arg;
 };
 
 /* A pending corral_post() call that belongs to a timer. */
-struct post {
+struct timer_post {
     struct list link;
     struct recipe_timer *timer;
     int64_t due_ms;
@@ -52,22 +52,22 @@ uint64_t recipe_random(void)
     return number;
 }
 
-void recipe_id(char id[RECIPE_ID_SIZE])
+void recipe_generate_id(char id[RECIPE_ID_SIZE])
 {
     (void)snprintf(id, RECIPE_ID_SIZE, "%016" PRIx64 "%016" PRIx64,
                    recipe_random(), recipe_random());
 }
 
-void recipe_uuid(char uuid[RECIPE_UUID_SIZE])
+void recipe_generate_uuid(char uuid[RECIPE_UUID_SIZE])
 {
     char id[RECIPE_ID_SIZE];
 
-    recipe_id(id);
+    recipe_generate_id(id);
     snprintf(uuid, RECIPE_UUID_SIZE, "%.8s-%.4s-%.4s-%.4s-%.12s", id, id + 8,
              id + 12, id + 16, id + 20);
 }
 
-char *recipe_path(const char *parent, const char *name)
+char *recipe_join_path(const char *parent, const char *name)
 {
     size_t parent_len = strcmp(parent, "/") == 0 ? 0 : strlen(parent);
     size_t size = parent_len + strlen(name) + 2;
@@ -77,7 +77,7 @@ char *recipe_path(const char *parent, const char *name)
     return path;
 }
 
-const char *recipe_name(const char *path)
+const char *recipe_basename(const char *path)
 {
     const char *slash = strrchr(path, '/');
 
@@ -85,9 +85,9 @@ const char *recipe_name(const char *path)
     return slash + 1;
 }
 
-char *recipe_parent(const char *path)
+char *recipe_parent_path(const char *path)
 {
-    size_t len = (size_t)(recipe_name(path) - path) - 1;
+    size_t len = (size_t)(recipe_basename(path) - path) - 1;
     char *parent = mem_copy_text(path);
 
     parent[len == 0 ? 1 : len] = '\0';
@@ -102,7 +102,7 @@ bool recipe_path_ok(const char *path)
     return ok;
 }
 
-void *recipe_copy(const void *data, size_t len)
+void *recipe_copy_bytes(const void *data, size_t len)
 {
     void *copy = mem_alloc(len + 1);
 
@@ -119,7 +119,7 @@ bool recipe_may_retry(int code)
            code == CORRAL_NOT_READ_ONLY || code == CORRAL_THROTTLED;
 }
 
-int recipe_pause_ms(int tries)
+int recipe_backoff_ms(int tries)
 {
     if (tries == 0) {
         return 0;
@@ -127,14 +127,14 @@ int recipe_pause_ms(int tries)
     return tries > 6 ? PAUSE_MAX_MS : PAUSE_FIRST_MS << (tries - 1);
 }
 
-int recipe_denied_pause_ms(int refusals)
+int recipe_denied_backoff_ms(int refusals)
 {
     return refusals < DENIED_PAUSE_MAX_MS / DENIED_PAUSE_STEP_MS
                ? refusals * DENIED_PAUSE_STEP_MS
                : DENIED_PAUSE_MAX_MS;
 }
 
-int recipe_lost(int cause)
+int recipe_lost_error(int cause)
 {
     switch (cause) {
         case CORRAL_NO_NODE:
@@ -166,25 +166,25 @@ bool recipe_session_ended(int code)
            code == CORRAL_CLOSING;
 }
 
-int recipe_check(const struct corral *client, const char *path)
+int recipe_check_client_path(const struct corral *client, const char *path)
 {
     int code = client_check(client);
 
     if (code != CORRAL_OK) {
         return code;
     }
-    return recipe_path_ok(path) ? result_of_state(corral_state(client))
+    return recipe_path_ok(path) ? result_code_for_state(corral_state(client))
                                 : CORRAL_BAD_ARGUMENTS;
 }
 
-int recipe_bound_ms(const struct corral *client, int wait_ms)
+int recipe_timeout_ms(const struct corral *client, int wait_ms)
 {
     int timeout_ms = corral_timeout_ms(client);
 
     if (wait_ms > 0) {
         return wait_ms;
     }
-    return timeout_ms > 0 ? timeout_ms : BOUND_MS;
+    return timeout_ms > 0 ? timeout_ms : FALLBACK_TIMEOUT_MS;
 }
 
 struct corral *recipe_client(const void *handle)
@@ -212,7 +212,7 @@ int recipe_check_session(const void *handle)
         return code;
     }
     reason_set("");
-    return result_of_state(corral_state(recipe_client(handle)));
+    return result_code_for_state(corral_state(recipe_client(handle)));
 }
 
 struct recipe *recipe_ref(struct recipe *recipe)
@@ -233,7 +233,7 @@ void recipe_unref(struct recipe *recipe)
     }
 }
 
-static void on_event(void *arg, const struct corral_event *event)
+static void on_session_event(void *arg, const struct corral_event *event)
 {
     struct recipe *recipe = recipe_ref(arg);
 
@@ -257,7 +257,7 @@ void recipe_init(struct recipe *recipe, struct corral *client,
     pthread_mutex_init(&recipe->mutex, NULL);
     list_init(&recipe->calls);
     atomic_init(&recipe->refs, 1);
-    recipe->listener = corral_listen(client, on_event, recipe);
+    recipe->listener = corral_listen(client, on_session_event, recipe);
 }
 
 void recipe_lock(struct recipe *recipe)
@@ -272,14 +272,14 @@ void recipe_unlock(struct recipe *recipe)
 
 /* Runs all queued calls in order, without holding the mutex during each
  * call. */
-static void drain(struct recipe *recipe)
+static void run_queued_calls(struct recipe *recipe)
 {
     for (;;) {
-        struct call *call = NULL;
+        struct queued_call *call = NULL;
 
         recipe_lock(recipe);
         if (!list_empty(&recipe->calls)) {
-            call = LIST_ENTRY(recipe->calls.next, struct call, link);
+            call = LIST_ENTRY(recipe->calls.next, struct queued_call, link);
             list_remove(&call->link);
         }
         recipe_unlock(recipe);
@@ -291,22 +291,22 @@ static void drain(struct recipe *recipe)
     }
 }
 
-static void run_calls(void *arg)
+static void on_calls_posted(void *arg)
 {
     struct recipe *recipe = arg;
 
-    drain(recipe);
+    run_queued_calls(recipe);
     recipe_unref(recipe);
 }
 
 void recipe_call_locked(struct recipe *recipe, void (*fn)(void *arg), void *arg)
 {
-    struct call *call = MEM_NEW(struct call);
+    struct queued_call *call = MEM_NEW(struct queued_call);
 
     call->fn = fn;
     call->arg = arg;
     list_push_back(&recipe->calls, &call->link);
-    corral_post(recipe->client, 0, run_calls, recipe_ref(recipe));
+    corral_post(recipe->client, 0, on_calls_posted, recipe_ref(recipe));
 }
 
 void recipe_call(struct recipe *recipe, void (*fn)(void *arg), void *arg)
@@ -318,9 +318,9 @@ void recipe_call(struct recipe *recipe, void (*fn)(void *arg), void *arg)
 
 /* Runs the queued calls and then shuts the recipe down, at most once. Runs on
  * the client's thread. */
-static void end(struct recipe *recipe)
+static void stop_recipe(struct recipe *recipe)
 {
-    drain(recipe);
+    run_queued_calls(recipe);
     if (recipe->ended) {
         return;
     }
@@ -332,17 +332,17 @@ static void end(struct recipe *recipe)
 }
 
 /* Lets another thread wait until the client's thread has shut a recipe down. */
-struct ending {
+struct stop_request {
     struct recipe *recipe;
     sem_t ended;
 };
 
-static void end_call(void *arg)
+static void handle_stop_request(void *arg)
 {
-    struct ending *ending = arg;
+    struct stop_request *request = arg;
 
-    end(ending->recipe);
-    (void)sem_post(&ending->ended);
+    stop_recipe(request->recipe);
+    (void)sem_post(&request->ended);
 }
 
 void recipe_destroy(void *arg)
@@ -357,18 +357,18 @@ void recipe_destroy(void *arg)
          * closed. */
         recipe->ended = true;
     } else if (corral_on_thread(recipe->client)) {
-        end(recipe);
+        stop_recipe(recipe);
     } else {
-        struct ending ending = {.recipe = recipe};
+        struct stop_request request = {.recipe = recipe};
 
-        (void)sem_init(&ending.ended, 0, 0);
-        recipe_call(recipe, end_call, &ending);
+        (void)sem_init(&request.ended, 0, 0);
+        recipe_call(recipe, handle_stop_request, &request);
         cancel_block();
         /* Retry if interrupted by a signal. */
-        while (sem_wait(&ending.ended) != 0) {
+        while (sem_wait(&request.ended) != 0) {
         }
         cancel_unblock();
-        (void)sem_destroy(&ending.ended);
+        (void)sem_destroy(&request.ended);
     }
     recipe_unref(recipe);
 }
@@ -384,9 +384,9 @@ void recipe_timer_init(struct recipe_timer *timer, struct recipe *recipe,
 
 static void timer_arm(struct recipe_timer *timer, int64_t now_ms);
 
-static void timer_posted(void *arg)
+static void on_timer_post(void *arg)
 {
-    struct post *post = arg;
+    struct timer_post *post = arg;
     struct recipe_timer *timer = post->timer;
     struct recipe *recipe = timer->recipe;
     int64_t now_ms = clock_boot_ms();
@@ -410,20 +410,20 @@ static void timer_posted(void *arg)
  * due early enough. */
 static void timer_arm(struct recipe_timer *timer, int64_t now_ms)
 {
-    struct post *post;
+    struct timer_post *post;
 
     LIST_EACH (&timer->posts, at, after) {
-        if (LIST_ENTRY(at, struct post, link)->due_ms <= timer->due_ms) {
+        if (LIST_ENTRY(at, struct timer_post, link)->due_ms <= timer->due_ms) {
             return;
         }
     }
-    post = MEM_NEW(struct post);
+    post = MEM_NEW(struct timer_post);
     post->timer = timer;
     post->due_ms = timer->due_ms;
     list_push_back(&timer->posts, &post->link);
     recipe_ref(timer->recipe);
     corral_post(timer->recipe->client, (int)(timer->due_ms - now_ms),
-                timer_posted, post);
+                on_timer_post, post);
 }
 
 void recipe_timer_set(struct recipe_timer *timer, int after_ms)

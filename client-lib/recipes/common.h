@@ -29,19 +29,19 @@
 uint64_t recipe_random(void);
 
 /* Generate a unique ID from 16 random bytes, as plain hex or in UUID format. */
-void recipe_id(char id[RECIPE_ID_SIZE]);
-void recipe_uuid(char uuid[RECIPE_UUID_SIZE]);
+void recipe_generate_id(char id[RECIPE_ID_SIZE]);
+void recipe_generate_uuid(char uuid[RECIPE_UUID_SIZE]);
 
 /* Joins a parent path and a child name, so that "/a" and "b" become "/a/b". The
  * caller must free the result with mem_free(). */
-char *recipe_path(const char *parent, const char *name);
+char *recipe_join_path(const char *parent, const char *name);
 
 /* Returns the parent of path, such as "/a" for "/a/b" or "/" for "/a". The
  * caller must free the result. */
-char *recipe_parent(const char *path);
+char *recipe_parent_path(const char *path);
 
 /* Returns a pointer to the last component of path, such as "b" in "/a/b". */
-const char *recipe_name(const char *path);
+const char *recipe_basename(const char *path);
 
 /* Returns true if path is a valid ZooKeeper path. Otherwise, describes the
  * problem in corral_reason(). */
@@ -49,7 +49,7 @@ bool recipe_path_ok(const char *path);
 
 /* Returns a copy of data, which is not NULL even if len is 0. The caller must
  * free the result with mem_free(). */
-void *recipe_copy(const void *data, size_t len);
+void *recipe_copy_bytes(const void *data, size_t len);
 
 /* Returns true for transient errors, such as CONNECTION_LOSS and BUSY, after
  * which a request may be sent again. */
@@ -58,16 +58,16 @@ bool recipe_may_retry(int code);
 /* Returns the delay before the next attempt, given the number of previous
  * attempts. The delay grows exponentially, so that a persistent failure does
  * not cause a busy loop. */
-int recipe_pause_ms(int tries);
+int recipe_backoff_ms(int tries);
 
 /* Returns the delay before retrying a request that an ACL has denied the given
  * number of times. */
-int recipe_denied_pause_ms(int refusals);
+int recipe_denied_backoff_ms(int refusals);
 
 /* Describes a loss of ownership in corral_reason(), and returns CORRAL_LOST.
  * cause is NO_NODE if the znode was deleted, LOST if no server has replied in
  * time, or the error that made the znode unreadable. */
-int recipe_lost(int cause);
+int recipe_lost_error(int cause);
 
 /* Sets the text of corral_reason(), and returns CORRAL_INVALID_STATE. */
 int recipe_invalid_state(const char *reason);
@@ -78,12 +78,12 @@ bool recipe_session_ended(int code);
 
 /* Validates the client and the path of a public call. Returns OK,
  * BAD_ARGUMENTS, or the error that makes the session unusable. */
-int recipe_check(const struct corral *client, const char *path);
+int recipe_check_client_path(const struct corral *client, const char *path);
 
 /* Returns the timeout to enforce for a non-negative wait_ms. A single attempt
  * (wait_ms 0) is limited to the session timeout, because no server may be
  * reachable. */
-int recipe_bound_ms(const struct corral *client, int wait_ms);
+int recipe_timeout_ms(const struct corral *client, int wait_ms);
 
 /* The common header of all recipes, which must be the first member of each
  * recipe's struct. It is reference counted. The application holds one reference
@@ -179,7 +179,7 @@ void recipe_timer_stop(struct recipe_timer *timer);
 
 /* ---- znodes that are created exactly once --------------------------------
  *
- * The name of such a znode contains a unique ID from recipe_id(). If the reply
+ * The name of such a znode contains a unique ID from recipe_generate_id(). If the reply
  * to the create request is lost, the parent's children are searched for that ID
  * before the request is repeated. Missing parents are created automatically. */
 
@@ -195,11 +195,11 @@ struct recipe_node_options {
 /* Returns a copy of the data and ACL for a new znode. A NULL acl selects an
  * open ACL. The caller must free the result with corral_result_free().
  * Thread-safe. */
-struct corral_result *recipe_contents(const void *data, size_t len,
+struct corral_result *recipe_copy_contents(const void *data, size_t len,
                                       const struct corral_acl_list *acl);
 
-/* Calls corral_create() with the data and ACL from recipe_contents(). */
-int recipe_create(struct corral *client, const char *path,
+/* Calls corral_create() with the data and ACL from recipe_copy_contents(). */
+int recipe_send_create(struct corral *client, const char *path,
                   enum corral_kind kind, const struct corral_result *contents,
                   corral_done_fn *done, void *arg);
 
@@ -233,7 +233,7 @@ enum recipe_watch_kind {
 };
 
 /* Sends a single get, exists or children request, depending on kind. */
-int recipe_ask(struct corral *client, enum recipe_watch_kind kind,
+int recipe_send_read(struct corral *client, enum recipe_watch_kind kind,
                const char *path, const struct corral_watch *watch,
                corral_done_fn *done, void *arg);
 
@@ -267,7 +267,7 @@ void recipe_watch_skip_audit(struct recipe_watch *watch);
 /* Returns true once the watch's current read has succeeded, which includes
  * NO_NODE for RECIPE_EXISTS. Returns false while the znode is being read,
  * either initially or after a change. */
-bool recipe_is_answered(const struct recipe_watch *watch);
+bool recipe_watch_has_result(const struct recipe_watch *watch);
 
 /* Removes the watch in *slot, if there is one, and sets *slot to NULL. No
  * callbacks run afterward. May be called from the watch's own callback. */

@@ -15,7 +15,7 @@ enum {
      * deleted. */
     PARENTS_TRIES = 100,
     /* The approximate size of a create request, excluding its path and data. */
-    REQUEST_REST = 64
+    REQUEST_OVERHEAD = 64
 };
 
 /* The states of a znode's creation. A request is pending in every state except
@@ -38,16 +38,16 @@ enum node_state {
     NODE_SYNCING,
     NODE_SEARCHING,
     NODE_PARENTS,
-    NODE_THERE,
+    NODE_CREATED,
     NODE_FAILED
 };
 
 struct recipe_node {
     struct corral *client;
     enum node_state state;
-    bool unwanted; /* recipe_node_remove() has been called */
+    bool remove_requested; /* recipe_node_remove() has been called */
     bool sent;     /* a request is awaiting its reply */
-    bool unsure;   /* a create request may have succeeded without a reply */
+    bool may_exist;   /* a create request may have succeeded without a reply */
     char *parent, *prefix; /* prefix is the name without a sequence number */
     char *path;            /* NULL until the znode is known to exist */
     enum corral_kind kind;
@@ -63,7 +63,7 @@ struct recipe_node {
     void *arg;
 };
 
-struct corral_result *recipe_contents(const void *data, size_t len,
+struct corral_result *recipe_copy_contents(const void *data, size_t len,
                                       const struct corral_acl_list *acl)
 {
     static const struct corral_acl none;
@@ -79,7 +79,7 @@ struct corral_result *recipe_contents(const void *data, size_t len,
     return result_copy(&contents);
 }
 
-int recipe_create(struct corral *client, const char *path,
+int recipe_send_create(struct corral *client, const char *path,
                   enum corral_kind kind, const struct corral_result *contents,
                   corral_done_fn *done, void *arg)
 {
@@ -102,7 +102,7 @@ static void node_free(struct recipe_node *node)
 
 const char *recipe_node_name(const struct recipe_node *node)
 {
-    return node->path == NULL ? NULL : recipe_name(node->path);
+    return node->path == NULL ? NULL : recipe_basename(node->path);
 }
 
 const char *recipe_node_path(const struct recipe_node *node)
@@ -110,28 +110,28 @@ const char *recipe_node_path(const struct recipe_node *node)
     return node->path;
 }
 
-static void search_again(void *node);
+static void restart_search(void *node);
 
 /* Reports a failure to the caller. If the znode's removal has been requested,
  * frees the node unless it has to keep searching for the znode. */
-static void failed(struct recipe_node *node, int code)
+static void fail_node(struct recipe_node *node, int code)
 {
     corral_code_fn *done = node->done;
     void *arg = node->arg;
 
     node->state = NODE_FAILED;
     node->code = code;
-    if (node->unwanted && node->unsure && code == CORRAL_NO_AUTH) {
+    if (node->remove_requested && node->may_exist && code == CORRAL_NO_AUTH) {
         /* Keep searching, because the znode may exist and would block other
          * clients until the session is closed. */
         node->done = NULL;
-        corral_post(node->client, recipe_denied_pause_ms(++node->refusals),
-                    search_again, node);
-    } else if (node->unwanted) {
+        corral_post(node->client, recipe_denied_backoff_ms(++node->refusals),
+                    restart_search, node);
+    } else if (node->remove_requested) {
         /* The removal has succeeded if the session expired or the znode was
          * certainly never created. */
         bool gone = code == CORRAL_SESSION_EXPIRED ||
-                    (!node->unsure && !recipe_session_ended(code));
+                    (!node->may_exist && !recipe_session_ended(code));
 
         node_free(node);
         code = gone ? CORRAL_OK : code;
@@ -141,23 +141,23 @@ static void failed(struct recipe_node *node, int code)
     }
 }
 
-static void failed_post(void *arg)
+static void on_deferred_failure(void *arg)
 {
     struct recipe_node *node = arg;
 
-    failed(node, node->code);
+    fail_node(node, node->code);
 }
 
 /* Sends the request that belongs to the current state. */
-static int ask(const struct recipe_node *node, corral_done_fn *done, void *arg)
+static int send_state_request(const struct recipe_node *node, corral_done_fn *done, void *arg)
 {
     char *path;
     int code;
 
     switch (node->state) {
         case NODE_CREATING:
-            path = recipe_path(node->parent, node->prefix);
-            code = recipe_create(node->client, path, node->kind, node->contents,
+            path = recipe_join_path(node->parent, node->prefix);
+            code = recipe_send_create(node->client, path, node->kind, node->contents,
                                  done, arg);
             mem_free(path);
             return code;
@@ -166,9 +166,9 @@ static int ask(const struct recipe_node *node, corral_done_fn *done, void *arg)
         case NODE_SEARCHING:
             return corral_children(node->client, node->parent, NULL, done, arg);
         case NODE_PARENTS:
-            return make_path_below(node->client, node->parent, CORRAL_CONTAINER,
+            return make_path_within_chroot(node->client, node->parent, CORRAL_CONTAINER,
                                    done, arg);
-        case NODE_THERE:
+        case NODE_CREATED:
         case NODE_FAILED:
             break;
     }
@@ -184,42 +184,42 @@ static int send_request(void *arg, corral_done_fn *done, void *done_arg)
 
     if (node->sent && node->state <= NODE_SEARCHING) {
         node->lost += node->state == NODE_CREATING;
-        node->unsure = true;
+        node->may_exist = true;
         node->state = NODE_SYNCING;
     }
-    code = ask(node, done, done_arg);
+    code = send_state_request(node, done, done_arg);
     node->sent = code == CORRAL_OK;
     return code;
 }
 
-static void on_answer(void *arg, const struct corral_result *result);
+static void on_reply(void *arg, const struct corral_result *result);
 
-static void begin(struct recipe_node *node, enum node_state state)
+static void enter_state(struct recipe_node *node, enum node_state state)
 {
     node->state = state;
-    retry_alone(node->client, send_request, on_answer, node);
+    retry_start_detached(node->client, send_request, on_reply, node);
 }
 
-static void search_again(void *node)
+static void restart_search(void *node)
 {
-    begin(node, NODE_SYNCING);
+    enter_state(node, NODE_SYNCING);
 }
 
 static void remove_node(struct recipe_node *node)
 {
     struct owned_node owned = {.path = node->path};
 
-    owned_remove(node->client, &owned, true, node->done, node->arg);
+    owned_node_remove(node->client, &owned, true, node->done, node->arg);
     node_free(node);
 }
 
 /* Records that the znode exists, and takes ownership of path. Then notifies the
  * caller, or deletes the znode if its removal has been requested. */
-static void there(struct recipe_node *node, char *path)
+static void handle_node_exists(struct recipe_node *node, char *path)
 {
-    node->state = NODE_THERE;
+    node->state = NODE_CREATED;
     node->path = path;
-    if (node->unwanted) {
+    if (node->remove_requested) {
         remove_node(node);
     } else {
         node->done(node->arg, CORRAL_OK);
@@ -228,7 +228,7 @@ static void there(struct recipe_node *node, char *path)
 
 /* Returns true if name is this znode's unique prefix, followed by a sequence
  * number if the znode is sequential. */
-static bool is_ours(const struct recipe_node *node, const char *name)
+static bool is_own_name(const struct recipe_node *node, const char *name)
 {
     size_t len = strlen(node->prefix);
 
@@ -247,61 +247,61 @@ static bool is_ours(const struct recipe_node *node, const char *name)
  * and the request probably exceeds the server's size limit. The equivalent
  * check in retry.c cannot detect this, because its counter restarts in each
  * state. */
-static bool is_too_long(const struct recipe_node *node)
+static bool is_request_too_large(const struct recipe_node *node)
 {
     size_t path_len = strlen(node->parent) + strlen(node->prefix);
 
-    return node->lost >= RETRY_TOO_LONG &&
+    return node->lost >= RETRY_OVERSIZE_LIMIT &&
            path_len + node->contents->data_len >
-               CLIENT_REQUEST_SIZE - REQUEST_REST;
+               CLIENT_REQUEST_SIZE - REQUEST_OVERHEAD;
 }
 
-static void on_children(struct recipe_node *node,
+static void search_children(struct recipe_node *node,
                         const struct corral_result *result)
 {
     for (size_t i = 0; i < result->names_count; i++) {
-        if (is_ours(node, result->names[i])) {
-            there(node, recipe_path(node->parent, result->names[i]));
+        if (is_own_name(node, result->names[i])) {
+            handle_node_exists(node, recipe_join_path(node->parent, result->names[i]));
             return;
         }
     }
-    node->unsure = false;
-    if (node->unwanted) {
-        failed(node, CORRAL_NO_NODE);
-    } else if (is_too_long(node)) {
+    node->may_exist = false;
+    if (node->remove_requested) {
+        fail_node(node, CORRAL_NO_NODE);
+    } else if (is_request_too_large(node)) {
         reason_maybe_too_big(node->contents->data_len);
-        failed(node, CORRAL_CONNECTION_LOSS);
+        fail_node(node, CORRAL_CONNECTION_LOSS);
     } else {
-        begin(node, NODE_CREATING);
+        enter_state(node, NODE_CREATING);
     }
 }
 
-static void on_answer(void *arg, const struct corral_result *result)
+static void on_reply(void *arg, const struct corral_result *result)
 {
     struct recipe_node *node = arg;
     int code = result->code;
 
     node->sent = false;
     if (node->state == NODE_CREATING && code == CORRAL_OK) {
-        there(node, mem_copy_text(result->path));
+        handle_node_exists(node, mem_copy_text(result->path));
     } else if (node->state == NODE_CREATING && code == CORRAL_NO_NODE &&
-               !node->unwanted && node->parents_tries++ < PARENTS_TRIES) {
-        begin(node, NODE_PARENTS);
+               !node->remove_requested && node->parents_tries++ < PARENTS_TRIES) {
+        enter_state(node, NODE_PARENTS);
     } else if (node->state == NODE_CREATING && code == CORRAL_QUOTA_EXCEEDED &&
-               !node->unwanted && node->optional_data &&
+               !node->remove_requested && node->optional_data &&
                node->contents->data_len > 0) {
         node->contents->data_len = 0;
-        begin(node, NODE_CREATING);
+        enter_state(node, NODE_CREATING);
     } else if (node->state == NODE_PARENTS && code == CORRAL_OK &&
-               !node->unwanted) {
-        begin(node, NODE_CREATING);
+               !node->remove_requested) {
+        enter_state(node, NODE_CREATING);
     } else if (node->state == NODE_SYNCING && code == CORRAL_OK) {
-        begin(node, NODE_SEARCHING);
+        enter_state(node, NODE_SEARCHING);
     } else if (node->state == NODE_SEARCHING &&
                (code == CORRAL_OK || code == CORRAL_NO_NODE)) {
-        on_children(node, result);
+        search_children(node, result);
     } else {
-        failed(node, code);
+        fail_node(node, code);
     }
 }
 
@@ -320,20 +320,20 @@ recipe_node_create(struct corral *client,
     node->optional_data = options->optional_data;
     node->done = done;
     node->arg = arg;
-    begin(node, NODE_CREATING);
+    enter_state(node, NODE_CREATING);
     return node;
 }
 
 void recipe_node_remove(struct recipe_node *node, corral_code_fn *done,
                         void *arg)
 {
-    CHECK(!node->unwanted);
-    node->unwanted = true;
+    CHECK(!node->remove_requested);
+    node->remove_requested = true;
     node->done = done;
     node->arg = arg;
-    if (node->state == NODE_THERE) {
+    if (node->state == NODE_CREATED) {
         remove_node(node);
     } else if (node->state == NODE_FAILED) {
-        corral_post(node->client, 0, failed_post, node);
+        corral_post(node->client, 0, on_deferred_failure, node);
     }
 }

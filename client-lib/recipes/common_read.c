@@ -28,10 +28,10 @@ struct recipe_watch {
     /* The watch has not fired since the last round of checks. */
     bool audit_due;
     bool auditing; /* a check is waiting for its reply */
-    int64_t seen;  /* last_change() of the most recent read */
+    int64_t seen;  /* last_change_zxid() of the most recent read */
 };
 
-static void unref(struct recipe_watch *watch)
+static void watch_unref(struct recipe_watch *watch)
 {
     CHECK(watch->refs > 0);
     if (--watch->refs == 0) {
@@ -52,7 +52,7 @@ static void read_again(const struct recipe_watch *watch)
 
 /* Returns the zxid of the last change that fires this kind of watch, or -1 if
  * the znode does not exist. */
-static int64_t last_change(const struct recipe_watch *watch,
+static int64_t last_change_zxid(const struct recipe_watch *watch,
                            const struct corral_result *result)
 {
     if (result->stat == NULL) {
@@ -65,7 +65,7 @@ static int64_t last_change(const struct recipe_watch *watch,
 /* Handles the reply to a periodic check. A watch event always arrives before
  * any reply that reflects the change. If the znode has changed and the watch
  * has not fired, the server must have dropped the event. */
-static void on_audited(void *arg, const struct corral_result *result)
+static void on_audit_reply(void *arg, const struct corral_result *result)
 {
     struct recipe_watch *watch = arg;
     int code = result->code;
@@ -74,16 +74,16 @@ static void on_audited(void *arg, const struct corral_result *result)
     if (!list_empty(&watch->in_audit) &&
         (code == CORRAL_NO_AUTH ||
          ((code == CORRAL_OK || code == CORRAL_NO_NODE) &&
-          last_change(watch, result) != watch->seen))) {
+          last_change_zxid(watch, result) != watch->seen))) {
         read_again(watch);
     }
-    unref(watch);
+    watch_unref(watch);
 }
 
 /* Checks the watches that have not fired since the previous round. All watches
  * of a client share one timer, because corral_post() cannot be canceled and
  * most watches fire long before their check is due. */
-static void audit_round(void *client)
+static void audit_idle_watches(void *client)
 {
     struct watch_audit *audit = client_watch_audit(client);
 
@@ -93,7 +93,7 @@ static void audit_round(void *client)
 
         if (watch->audit_due && !watch->auditing &&
             corral_state(client) == CORRAL_STATE_CONNECTED &&
-            corral_exists(client, watch->path, NULL, on_audited, watch) ==
+            corral_exists(client, watch->path, NULL, on_audit_reply, watch) ==
                 CORRAL_OK) {
             watch->auditing = true;
             watch->refs++;
@@ -102,7 +102,7 @@ static void audit_round(void *client)
     }
     audit->scheduled = !list_empty(&audit->watches);
     if (audit->scheduled) {
-        corral_post(client, AUDIT_EVERY_MS, audit_round, client);
+        corral_post(client, AUDIT_EVERY_MS, audit_idle_watches, client);
     }
 }
 
@@ -111,17 +111,17 @@ static void audit_add(struct recipe_watch *watch,
 {
     struct watch_audit *audit = client_watch_audit(watch->client);
 
-    watch->seen = last_change(watch, result);
+    watch->seen = last_change_zxid(watch, result);
     list_push_back(&audit->watches, &watch->in_audit);
     if (!audit->scheduled) {
         audit->scheduled = true;
-        corral_post(watch->client, AUDIT_EVERY_MS, audit_round, watch->client);
+        corral_post(watch->client, AUDIT_EVERY_MS, audit_idle_watches, watch->client);
     }
 }
 
 /* Handles a watch event. Reports a creation or deletion directly, and reads the
  * znode again after any other change. */
-static void on_event(void *arg, const struct corral_event *event)
+static void on_watch_event(void *arg, const struct corral_event *event)
 {
     struct recipe_watch *watch = arg;
     struct corral_result result = {.code = CORRAL_OK};
@@ -140,37 +140,37 @@ static void on_event(void *arg, const struct corral_event *event)
     watch->answer(watch->arg, &result);
 }
 
-static void lost_post(void *arg)
+static void on_watch_dropped(void *arg)
 {
     static const struct corral_event event = {.type = CORRAL_EVENT_DATA};
     struct recipe_watch *watch = arg;
 
-    if (result_of_state(corral_state(watch->client)) == CORRAL_OK) {
-        on_event(watch, &event);
+    if (result_code_for_state(corral_state(watch->client)) == CORRAL_OK) {
+        on_watch_event(watch, &event);
     }
-    unref(watch);
+    watch_unref(watch);
 }
 
 /* Handles the release of the client watch. If the watch was dropped before it
  * fired, as happens with no_watch_reset, reads the znode again, because later
  * changes would otherwise go unnoticed. */
-static void on_release(void *arg)
+static void on_watch_released(void *arg)
 {
     struct recipe_watch *watch = arg;
 
     watch->watched = false;
     list_remove(&watch->in_audit);
     if (watch->answered && !watch->fired && watch->slot != NULL &&
-        result_of_state(corral_state(watch->client)) == CORRAL_OK) {
-        corral_post(watch->client, 0, lost_post, watch);
+        result_code_for_state(corral_state(watch->client)) == CORRAL_OK) {
+        corral_post(watch->client, 0, on_watch_dropped, watch);
         return;
     }
-    unref(watch);
+    watch_unref(watch);
 }
 
 static void remove_watch(struct recipe_watch *watch)
 {
-    struct corral_watch set = {.fn = on_event, .arg = watch};
+    struct corral_watch set = {.fn = on_watch_event, .arg = watch};
     int kind = watch->kind == RECIPE_CHILDREN ? CORRAL_WATCHES_CHILD
                                               : CORRAL_WATCHES_DATA;
 
@@ -179,7 +179,7 @@ static void remove_watch(struct recipe_watch *watch)
                                 kind | CORRAL_WATCHES_LOCAL, &set, NULL, NULL);
 }
 
-static void on_answer(void *arg, const struct corral_result *result)
+static void on_read_reply(void *arg, const struct corral_result *result)
 {
     struct recipe_watch *watch = arg;
     bool is_set =
@@ -195,10 +195,10 @@ static void on_answer(void *arg, const struct corral_result *result)
     } else if (watch->watched && is_set) {
         remove_watch(watch);
     }
-    unref(watch);
+    watch_unref(watch);
 }
 
-int recipe_ask(struct corral *client, enum recipe_watch_kind kind,
+int recipe_send_read(struct corral *client, enum recipe_watch_kind kind,
                const char *path, const struct corral_watch *watch,
                corral_done_fn *done, void *arg)
 {
@@ -217,7 +217,7 @@ static int send_read(void *arg, corral_done_fn *done, void *done_arg)
 {
     struct recipe_watch *watch = arg;
     struct corral_watch set = {
-        .fn = on_event, .arg = watch, .release = on_release};
+        .fn = on_watch_event, .arg = watch, .release = on_watch_released};
     int code;
 
     if (watch->slot == NULL) {
@@ -225,7 +225,7 @@ static int send_read(void *arg, corral_done_fn *done, void *done_arg)
     }
     watch->watched = !watch->once;
     watch->refs += watch->watched;
-    code = recipe_ask(watch->client, watch->kind, watch->path,
+    code = recipe_send_read(watch->client, watch->kind, watch->path,
                       watch->once ? NULL : &set, done, done_arg);
     if (code != CORRAL_OK) {
         /* Drop the watch's reference here, because a failed call never invokes
@@ -238,7 +238,7 @@ static int send_read(void *arg, corral_done_fn *done, void *done_arg)
 
 /* Allocates a watch that replaces the one in *slot. It starts with two
  * references, for the owner and for the first request. */
-static struct recipe_watch *create(struct recipe_watch **slot,
+static struct recipe_watch *create_watch(struct recipe_watch **slot,
                                    struct corral *client,
                                    enum recipe_watch_kind kind,
                                    const char *path, corral_done_fn *answer,
@@ -263,18 +263,18 @@ void recipe_watch(struct recipe_watch **slot, struct corral *client,
                   enum recipe_watch_kind kind, const char *path,
                   corral_done_fn *answer, void *arg)
 {
-    retry_alone(client, send_read, on_answer,
-                create(slot, client, kind, path, answer, arg));
+    retry_start_detached(client, send_read, on_read_reply,
+                create_watch(slot, client, kind, path, answer, arg));
 }
 
 void recipe_read(struct recipe_watch **slot, struct corral *client,
                  enum recipe_watch_kind kind, const char *path,
                  corral_done_fn *answer, void *arg)
 {
-    struct recipe_watch *watch = create(slot, client, kind, path, answer, arg);
+    struct recipe_watch *watch = create_watch(slot, client, kind, path, answer, arg);
 
     watch->once = true;
-    retry_alone(client, send_read, on_answer, watch);
+    retry_start_detached(client, send_read, on_read_reply, watch);
 }
 
 void recipe_watch_skip_audit(struct recipe_watch *watch)
@@ -282,7 +282,7 @@ void recipe_watch_skip_audit(struct recipe_watch *watch)
     watch->skips_audit = true;
 }
 
-bool recipe_is_answered(const struct recipe_watch *watch)
+bool recipe_watch_has_result(const struct recipe_watch *watch)
 {
     return watch->answered;
 }
@@ -298,6 +298,6 @@ void recipe_unwatch(struct recipe_watch **slot)
         if (watch->answered && watch->watched && !watch->fired) {
             remove_watch(watch);
         }
-        unref(watch);
+        watch_unref(watch);
     }
 }

@@ -26,17 +26,17 @@
 /* The length of the longest decimal value, "-9223372036854775808". */
 #define TEXT_MAX 20
 
-struct bytes {
+struct encoded_value {
     char at[TEXT_MAX + 1];
     size_t len;
 };
 
-enum step {
+enum counter_step {
     STEP_READ,  /* read the value and its version */
     STEP_PATH,  /* create the counter's znode */
-    STEP_MARK,  /* write the sum and create the marker in one multi */
-    STEP_PLAIN, /* write the sum without a marker */
-    STEP_JUDGE  /* read the value to see if the plain set was applied */
+    STEP_SET_WITH_MARKER,  /* write the sum and create the marker in one multi */
+    STEP_PLAIN_SET, /* write the sum without a marker */
+    STEP_VERIFY  /* read the value to see if the plain set was applied */
 };
 
 struct counter {
@@ -45,15 +45,15 @@ struct counter {
     int64_t add;
     corral_number_fn *done;
     void *arg;
-    enum step step;
+    enum counter_step step;
     int tries;      /* the number of attempts at the current step */
     int64_t number; /* the value that was read */
     size_t width;   /* bytes in Curator's format: 8, or 4 for SharedCount */
     int32_t version;
-    struct bytes bytes; /* the raw data that was read */
+    struct encoded_value bytes; /* the raw data that was read */
     int64_t sum;        /* the new value, which is encoded in sum_bytes */
-    struct bytes sum_bytes;
-    char *mark; /* the path of the marker znode */
+    struct encoded_value sum_bytes;
+    char *marker; /* the path of the marker znode */
 };
 
 static int parse_text(struct counter *counter)
@@ -81,7 +81,7 @@ static int parse_binary(struct counter *counter)
     return CORRAL_OK;
 }
 
-static int parse(struct counter *counter, const char *data, size_t len)
+static int parse_value(struct counter *counter, const char *data, size_t len)
 {
     if (len > TEXT_MAX) {
         return CORRAL_DATA_INCONSISTENCY;
@@ -100,9 +100,9 @@ static int parse(struct counter *counter, const char *data, size_t len)
                                                     : parse_text(counter);
 }
 
-static int format(struct counter *counter)
+static int encode_sum(struct counter *counter)
 {
-    struct bytes *bytes = &counter->sum_bytes;
+    struct encoded_value *bytes = &counter->sum_bytes;
     int64_t number = counter->sum;
 
     if (counter->layout != CORRAL_LAYOUT_CURATOR) {
@@ -111,7 +111,7 @@ static int format(struct counter *counter)
         return CORRAL_OK;
     }
     if (counter->width == 4 && (number > INT32_MAX || number < INT32_MIN)) {
-        return reason_bad("the sum is over the counter's 32 bits");
+        return reason_bad_arguments("the sum is over the counter's 32 bits");
     }
     bytes->len = counter->width;
     for (size_t i = 0; i < bytes->len; i++) {
@@ -126,11 +126,11 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
     struct counter *counter = arg;
     struct corral *client = counter->call.client;
     const char *path = counter->call.path;
-    struct bytes *sum = &counter->sum_bytes;
+    struct encoded_value *sum = &counter->sum_bytes;
     /* Create the marker first, so that a repeated multi fails with NODE_EXISTS
      * rather than BAD_VERSION. */
     struct corral_op ops[] = {{.type = CORRAL_OP_CREATE,
-                               .path = counter->mark,
+                               .path = counter->marker,
                                .data = "",
                                .create.kind = CORRAL_EPHEMERAL},
                               {.type = CORRAL_OP_SET,
@@ -142,35 +142,35 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
     counter->tries++;
     switch (counter->step) {
         case STEP_READ:
-        case STEP_JUDGE:
+        case STEP_VERIFY:
             return corral_get(client, path, NULL, done, done_arg);
         case STEP_PATH:
             return corral_make_path(client, path, done, done_arg);
-        case STEP_MARK:
+        case STEP_SET_WITH_MARKER:
             return corral_multi(client, ops, 2, done, done_arg);
-        case STEP_PLAIN:
+        case STEP_PLAIN_SET:
             return corral_set(client, path, sum->at, sum->len, counter->version,
                               done, done_arg);
     }
     return CORRAL_BAD_ARGUMENTS;
 }
 
-static void finish(struct counter *counter, int code)
+static void finish_add(struct counter *counter, int code)
 {
     if (counter->done != NULL) {
         counter->done(counter->arg, code, code == CORRAL_OK ? counter->sum : 0);
     }
-    mem_free(counter->mark);
+    mem_free(counter->marker);
     mem_free(counter);
 }
 
-static void decide(void *arg, const struct corral_result *result);
+static void on_step_reply(void *arg, const struct corral_result *result);
 
-static void start(struct counter *counter, enum step step)
+static void start_step(struct counter *counter, enum counter_step step)
 {
     counter->step = step;
     counter->tries = 0;
-    retry_in_session(counter->call.client, send_step, decide, counter);
+    retry_until_session_lost(counter->call.client, send_step, on_step_reply, counter);
 }
 
 static void write_sum(struct counter *counter)
@@ -179,25 +179,25 @@ static void write_sum(struct counter *counter)
     int code = CORRAL_OK;
 
     if (__builtin_add_overflow(counter->number, counter->add, &counter->sum)) {
-        code = reason_bad("the sum is over 64 bits");
+        code = reason_bad_arguments("the sum is over 64 bits");
     } else if (counter->add != 0) {
-        code = format(counter);
+        code = encode_sum(counter);
     }
     if (code != CORRAL_OK || counter->add == 0) {
-        finish(counter, code);
+        finish_add(counter, code);
         return;
     }
-    recipe_id(name + strlen(name));
-    mem_free(counter->mark);
-    counter->mark = recipe_path(counter->call.path, name);
-    start(counter, STEP_MARK);
+    recipe_generate_id(name + strlen(name));
+    mem_free(counter->marker);
+    counter->marker = recipe_join_path(counter->call.path, name);
+    start_step(counter, STEP_SET_WITH_MARKER);
 }
 
 /* Returns true if the plain set was certainly not applied, because the version
  * after `before` holds another client's value. */
-static bool was_not_done(const struct counter *counter, int32_t before)
+static bool set_was_not_applied(const struct counter *counter, int32_t before)
 {
-    const struct bytes *ours = &counter->sum_bytes;
+    const struct encoded_value *ours = &counter->sum_bytes;
 
     return counter->version == (int32_t)((uint32_t)before + 1) &&
            (counter->bytes.len != ours->len ||
@@ -212,31 +212,31 @@ static void on_read(struct counter *counter, const struct corral_result *result)
 
     if (found) {
         counter->version = result->stat->version;
-        code = parse(counter, result->data, result->data_len);
+        code = parse_value(counter, result->data, result->data_len);
     }
     if (code == CORRAL_DATA_INCONSISTENCY) {
         reason_set("the znode's data is not a number in the chosen layout");
     }
-    if (counter->step == STEP_JUDGE &&
-        (found ? !was_not_done(counter, before) : code == CORRAL_NO_NODE)) {
-        finish(counter, CORRAL_CONNECTION_LOSS);
+    if (counter->step == STEP_VERIFY &&
+        (found ? !set_was_not_applied(counter, before) : code == CORRAL_NO_NODE)) {
+        finish_add(counter, CORRAL_CONNECTION_LOSS);
     } else if (code == CORRAL_OK) {
         write_sum(counter);
     } else if (code == CORRAL_NO_NODE && counter->add != 0) {
-        start(counter, STEP_PATH);
+        start_step(counter, STEP_PATH);
     } else { /* a missing counter reads as 0 */
-        finish(counter, code == CORRAL_NO_NODE ? CORRAL_OK : code);
+        finish_add(counter, code == CORRAL_NO_NODE ? CORRAL_OK : code);
     }
 }
 
 /* Handles the reply to the current step, and starts the next step or completes
  * the call. */
-static void decide(void *arg, const struct corral_result *result)
+static void on_step_reply(void *arg, const struct corral_result *result)
 {
     struct counter *counter = arg;
     int code = result->code;
     struct corral *client = counter->call.client;
-    struct owned_node mark = {.path = counter->mark, .harmless = true};
+    struct owned_node marker = {.path = counter->marker, .harmless = true};
     bool done = code == CORRAL_OK || code == CORRAL_NODE_EXISTS;
     /* These errors mean that the znode was changed or deleted, either by
      * another client or by this client's own set whose reply was lost. */
@@ -244,35 +244,35 @@ static void decide(void *arg, const struct corral_result *result)
 
     switch (counter->step) {
         case STEP_READ:
-        case STEP_JUDGE:
+        case STEP_VERIFY:
             on_read(counter, result);
             return;
         case STEP_PATH:
             changed = code == CORRAL_OK;
             break;
-        case STEP_MARK:
+        case STEP_SET_WITH_MARKER:
             /* Delete the marker in the background if it may exist. */
             if (done || recipe_may_retry(code)) {
-                owned_remove(client, &mark, true, NULL, NULL);
+                owned_node_remove(client, &marker, true, NULL, NULL);
             }
             if (code == CORRAL_NO_AUTH || code == CORRAL_QUOTA_EXCEEDED ||
                 code == CORRAL_NO_CHILDREN_FOR_EPHEMERALS) {
-                start(counter, STEP_PLAIN);
+                start_step(counter, STEP_PLAIN_SET);
                 return;
             }
             code = done ? CORRAL_OK : code;
             break;
-        case STEP_PLAIN:
+        case STEP_PLAIN_SET:
             if (changed && counter->tries > 1) {
-                start(counter, STEP_JUDGE);
+                start_step(counter, STEP_VERIFY);
                 return;
             }
             break;
     }
     if (changed) {
-        start(counter, STEP_READ);
+        start_step(counter, STEP_READ);
     } else {
-        finish(counter, code);
+        finish_add(counter, code);
     }
 }
 
@@ -286,12 +286,12 @@ int corral_counter_add(struct corral *client, const char *path,
                               .done = done,
                               .arg = arg};
 
-    return path_begin(&counter.call, sizeof(counter), send_step, decide);
+    return path_call_start(&counter.call, sizeof(counter), send_step, on_step_reply);
 }
 
 static void on_added(void *waiter, int code, int64_t value)
 {
-    waiter_value(waiter, code, recipe_copy(&value, sizeof(value)), mem_free);
+    waiter_complete_with_value(waiter, code, recipe_copy_bytes(&value, sizeof(value)), mem_free);
 }
 
 int corral_counter_add_wait(struct corral *client, const char *path,

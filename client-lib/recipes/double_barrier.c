@@ -16,7 +16,7 @@
  * and watch only that member, so that a deletion does not wake every member.
  *
  * Each step either retries one request until a server replies, or watches a
- * znode. after_entering() and after_leaving() select the next step. */
+ * znode. next_enter_step() and next_leave_step() select the next step. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,7 +27,7 @@
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
 
-enum step {
+enum barrier_step {
     STEP_OUT,
     /* Steps for entering, before the member's znode exists. */
     STEP_READ,   /* read the version of the barrier's znode */
@@ -39,12 +39,12 @@ enum step {
     STEP_WATCH, /* watch the barrier's version and the `ready` znode */
     STEP_COUNT, /* list the members */
     STEP_WAIT,
-    STEP_DECIDE,   /* admit the members, now that all have arrived */
+    STEP_ADMIT,   /* admit the members, now that all have arrived */
     STEP_WITHDRAW, /* delete the member's znode after a timeout */
     STEP_IN,
     /* Steps for leaving. */
     STEP_LIST,
-    STEP_OTHER, /* wait until another member has left */
+    STEP_AWAIT_MEMBER, /* wait until another member has left */
     STEP_LEAVE, /* delete the member's znode */
     STEP_LAST   /* delete `ready` as well, as the last member to leave */
 };
@@ -53,8 +53,8 @@ struct corral_double_barrier {
     struct recipe recipe;
     char *path, *ready;
     int count;
-    enum step step;
-    bool late; /* the current call's wait_ms has elapsed */
+    enum barrier_step step;
+    bool timed_out; /* the current call's wait_ms has elapsed */
     bool lost; /* the membership was lost because the state became LOST */
     corral_code_fn *done;
     void *arg;
@@ -77,15 +77,15 @@ struct corral_double_barrier {
     size_t others_count;
 };
 
-struct request {
+struct barrier_request {
     struct corral_double_barrier *barrier;
-    enum step from; /* STEP_OUT for an enter call, STEP_IN for a leave call */
+    enum barrier_step from; /* STEP_OUT for an enter call, STEP_IN for a leave call */
     int wait_ms;
     corral_code_fn *done;
     void *arg;
 };
 
-static void forget_list(struct corral_double_barrier *barrier)
+static void clear_member_list(struct corral_double_barrier *barrier)
 {
     corral_result_free(barrier->list);
     mem_free(barrier->others);
@@ -94,30 +94,30 @@ static void forget_list(struct corral_double_barrier *barrier)
     barrier->others_count = 0;
 }
 
-static void forget_node(struct corral_double_barrier *barrier)
+static void clear_own_path(struct corral_double_barrier *barrier)
 {
     mem_free(barrier->node);
     barrier->node = NULL;
 }
 
-static void drop_node(struct corral_double_barrier *barrier)
+static void delete_own_node(struct corral_double_barrier *barrier)
 {
     struct owned_node node = {.path = barrier->node};
 
     if (barrier->node != NULL) {
-        owned_remove(barrier->recipe.client, &node, true, NULL, NULL);
-        forget_node(barrier);
+        owned_node_remove(barrier->recipe.client, &node, true, NULL, NULL);
+        clear_own_path(barrier);
     }
 }
 
-static void finish(struct corral_double_barrier *barrier, int code)
+static void finish_call(struct corral_double_barrier *barrier, int code)
 {
     corral_code_fn *done = barrier->done;
 
     if (barrier->step == STEP_OUT) {
-        drop_node(barrier);
+        delete_own_node(barrier);
     }
-    forget_list(barrier);
+    clear_member_list(barrier);
     recipe_timer_stop(&barrier->deadline);
     barrier->done = NULL;
     if (done != NULL) {
@@ -127,23 +127,23 @@ static void finish(struct corral_double_barrier *barrier, int code)
 
 /* ---- the member list ----------------------------------------------------- */
 
-static int compare(const void *a, const void *b)
+static int compare_names(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
 /* Replaces the member list with a new listing. While leaving, ignores members
  * that were not in the first listing. */
-static void take_list(struct corral_double_barrier *barrier,
+static void update_member_list(struct corral_double_barrier *barrier,
                       const struct corral_result *result)
 {
     struct corral_result *list = result_copy(result);
     const char **others = MEM_ARRAY(const char *, list->names_count + 1);
-    const char *own = barrier->node == NULL ? "" : recipe_name(barrier->node);
+    const char *own = barrier->node == NULL ? "" : recipe_basename(barrier->node);
     size_t count = 0;
 
     if (barrier->step != STEP_LIST) {
-        forget_list(barrier);
+        clear_member_list(barrier);
     }
     barrier->has_node = barrier->has_ready = false;
     for (size_t i = 0; i < list->names_count; i++) {
@@ -155,12 +155,12 @@ static void take_list(struct corral_double_barrier *barrier,
             barrier->has_node = true;
         } else if (barrier->list == NULL ||
                    bsearch(&name, barrier->others, barrier->others_count,
-                           sizeof(name), compare) != NULL) {
+                           sizeof(name), compare_names) != NULL) {
             others[count++] = name;
         }
     }
-    qsort(others, count, sizeof(*others), compare);
-    forget_list(barrier);
+    qsort(others, count, sizeof(*others), compare_names);
+    clear_member_list(barrier);
     barrier->list = list;
     barrier->others = others;
     barrier->others_count = count;
@@ -171,7 +171,7 @@ static void take_list(struct corral_double_barrier *barrier,
 /* Sends the multi that admits the members. If more than the required number
  * have arrived, checks only that number of them, because the size of a multi is
  * limited. */
-static int send_decision(const struct corral_double_barrier *barrier,
+static int send_admit_multi(const struct corral_double_barrier *barrier,
                          corral_done_fn *done, void *arg)
 {
     size_t count = (size_t)barrier->count;
@@ -186,7 +186,7 @@ static int send_decision(const struct corral_double_barrier *barrier,
                                 .version = barrier->version};
     for (size_t i = 0; i < count; i++) {
         paths[i] = i == 0 ? mem_copy_text(barrier->node)
-                          : recipe_path(barrier->path, barrier->others[i - 1]);
+                          : recipe_join_path(barrier->path, barrier->others[i - 1]);
         ops[i + 1] = (struct corral_op){
             .type = CORRAL_OP_CHECK, .path = paths[i], .version = -1};
     }
@@ -221,15 +221,15 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
         case STEP_READ:
             return corral_get(client, barrier->path, NULL, done, done_arg);
         case STEP_PARENT:
-            return make_path_below(client, barrier->path, CORRAL_CONTAINER,
+            return make_path_within_chroot(client, barrier->path, CORRAL_CONTAINER,
                                    done, done_arg);
         case STEP_CLEAN:
             return corral_delete(client, barrier->ready, -1, done, done_arg);
         case STEP_JOIN:
             return corral_multi(client, (struct corral_op[]){create, check}, 2,
                                 done, done_arg);
-        case STEP_DECIDE:
-            return send_decision(barrier, done, done_arg);
+        case STEP_ADMIT:
+            return send_admit_multi(barrier, done, done_arg);
         case STEP_WITHDRAW:
             return corral_multi(client, (struct corral_op[]){removal, check}, 2,
                                 done, done_arg);
@@ -245,7 +245,7 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
 
 /* ---- state transitions --------------------------------------------------- */
 
-static enum step after_count(const struct corral_double_barrier *barrier,
+static enum barrier_step next_step_after_count(const struct corral_double_barrier *barrier,
                              int *code)
 {
     if (barrier->has_ready) {
@@ -254,20 +254,20 @@ static enum step after_count(const struct corral_double_barrier *barrier,
     if (!barrier->has_node) {
         /* The session is alive, so another client must have deleted this
          * member's znode. */
-        *code = recipe_lost(CORRAL_NO_NODE);
+        *code = recipe_lost_error(CORRAL_NO_NODE);
         return STEP_OUT;
     }
     if (barrier->others_count + 1 >= (size_t)barrier->count) {
-        return STEP_DECIDE;
+        return STEP_ADMIT;
     }
-    return barrier->late ? STEP_WITHDRAW : STEP_WAIT;
+    return barrier->timed_out ? STEP_WITHDRAW : STEP_WAIT;
 }
 
 /* Returns the next step after a reply while entering. On input, *code is the
  * reply's code. An unexpected code leads to STEP_OUT, and *code is then the
  * result for the caller. first is true if the first operation of a multi
  * failed. */
-static enum step after_entering(struct corral_double_barrier *barrier,
+static enum barrier_step next_enter_step(struct corral_double_barrier *barrier,
                                 const struct corral_result *result, bool first,
                                 int *code)
 {
@@ -280,7 +280,7 @@ static enum step after_entering(struct corral_double_barrier *barrier,
                 barrier->data =
                     result->data == NULL
                         ? NULL
-                        : recipe_copy(result->data, result->data_len);
+                        : recipe_copy_bytes(result->data, result->data_len);
                 barrier->len = result->data_len;
                 barrier->version = result->stat->version;
             }
@@ -288,7 +288,7 @@ static enum step after_entering(struct corral_double_barrier *barrier,
         case STEP_PARENT:
             return ok ? STEP_READ : STEP_OUT;
         case STEP_PEEK:
-            take_list(barrier, result);
+            update_member_list(barrier, result);
             if (ok) {
                 return barrier->has_ready && barrier->others_count == 0
                            ? STEP_CLEAN
@@ -306,13 +306,13 @@ static enum step after_entering(struct corral_double_barrier *barrier,
             if (!missing && *code != CORRAL_BAD_VERSION) {
                 return STEP_OUT;
             }
-            forget_node(barrier);
+            clear_own_path(barrier);
             *code = CORRAL_OPERATION_TIMEOUT;
-            return barrier->late ? STEP_OUT : STEP_READ;
+            return barrier->timed_out ? STEP_OUT : STEP_READ;
         case STEP_COUNT:
-            take_list(barrier, result);
-            return ok ? after_count(barrier, code) : STEP_OUT;
-        case STEP_DECIDE:
+            update_member_list(barrier, result);
+            return ok ? next_step_after_count(barrier, code) : STEP_OUT;
+        case STEP_ADMIT:
             if (ok || *code == CORRAL_BAD_VERSION ||
                 *code == CORRAL_NODE_EXISTS) {
                 return STEP_IN;
@@ -324,7 +324,7 @@ static enum step after_entering(struct corral_double_barrier *barrier,
             /* If the member's znode is missing, an earlier attempt succeeded
              * and its reply was lost. */
             if (ok || (missing && first)) {
-                forget_node(barrier);
+                clear_own_path(barrier);
                 *code = CORRAL_OPERATION_TIMEOUT;
             }
             return *code == CORRAL_BAD_VERSION ? STEP_IN : STEP_OUT;
@@ -334,8 +334,8 @@ static enum step after_entering(struct corral_double_barrier *barrier,
 }
 
 /* Returns the next step after a reply while leaving. The arguments are the same
- * as for after_entering(). */
-static enum step after_leaving(struct corral_double_barrier *barrier,
+ * as for next_enter_step(). */
+static enum barrier_step next_leave_step(struct corral_double_barrier *barrier,
                                const struct corral_result *result, bool first,
                                int *code)
 {
@@ -346,14 +346,14 @@ static enum step after_leaving(struct corral_double_barrier *barrier,
     }
     switch (barrier->step) {
         case STEP_LIST:
-            take_list(barrier, result);
+            update_member_list(barrier, result);
             if (barrier->others_count == 0) {
                 return STEP_LAST;
             }
-            return barrier->has_node && strcmp(recipe_name(barrier->node),
+            return barrier->has_node && strcmp(recipe_basename(barrier->node),
                                                barrier->others[0]) > 0
                        ? STEP_LEAVE
-                       : STEP_OTHER;
+                       : STEP_AWAIT_MEMBER;
         case STEP_LEAVE:
             return STEP_LIST;
         default: /* STEP_LAST */
@@ -364,70 +364,70 @@ static enum step after_leaving(struct corral_double_barrier *barrier,
                 barrier->has_node = first;
                 return first ? STEP_LEAVE : STEP_LAST;
             }
-            forget_node(barrier);
+            clear_own_path(barrier);
             *code = CORRAL_OK;
             return STEP_OUT;
     }
 }
 
-static void begin(struct corral_double_barrier *barrier, enum step step,
+static void start_step(struct corral_double_barrier *barrier, enum barrier_step step,
                   int code);
 
-static void decide(void *arg, const struct corral_result *result)
+static void on_step_reply(void *arg, const struct corral_result *result)
 {
     struct corral_double_barrier *barrier = arg;
     int code = result->code;
     bool first = result->parts_count == 0 || result->parts[0].code == code;
-    enum step step = (barrier->step < STEP_IN ? after_entering : after_leaving)(
+    enum barrier_step step = (barrier->step < STEP_IN ? next_enter_step : next_leave_step)(
         barrier, result, first, &code);
 
-    begin(barrier, step, code);
+    start_step(barrier, step, code);
 }
 
 /* Treats the creation of `ready` as admission. Members that use other libraries
  * signal admission only through `ready`, and delete it again when they
  * leave. */
-static void on_ready(void *arg, const struct corral_result *result)
+static void on_ready_node_stat(void *arg, const struct corral_result *result)
 {
     int code = result->code;
 
-    begin(arg,
+    start_step(arg,
           code == CORRAL_OK        ? STEP_IN
           : code == CORRAL_NO_NODE ? STEP_COUNT
                                    : STEP_OUT,
           code);
 }
 
-static void on_path(void *arg, const struct corral_result *result)
+static void on_barrier_node_read(void *arg, const struct corral_result *result)
 {
     struct corral_double_barrier *barrier = arg;
 
     if (result->code != CORRAL_OK) {
-        begin(barrier, STEP_OUT, result->code);
+        start_step(barrier, STEP_OUT, result->code);
     } else if (result->stat->version != barrier->version) {
-        begin(barrier, STEP_IN, CORRAL_OK);
+        start_step(barrier, STEP_IN, CORRAL_OK);
     } else {
         recipe_watch(&barrier->ready_watch, barrier->recipe.client,
-                     RECIPE_EXISTS, barrier->ready, on_ready, barrier);
+                     RECIPE_EXISTS, barrier->ready, on_ready_node_stat, barrier);
     }
 }
 
-static void on_other(void *arg, const struct corral_result *result)
+static void on_other_member_stat(void *arg, const struct corral_result *result)
 {
     struct corral_double_barrier *barrier = arg;
 
     if (result->code == CORRAL_NO_NODE) {
-        begin(barrier, STEP_LIST, CORRAL_OK);
+        start_step(barrier, STEP_LIST, CORRAL_OK);
     } else if (result->code != CORRAL_OK) {
-        begin(barrier, STEP_OUT, result->code);
-    } else if (barrier->late) {
-        begin(barrier, STEP_OUT, CORRAL_OPERATION_TIMEOUT);
+        start_step(barrier, STEP_OUT, result->code);
+    } else if (barrier->timed_out) {
+        start_step(barrier, STEP_OUT, CORRAL_OPERATION_TIMEOUT);
     }
 }
 
 /* Starts the given step. STEP_IN completes the pending call with OK, and
  * STEP_OUT completes it with code. */
-static void begin(struct corral_double_barrier *barrier, enum step step,
+static void start_step(struct corral_double_barrier *barrier, enum barrier_step step,
                   int code)
 {
     struct corral *client = barrier->recipe.client;
@@ -443,33 +443,33 @@ static void begin(struct corral_double_barrier *barrier, enum step step,
     switch (step) {
         case STEP_OUT:
         case STEP_IN:
-            finish(barrier, step == STEP_IN ? CORRAL_OK : code);
+            finish_call(barrier, step == STEP_IN ? CORRAL_OK : code);
             return;
         case STEP_WAIT:
             return;
         case STEP_WATCH:
             recipe_watch(&barrier->watch, client, RECIPE_GET, barrier->path,
-                         on_path, barrier);
+                         on_barrier_node_read, barrier);
             return;
-        case STEP_OTHER:
+        case STEP_AWAIT_MEMBER:
             /* The member whose name sorts first waits for the last one, and all
              * other members wait for the first. */
-            other = recipe_path(
+            other = recipe_join_path(
                 barrier->path,
                 barrier->others[barrier->has_node ? barrier->others_count - 1
                                                   : 0]);
             recipe_watch(&barrier->watch, client, RECIPE_EXISTS, other,
-                         on_other, barrier);
+                         on_other_member_stat, barrier);
             mem_free(other);
             return;
         case STEP_JOIN:
-            recipe_id(id);
-            barrier->node = recipe_path(barrier->path, id);
+            recipe_generate_id(id);
+            barrier->node = recipe_join_path(barrier->path, id);
             break;
         default:
             break;
     }
-    retry_start(&barrier->request, &barrier->recipe, send_step, decide,
+    retry_start(&barrier->request, &barrier->recipe, send_step, on_step_reply,
                 barrier);
 }
 
@@ -478,52 +478,52 @@ static void begin(struct corral_double_barrier *barrier, enum step step,
 /* Handles the timeout of an enter or leave call. If an entering member has a
  * znode and a request in flight, waits for the reply first, because the member
  * may have been admitted. */
-static void deadline_due(void *arg)
+static void on_deadline(void *arg)
 {
     struct corral_double_barrier *barrier = arg;
 
-    barrier->late = true;
+    barrier->timed_out = true;
     if (barrier->step == STEP_WAIT) {
-        begin(barrier, STEP_WITHDRAW, CORRAL_OK);
+        start_step(barrier, STEP_WITHDRAW, CORRAL_OK);
     } else if (barrier->step != STEP_OUT && barrier->step != STEP_IN &&
                (barrier->step > STEP_IN || barrier->node == NULL)) {
-        begin(barrier, STEP_OUT, CORRAL_OPERATION_TIMEOUT);
+        start_step(barrier, STEP_OUT, CORRAL_OPERATION_TIMEOUT);
     }
 }
 
-static void state(void *recipe, enum corral_state state)
+static void on_session_state(void *recipe, enum corral_state state)
 {
     struct corral_double_barrier *barrier = recipe;
     int code =
-        state == CORRAL_STATE_LOST ? CORRAL_LOST : result_of_state(state);
+        state == CORRAL_STATE_LOST ? CORRAL_LOST : result_code_for_state(state);
 
     if (code == CORRAL_OK || barrier->step == STEP_OUT) {
         return;
     }
     /* The session is over, so the servers delete the znode. */
     if (code != CORRAL_LOST) {
-        forget_node(barrier);
+        clear_own_path(barrier);
     } else if (barrier->node == NULL) {
         return; /* nothing is lost, because no znode exists yet */
     }
     if (barrier->step == STEP_IN) {
         barrier->lost = true;
-        drop_node(barrier);
+        delete_own_node(barrier);
     } else {
-        begin(barrier, STEP_OUT, code);
+        start_step(barrier, STEP_OUT, code);
     }
 }
 
-static void end(void *recipe)
+static void stop_barrier(void *recipe)
 {
-    begin(recipe, STEP_OUT, CORRAL_CLOSING);
+    start_step(recipe, STEP_OUT, CORRAL_CLOSING);
 }
 
 static void barrier_free(void *recipe)
 {
     struct corral_double_barrier *barrier = recipe;
 
-    forget_list(barrier);
+    clear_member_list(barrier);
     mem_free(barrier->node);
     mem_free(barrier->data);
     mem_free(barrier->path);
@@ -536,12 +536,12 @@ int corral_double_barrier_create(struct corral *client, const char *path,
                                  struct corral_double_barrier **barrier)
 {
     static const struct recipe_type type = {
-        .state = state, .end = end, .free = barrier_free};
+        .state = on_session_state, .end = stop_barrier, .free = barrier_free};
     struct corral_double_barrier *made;
     int code = client_check(client);
 
     if (barrier == NULL) {
-        return reason_null("barrier");
+        return reason_null_argument("barrier");
     }
     *barrier = NULL;
     if (code != CORRAL_OK) {
@@ -552,15 +552,15 @@ int corral_double_barrier_create(struct corral *client, const char *path,
     }
     /* Limit the count, because the admitting multi checks every member. */
     if (count < 1 || count > 5000) {
-        return reason_bad("invalid number of members %d: expected 1 to 5000",
+        return reason_bad_arguments("invalid number of members %d: expected 1 to 5000",
                           count);
     }
     made = MEM_NEW(struct corral_double_barrier);
     made->path = mem_copy_text(path);
-    made->ready = recipe_path(path, "ready");
+    made->ready = recipe_join_path(path, "ready");
     made->count = count;
     recipe_init(&made->recipe, client, &type);
-    recipe_timer_init(&made->deadline, &made->recipe, deadline_due);
+    recipe_timer_init(&made->deadline, &made->recipe, on_deadline);
     *barrier = made;
     return CORRAL_OK;
 }
@@ -571,11 +571,11 @@ void corral_double_barrier_destroy(struct corral_double_barrier *barrier)
 }
 
 /* Starts an enter or leave call on the client's thread. */
-static void move_call(void *arg)
+static void handle_enter_or_leave(void *arg)
 {
-    struct request *request = arg;
+    struct barrier_request *request = arg;
     struct corral_double_barrier *barrier = request->barrier;
-    int code = result_of_state(corral_state(barrier->recipe.client));
+    int code = result_code_for_state(corral_state(barrier->recipe.client));
 
     if (code == CORRAL_OK && barrier->step != request->from) {
         code = recipe_invalid_state(request->from == STEP_OUT
@@ -591,35 +591,35 @@ static void move_call(void *arg)
     }
     barrier->done = request->done;
     barrier->arg = request->arg;
-    barrier->late = request->wait_ms == 0;
+    barrier->timed_out = request->wait_ms == 0;
     if (request->wait_ms >= 0) {
         recipe_timer_set(
             &barrier->deadline,
-            recipe_bound_ms(barrier->recipe.client, request->wait_ms));
+            recipe_timeout_ms(barrier->recipe.client, request->wait_ms));
     }
     mem_free(request);
     if (barrier->step == STEP_OUT) {
         barrier->lost = false;
-        begin(barrier, STEP_READ, CORRAL_OK);
+        start_step(barrier, STEP_READ, CORRAL_OK);
     } else if (barrier->lost) {
-        begin(barrier, STEP_OUT, recipe_lost(CORRAL_LOST));
+        start_step(barrier, STEP_OUT, recipe_lost_error(CORRAL_LOST));
     } else {
-        begin(barrier, STEP_LIST, CORRAL_OK);
+        start_step(barrier, STEP_LIST, CORRAL_OK);
     }
 }
 
 /* Forwards a call to the client's thread. from is STEP_OUT to enter the
  * barrier, or STEP_IN to leave it. */
-static int move(struct corral_double_barrier *barrier, enum step from,
+static int submit_enter_or_leave(struct corral_double_barrier *barrier, enum barrier_step from,
                 int wait_ms, corral_code_fn *done, void *arg)
 {
     int code = recipe_check_session(barrier);
 
     if (code == CORRAL_OK) {
-        struct request *request = MEM_NEW(struct request);
+        struct barrier_request *request = MEM_NEW(struct barrier_request);
 
-        *request = (struct request){barrier, from, wait_ms, done, arg};
-        recipe_call(&barrier->recipe, move_call, request);
+        *request = (struct barrier_request){barrier, from, wait_ms, done, arg};
+        recipe_call(&barrier->recipe, handle_enter_or_leave, request);
     }
     return code;
 }
@@ -627,13 +627,13 @@ static int move(struct corral_double_barrier *barrier, enum step from,
 int corral_double_barrier_enter(struct corral_double_barrier *barrier,
                                 int wait_ms, corral_code_fn *done, void *arg)
 {
-    return move(barrier, STEP_OUT, wait_ms, done, arg);
+    return submit_enter_or_leave(barrier, STEP_OUT, wait_ms, done, arg);
 }
 
 int corral_double_barrier_leave(struct corral_double_barrier *barrier,
                                 int wait_ms, corral_code_fn *done, void *arg)
 {
-    return move(barrier, STEP_IN, wait_ms, done, arg);
+    return submit_enter_or_leave(barrier, STEP_IN, wait_ms, done, arg);
 }
 
 int corral_double_barrier_enter_wait(struct corral_double_barrier *barrier,
@@ -641,7 +641,7 @@ int corral_double_barrier_enter_wait(struct corral_double_barrier *barrier,
 {
     struct corral *client = recipe_client(barrier);
 
-    WAIT_FOR(NULL, move(barrier, STEP_OUT, wait_ms, waiter_code, waiting));
+    WAIT_FOR(NULL, submit_enter_or_leave(barrier, STEP_OUT, wait_ms, waiter_complete_with_code, waiting));
 }
 
 int corral_double_barrier_leave_wait(struct corral_double_barrier *barrier,
@@ -649,5 +649,5 @@ int corral_double_barrier_leave_wait(struct corral_double_barrier *barrier,
 {
     struct corral *client = recipe_client(barrier);
 
-    WAIT_FOR(NULL, move(barrier, STEP_IN, wait_ms, waiter_code, waiting));
+    WAIT_FOR(NULL, submit_enter_or_leave(barrier, STEP_IN, wait_ms, waiter_complete_with_code, waiting));
 }

@@ -9,7 +9,7 @@ enum { FIRST_READ_MS = 1000 /* the timeout of corral_group_watch() */ };
 
 /* One member of the group. It is reported to the application once its data has
  * been read. */
-struct entry {
+struct group_entry {
     struct map_link link; /* entry in corral_group.entries, keyed by name */
     struct corral_group *group;
     char *name, *path;
@@ -30,7 +30,7 @@ struct corral_group {
     void *arg;
     struct recipe_timer retry;
     int errors; /* the number of consecutive failed reads */
-    bool started, over;
+    bool started, stopped;
     /* Watches the group's children, or waits for the group's znode to be
      * created. */
     struct recipe_watch *watch;
@@ -39,7 +39,7 @@ struct corral_group {
     bool listed_once, known;
 };
 
-static void entry_free(struct entry *entry)
+static void entry_free(struct group_entry *entry)
 {
     recipe_unwatch(&entry->watch);
     mem_free(entry->name);
@@ -49,7 +49,7 @@ static void entry_free(struct entry *entry)
 
 /* ---- individual members -------------------------------------------------- */
 
-static void call_user(struct corral_group *group,
+static void notify_change(struct corral_group *group,
                       enum corral_member_change change, const char *name,
                       const struct corral_result *result)
 {
@@ -60,7 +60,7 @@ static void call_user(struct corral_group *group,
     }
 }
 
-static void remove_entry(struct entry *entry)
+static void remove_entry(struct group_entry *entry)
 {
     struct corral_group *group = entry->group;
     bool reported = entry->reported;
@@ -71,14 +71,14 @@ static void remove_entry(struct entry *entry)
     map_remove(&group->entries, &entry->link);
     entry_free(entry);
     if (reported) {
-        call_user(group, CORRAL_MEMBER_LEFT, name, NULL);
+        notify_change(group, CORRAL_MEMBER_LEFT, name, NULL);
     }
     mem_free(name);
 }
 
 /* Reports that a member has joined, rejoined or changed its data. A member
  * whose data is unreadable is still reported as having joined. */
-static void take_entry(struct entry *entry, const struct corral_result *result)
+static void update_entry(struct group_entry *entry, const struct corral_result *result)
 {
     struct corral_group *group = entry->group;
     int64_t czxid = result->stat == NULL ? 0 : result->stat->czxid;
@@ -96,27 +96,27 @@ static void take_entry(struct entry *entry, const struct corral_result *result)
     entry->czxid = czxid;
     entry->mzxid = mzxid;
     if (again) {
-        call_user(group, CORRAL_MEMBER_LEFT, name, NULL);
+        notify_change(group, CORRAL_MEMBER_LEFT, name, NULL);
     }
     if (changed) {
-        call_user(group, joined ? CORRAL_MEMBER_JOINED : CORRAL_MEMBER_CHANGED,
+        notify_change(group, joined ? CORRAL_MEMBER_JOINED : CORRAL_MEMBER_CHANGED,
                   name, result);
     }
     mem_free(name);
 }
 
 /* Reports CORRAL_MEMBERS_KNOWN once all initial members have been reported. */
-static void check_known(struct corral_group *group)
+static void report_initial_load(struct corral_group *group)
 {
     if (group->listed_once && group->first_left == 0 && !group->known) {
         group->known = true;
-        call_user(group, CORRAL_MEMBERS_KNOWN, NULL, NULL);
+        notify_change(group, CORRAL_MEMBERS_KNOWN, NULL, NULL);
     }
 }
 
-static void on_entry(void *arg, const struct corral_result *result)
+static void on_member_data(void *arg, const struct corral_result *result)
 {
-    struct entry *entry = arg;
+    struct group_entry *entry = arg;
     struct corral_group *group = entry->group;
 
     if (recipe_session_ended(result->code)) {
@@ -127,9 +127,9 @@ static void on_entry(void *arg, const struct corral_result *result)
     if (result->code == CORRAL_NO_NODE) {
         remove_entry(entry);
     } else if (!entry->denied || !entry->reported) {
-        take_entry(entry, result);
+        update_entry(entry, result);
     }
-    check_known(group);
+    report_initial_load(group);
     recipe_unref(&group->recipe);
 }
 
@@ -137,23 +137,23 @@ static void on_entry(void *arg, const struct corral_result *result)
 
 /* Watches a member. The periodic check is skipped, because the check of the
  * group's watch also covers the members. */
-static void watch_entry(struct entry *entry)
+static void watch_entry(struct group_entry *entry)
 {
     recipe_watch(&entry->watch, entry->group->recipe.client, RECIPE_GET,
-                 entry->path, on_entry, entry);
+                 entry->path, on_member_data, entry);
     recipe_watch_skip_audit(entry->watch);
 }
 
 /* Records that name is in the current listing, and starts watching the member
  * if it is new. */
-static void list_name(struct corral_group *group, const char *name)
+static void add_listed_member(struct corral_group *group, const char *name)
 {
     struct map_link *link =
         map_find_bytes(&group->entries, slice_from_text(name));
-    struct entry *entry;
+    struct group_entry *entry;
 
     if (link != NULL) {
-        entry = MAP_ENTRY(link, struct entry, link);
+        entry = MAP_ENTRY(link, struct group_entry, link);
         entry->listed = true;
         if (entry->denied || group->errors > 0) {
             /* The member's watch may no longer be set. */
@@ -161,10 +161,10 @@ static void list_name(struct corral_group *group, const char *name)
         }
         return;
     }
-    entry = MEM_NEW(struct entry);
+    entry = MEM_NEW(struct group_entry);
     entry->group = group;
     entry->name = mem_copy_text(name);
-    entry->path = recipe_path(group->path, name);
+    entry->path = recipe_join_path(group->path, name);
     entry->listed = true;
     entry->first = !group->listed_once;
     group->first_left += entry->first;
@@ -174,19 +174,19 @@ static void list_name(struct corral_group *group, const char *name)
 
 /* Adds the new members in a listing, and removes the members that are no longer
  * listed. */
-static void take_list(struct corral_group *group,
+static void update_member_list(struct corral_group *group,
                       const struct corral_result *result)
 {
     struct map_link *next;
 
     for (size_t i = 0; i < result->names_count; i++) {
-        list_name(group, result->names[i]);
+        add_listed_member(group, result->names[i]);
     }
     group->listed_once = true;
     group->errors = 0;
     for (struct map_link *link = map_first(&group->entries);
          link != NULL && !group->recipe.ended; link = next) {
-        struct entry *entry = MAP_ENTRY(link, struct entry, link);
+        struct group_entry *entry = MAP_ENTRY(link, struct group_entry, link);
 
         next = map_next(&group->entries, link);
         if (entry->listed) {
@@ -195,30 +195,30 @@ static void take_list(struct corral_group *group,
             remove_entry(entry);
         }
     }
-    check_known(group);
+    report_initial_load(group);
 }
 
-static void end(void *recipe)
+static void stop_group(void *recipe)
 {
     struct corral_group *group = recipe;
     struct map_link *link;
 
-    group->over = true;
+    group->stopped = true;
     recipe_timer_stop(&group->retry);
     recipe_unwatch(&group->watch);
     while ((link = map_first(&group->entries)) != NULL) {
         map_remove(&group->entries, link);
-        entry_free(MAP_ENTRY(link, struct entry, link));
+        entry_free(MAP_ENTRY(link, struct group_entry, link));
     }
 }
 
 /* Handles an error. Stops watching if the application has a failure callback or
  * the session is over, and schedules a retry otherwise. */
-static void fail(struct corral_group *group, int code)
+static void handle_group_error(struct corral_group *group, int code)
 {
     bool final = group->failed != NULL || recipe_session_ended(code);
 
-    if (group->over) {
+    if (group->stopped) {
         return;
     }
     if (group->failed == NULL && group->errors == 0 && code != CORRAL_CLOSING) {
@@ -227,69 +227,69 @@ static void fail(struct corral_group *group, int code)
     }
     if (!final) {
         recipe_timer_set(&group->retry,
-                         recipe_denied_pause_ms(++group->errors));
+                         recipe_denied_backoff_ms(++group->errors));
         return;
     }
-    end(group);
+    stop_group(group);
     if (group->failed != NULL) {
         group->failed(group->arg, code);
     }
 }
 
-static void list(void *arg);
+static void watch_member_list(void *arg);
 
-static void on_there(void *arg, const struct corral_result *result)
+static void on_group_exists(void *arg, const struct corral_result *result)
 {
     if (result->code == CORRAL_OK) {
-        list(arg);
+        watch_member_list(arg);
     } else if (result->code != CORRAL_NO_NODE) {
-        fail(arg, result->code);
+        handle_group_error(arg, result->code);
     }
 }
 
-static void on_list(void *arg, const struct corral_result *result)
+static void on_member_list(void *arg, const struct corral_result *result)
 {
     struct corral_group *group = arg;
 
     if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
-        fail(group, result->code);
+        handle_group_error(group, result->code);
         return;
     }
     recipe_ref(&group->recipe);
     if (result->code == CORRAL_NO_NODE) {
         recipe_watch(&group->watch, group->recipe.client, RECIPE_EXISTS,
-                     group->path, on_there, group);
+                     group->path, on_group_exists, group);
     }
-    take_list(group, result);
+    update_member_list(group, result);
     recipe_unref(&group->recipe);
 }
 
-static void list(void *arg)
+static void watch_member_list(void *arg)
 {
     struct corral_group *group = arg;
 
     recipe_watch(&group->watch, group->recipe.client, RECIPE_CHILDREN,
-                 group->path, on_list, group);
+                 group->path, on_member_list, group);
 }
 
 /* ---- lifecycle ----------------------------------------------------------- */
 
-static void start(void *arg)
+static void start_group(void *arg)
 {
     struct corral_group *group = arg;
 
     group->started = true;
-    list(group);
+    watch_member_list(group);
 }
 
-static void state(void *recipe, enum corral_state state)
+static void on_session_state(void *recipe, enum corral_state state)
 {
     struct corral_group *group = recipe;
 
-    /* Ignore state changes before start(), because the first read will report
+    /* Ignore state changes before start_group(), because the first read will report
      * the error. */
-    if (group->started && result_of_state(state) != CORRAL_OK) {
-        fail(group, result_of_state(state));
+    if (group->started && result_code_for_state(state) != CORRAL_OK) {
+        handle_group_error(group, result_code_for_state(state));
     }
 }
 
@@ -297,7 +297,7 @@ static void group_free(void *recipe)
 {
     struct corral_group *group = recipe;
 
-    end(group);
+    stop_group(group);
     map_finish(&group->entries);
     mem_free(group->path);
     mem_free(group);
@@ -308,11 +308,11 @@ int corral_group_subscribe(struct corral *client, const char *path,
                            void *arg, struct corral_group **group)
 {
     static const struct recipe_type type = {
-        .state = state, .end = end, .free = group_free};
-    int code = fn == NULL ? reason_null("fn") : recipe_check(client, path);
+        .state = on_session_state, .end = stop_group, .free = group_free};
+    int code = fn == NULL ? reason_null_argument("fn") : recipe_check_client_path(client, path);
 
     if (group == NULL) {
-        return reason_null("group");
+        return reason_null_argument("group");
     }
     *group = NULL;
     if (code == CORRAL_OK) {
@@ -323,10 +323,10 @@ int corral_group_subscribe(struct corral *client, const char *path,
         made->failed = failed;
         made->arg = arg;
         map_init(&made->entries, recipe_random());
-        recipe_timer_init(&made->retry, &made->recipe, list);
+        recipe_timer_init(&made->retry, &made->recipe, watch_member_list);
         recipe_init(&made->recipe, client, &type);
         *group = made;
-        recipe_call(&made->recipe, start, made);
+        recipe_call(&made->recipe, start_group, made);
     }
     return code;
 }
@@ -334,7 +334,7 @@ int corral_group_subscribe(struct corral *client, const char *path,
 /* Returns true if a server denies a request to list the group within
  * FIRST_READ_MS. The calling thread enforces the timeout, because the caller
  * may hold a lock that blocks a callback on the client's thread. */
-static bool is_denied(struct corral *client, const char *path)
+static bool is_listing_denied(struct corral *client, const char *path)
 {
     struct waiter *waiting;
 
@@ -343,7 +343,7 @@ static bool is_denied(struct corral *client, const char *path)
         return false;
     }
     waiting = waiter_create();
-    return waiter_end_within(
+    return waiter_end_with_timeout(
                waiting, client,
                corral_children(client, path, NULL, waiter_done, waiting),
                FIRST_READ_MS) == CORRAL_NO_AUTH;
@@ -356,7 +356,7 @@ int corral_group_watch(struct corral *client, const char *path,
                        corral_member_fn *fn, void *arg,
                        struct corral_group **group)
 {
-    if (fn != NULL && group != NULL && is_denied(client, path)) {
+    if (fn != NULL && group != NULL && is_listing_denied(client, path)) {
         *group = NULL;
         return CORRAL_NO_AUTH;
     }

@@ -15,7 +15,7 @@ enum { USERS_SIZE_MAX = 1024 * 1024, HOST_SIZE = 256 };
 
 /* Replaces control characters and invalid UTF-8, because kazoo and Curator
  * decode the description as UTF-8, and operators expect a single line. */
-void recipe_identity_put(struct buf *out, struct slice name)
+void recipe_identity_append(struct buf *out, struct slice name)
 {
     bool text = utf8_is_text(name);
 
@@ -29,7 +29,7 @@ void recipe_identity_put(struct buf *out, struct slice name)
 
 /* Appends the name of the effective user. Parses /etc/passwd directly, because
  * getpwuid() can block on an unresponsive directory service. */
-static void put_user(struct buf *out)
+static void append_user_name(struct buf *out)
 {
     struct buf users = {0};
     struct slice rest, line, name;
@@ -37,9 +37,9 @@ static void put_user(struct buf *out)
 
     (void)snprintf(id, sizeof(id), "%lu", (unsigned long)geteuid());
     name = slice_from_text(id);
-    (void)text_file_bytes("/etc/passwd", USERS_SIZE_MAX, &users);
+    (void)text_file_read_raw("/etc/passwd", USERS_SIZE_MAX, &users);
     rest = buf_bytes(&users);
-    while (text_take_line(&rest, &line)) {
+    while (text_next_line(&rest, &line)) {
         struct slice user = parse_field(&line, ':');
 
         (void)parse_field(&line, ':'); /* skip the password field */
@@ -48,7 +48,7 @@ static void put_user(struct buf *out)
             break;
         }
     }
-    recipe_identity_put(out, name);
+    recipe_identity_append(out, name);
     buf_finish(&users);
 }
 
@@ -61,11 +61,11 @@ char *recipe_identity(const char *program)
     (void)gethostname(host, sizeof(host) - 1);
     program = program == NULL ? program_invocation_name : program;
     slash = strrchr(program, '/');
-    put_user(&out);
+    append_user_name(&out);
     buf_append_text(&out, "@");
-    recipe_identity_put(&out, slice_from_text(host));
+    recipe_identity_append(&out, slice_from_text(host));
     buf_printf(&out, " pid %ld ", (long)getpid());
-    recipe_identity_put(&out,
+    recipe_identity_append(&out,
                         slice_from_text(slash == NULL ? program : slash + 1));
     return buf_text(&out);
 }

@@ -13,7 +13,7 @@
 char *recipe_identity(const char *program);
 
 /* Appends name to a description, replacing unprintable bytes with "?". */
-void recipe_identity_put(struct buf *out, struct slice name);
+void recipe_identity_append(struct buf *out, struct slice name);
 
 struct corral_claim;
 

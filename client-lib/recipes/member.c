@@ -29,7 +29,7 @@ struct corral_member {
     void *arg;
     enum member_step step;
     bool made;     /* a create request was sent, so the znode may exist */
-    bool others;   /* NODE_EXISTS was the last result reported */
+    bool name_in_use;   /* NODE_EXISTS was the last result reported */
     int64_t czxid; /* the czxid of the member's znode, or 0 if unknown */
     struct recipe_watch *watch;
     /* The pending request that creates the znode or its parents, and the
@@ -43,14 +43,14 @@ struct corral_member {
     /* Local version numbers of the member's data: the latest one set by the
      * application, the last one sent, and the one stored in the znode. */
     int64_t wanted, sent, written;
-    struct list settings; /* corral_member_set() calls awaiting completion */
+    struct list updates; /* corral_member_set() calls awaiting completion */
 
     struct settled settled; /* OK if joined, BUSY while joining, or an error */
     struct settled left;    /* OK once the member's znode has been deleted */
 };
 
 /* A pending corral_member_set() call. */
-struct setting {
+struct data_update {
     struct list link;
     struct corral_member *member;
     int64_t version;
@@ -60,14 +60,14 @@ struct setting {
     size_t len;
 };
 
-static void join(struct corral_member *member);
+static void start_join(struct corral_member *member);
 
-static bool is_in(const struct corral_member *member)
+static bool has_joined(const struct corral_member *member)
 {
     return member->settled.code == CORRAL_OK;
 }
 
-static void call_user(struct corral_member *member, int code)
+static void notify_change(struct corral_member *member, int code)
 {
     if (member->changed != NULL && !member->recipe.ended) {
         member->changed(member->arg, code);
@@ -75,54 +75,54 @@ static void call_user(struct corral_member *member, int code)
 }
 
 /* Reports the loss of the membership, if the member had joined. */
-static void out(struct corral_member *member, int cause)
+static void report_membership_lost(struct corral_member *member, int cause)
 {
-    if (is_in(member)) {
-        settled_set(&member->settled, CORRAL_BUSY);
-        call_user(member, recipe_lost(cause));
+    if (has_joined(member)) {
+        settled_set_result(&member->settled, CORRAL_BUSY);
+        notify_change(member, recipe_lost_error(cause));
     }
 }
 
 /* Completes the pending corral_member_set() calls up to the given version. */
-static void answer(struct corral_member *member, int64_t version, int code)
+static void complete_updates(struct corral_member *member, int64_t version, int code)
 {
-    while (!list_empty(&member->settings)) {
-        struct setting *setting =
-            LIST_ENTRY(member->settings.next, struct setting, link);
+    while (!list_empty(&member->updates)) {
+        struct data_update *update =
+            LIST_ENTRY(member->updates.next, struct data_update, link);
 
-        if (setting->version > version) {
+        if (update->version > version) {
             return;
         }
-        list_remove(&setting->link);
-        if (setting->done != NULL) {
-            setting->done(setting->arg, code);
+        list_remove(&update->link);
+        if (update->done != NULL) {
+            update->done(update->arg, code);
         }
-        mem_free(setting);
+        mem_free(update);
     }
 }
 
 /* Stops all activity, and fails the pending calls with code. Replies to
  * outstanding requests are ignored. */
-static void stop(struct corral_member *member, int code)
+static void stop_member(struct corral_member *member, int code)
 {
     member->step = MEMBER_LEFT;
     retry_stop(&member->joining);
     retry_stop(&member->writing);
     recipe_unwatch(&member->watch);
-    settled_set(&member->settled, code);
-    answer(member, member->wanted, code);
+    settled_set_result(&member->settled, code);
+    complete_updates(member, member->wanted, code);
 }
 
-static void fail(struct corral_member *member, int code)
+static void fail_member(struct corral_member *member, int code)
 {
     char reason[REASON_SIZE];
 
     (void)snprintf(reason, sizeof(reason), "%s", corral_reason());
     recipe_ref(&member->recipe);
-    out(member, code);
+    report_membership_lost(member, code);
     reason_set(reason);
-    stop(member, code);
-    call_user(member, code);
+    stop_member(member, code);
+    notify_change(member, code);
     recipe_unref(&member->recipe);
 }
 
@@ -146,13 +146,13 @@ static void on_written(void *arg, const struct corral_result *result)
     if (result->code == CORRAL_NO_NODE) {
         /* Report success, because the watch will detect the deletion and
          * re-create the znode with this data. */
-        answer(member, member->sent, CORRAL_OK);
+        complete_updates(member, member->sent, CORRAL_OK);
         return;
     }
     /* Count the data as written even on error, so that a rejected write is not
      * repeated. */
     member->written = member->sent;
-    answer(member, member->sent, result->code);
+    complete_updates(member, member->sent, result->code);
     /* Send the data of any later calls, even if this write was refused. */
     if (!member->recipe.ended && member->step != MEMBER_LEFT) {
         write_data(member);
@@ -172,33 +172,33 @@ static void write_data(struct corral_member *member)
     } else {
         /* The znode is already up to date, for example because it was created
          * with this data. */
-        answer(member, member->written, CORRAL_OK);
+        complete_updates(member, member->written, CORRAL_OK);
     }
 }
 
-static void set_call(void *arg)
+static void handle_set_data(void *arg)
 {
-    struct setting *setting = arg;
-    struct corral_member *member = setting->member;
+    struct data_update *update = arg;
+    struct corral_member *member = update->member;
 
     mem_free(member->data);
-    member->data = setting->data;
-    member->len = setting->len;
-    setting->version = ++member->wanted;
-    list_push_back(&member->settings, &setting->link);
+    member->data = update->data;
+    member->len = update->len;
+    update->version = ++member->wanted;
+    list_push_back(&member->updates, &update->link);
     if (member->step == MEMBER_LEFT) {
-        answer(member, member->wanted, member->settled.code);
-    } else if (is_in(member)) {
+        complete_updates(member, member->wanted, member->settled.code);
+    } else if (has_joined(member)) {
         write_data(member);
     } else { /* The data will be written when the znode is created. */
-        answer(member, member->wanted, CORRAL_OK);
+        complete_updates(member, member->wanted, CORRAL_OK);
     }
 }
 
 int corral_member_set(struct corral_member *member, const void *data,
                       size_t len, corral_code_fn *done, void *arg)
 {
-    struct setting *setting;
+    struct data_update *update;
     int code = recipe_check_handle(member);
 
     if (code == CORRAL_OK) {
@@ -207,13 +207,13 @@ int corral_member_set(struct corral_member *member, const void *data,
     if (code != CORRAL_OK) {
         return code;
     }
-    setting = MEM_NEW(struct setting);
-    setting->member = member;
-    setting->done = done;
-    setting->arg = arg;
-    setting->data = recipe_copy(data, len);
-    setting->len = len;
-    recipe_call(&member->recipe, set_call, setting);
+    update = MEM_NEW(struct data_update);
+    update->member = member;
+    update->done = done;
+    update->arg = arg;
+    update->data = recipe_copy_bytes(data, len);
+    update->len = len;
+    recipe_call(&member->recipe, handle_set_data, update);
     return CORRAL_OK;
 }
 
@@ -222,14 +222,14 @@ int corral_member_set_wait(struct corral_member *member, const void *data,
 {
     struct corral *client = recipe_client(member);
 
-    WAIT_FOR(NULL, corral_member_set(member, data, len, waiter_code, waiting));
+    WAIT_FOR(NULL, corral_member_set(member, data, len, waiter_complete_with_code, waiting));
 }
 
 /* ---- the member's znode -------------------------------------------------- */
 
 /* Handles the stat of the member's znode. Its ephemeral owner shows whether
  * this session created it, even if the reply to the create request was lost. */
-static void on_node(void *arg, const struct corral_result *result)
+static void on_member_node_stat(void *arg, const struct corral_result *result)
 {
     struct corral_member *member = arg;
     bool ours = result->code == CORRAL_OK &&
@@ -239,27 +239,27 @@ static void on_node(void *arg, const struct corral_result *result)
     recipe_ref(&member->recipe);
     if (ours) {
         member->czxid = result->stat->czxid;
-        member->others = false;
-        if (!is_in(member)) {
-            settled_set(&member->settled, CORRAL_OK);
-            call_user(member, CORRAL_OK);
+        member->name_in_use = false;
+        if (!has_joined(member)) {
+            settled_set_result(&member->settled, CORRAL_OK);
+            notify_change(member, CORRAL_OK);
         }
         if (!member->recipe.ended) {
             write_data(member);
         }
     } else if (result->code == CORRAL_NO_NODE) {
-        out(member, CORRAL_NO_NODE);
+        report_membership_lost(member, CORRAL_NO_NODE);
         if (!member->recipe.ended) {
-            join(member);
+            start_join(member);
         }
     } else if (result->code != CORRAL_OK) {
-        fail(member, result->code);
+        fail_member(member, result->code);
     } else {
         retry_stop(&member->writing);
-        out(member, CORRAL_NO_NODE);
-        if (!member->others) {
-            member->others = true;
-            call_user(member, CORRAL_NODE_EXISTS);
+        report_membership_lost(member, CORRAL_NO_NODE);
+        if (!member->name_in_use) {
+            member->name_in_use = true;
+            notify_change(member, CORRAL_NODE_EXISTS);
         }
     }
     recipe_unref(&member->recipe);
@@ -269,7 +269,7 @@ static void watch_node(struct corral_member *member)
 {
     member->step = MEMBER_IN;
     recipe_watch(&member->watch, member->recipe.client, RECIPE_EXISTS,
-                 member->path, on_node, member);
+                 member->path, on_member_node_stat, member);
 }
 
 static int send_join(void *arg, corral_done_fn *done, void *done_arg)
@@ -278,7 +278,7 @@ static int send_join(void *arg, corral_done_fn *done, void *done_arg)
     struct corral_member *member = arg;
 
     if (member->step == MEMBER_GROUP) {
-        return make_path_below(member->recipe.client, member->group,
+        return make_path_within_chroot(member->recipe.client, member->group,
                                CORRAL_CONTAINER, done, done_arg);
     }
     member->sent = member->wanted;
@@ -286,61 +286,61 @@ static int send_join(void *arg, corral_done_fn *done, void *done_arg)
                          member->len, &options, done, done_arg);
 }
 
-static void on_joined(void *arg, const struct corral_result *result)
+static void on_join_reply(void *arg, const struct corral_result *result)
 {
     struct corral_member *member = arg;
     int code = result->code;
 
     if (member->step == MEMBER_GROUP && code == CORRAL_OK) {
-        join(member);
+        start_join(member);
     } else if (member->step == MEMBER_JOIN && code == CORRAL_NO_NODE) {
         member->step = MEMBER_GROUP;
-        retry_start(&member->joining, &member->recipe, send_join, on_joined,
+        retry_start(&member->joining, &member->recipe, send_join, on_join_reply,
                     member);
     } else if (code == CORRAL_OK || code == CORRAL_NODE_EXISTS) {
         member->written = code == CORRAL_OK ? member->sent : -1;
         watch_node(member);
     } else {
-        fail(member, code);
+        fail_member(member, code);
     }
 }
 
-static void join(struct corral_member *member)
+static void start_join(struct corral_member *member)
 {
     retry_stop(&member->writing);
     recipe_unwatch(&member->watch);
     member->step = MEMBER_JOIN;
     member->czxid = 0;
-    retry_start(&member->joining, &member->recipe, send_join, on_joined,
+    retry_start(&member->joining, &member->recipe, send_join, on_join_reply,
                 member);
 }
 
 /* ---- lifecycle ----------------------------------------------------------- */
 
-static void start(void *arg)
+static void start_member(void *arg)
 {
     struct corral_member *member = arg;
 
     /* Cancel any pending deletion from an earlier member with this name. */
-    owned_keep(member->recipe.client, member->path);
+    owned_cancel_removal(member->recipe.client, member->path);
     member->made = true;
-    join(member);
+    start_join(member);
 }
 
-static void state(void *recipe, enum corral_state state)
+static void on_session_state(void *recipe, enum corral_state state)
 {
     struct corral_member *member = recipe;
-    int code = result_of_state(state);
+    int code = result_code_for_state(state);
 
     if (!member->made || member->step == MEMBER_LEFT) {
         return;
     }
     if (code != CORRAL_OK) {
-        fail(member, code);
+        fail_member(member, code);
     } else if (state == CORRAL_STATE_LOST) {
-        out(member, CORRAL_LOST);
+        report_membership_lost(member, CORRAL_LOST);
     } else if (state == CORRAL_STATE_CONNECTED && member->step == MEMBER_IN &&
-               !is_in(member)) {
+               !has_joined(member)) {
         /* Check the znode again, because the session may have survived the LOST
          * state. */
         watch_node(member);
@@ -351,22 +351,22 @@ static void on_left(void *arg, int code)
 {
     struct corral_member *member = arg;
 
-    settled_set(&member->left, code);
+    settled_set_result(&member->left, code);
     recipe_unref(&member->recipe);
 }
 
-static void leave(void *arg)
+static void leave_group(void *arg)
 {
     struct corral_member *member = arg;
     struct owned_node node = {.path = member->path, .czxid = member->czxid};
 
-    stop(member, CORRAL_CLOSING);
+    stop_member(member, CORRAL_CLOSING);
     if (member->made) {
         member->made = false;
         recipe_ref(&member->recipe);
         /* Verify the owner before deleting, because another session may have a
          * znode with the same name. */
-        owned_remove(member->recipe.client, &node, false, on_left, member);
+        owned_node_remove(member->recipe.client, &node, false, on_left, member);
     }
 }
 
@@ -386,24 +386,24 @@ int corral_member_join(struct corral *client, const char *path,
                        struct corral_member **member)
 {
     static const struct recipe_type type = {
-        .state = state, .end = leave, .free = member_free};
+        .state = on_session_state, .end = leave_group, .free = member_free};
     struct corral_member *made;
     char *node;
     int code;
 
     if (member == NULL) {
-        return reason_null("member");
+        return reason_null_argument("member");
     }
     *member = NULL;
     if (!recipe_path_ok(path) || reason_check_data(data, len) != CORRAL_OK) {
         return CORRAL_BAD_ARGUMENTS;
     }
     if (name == NULL || strchr(name, '/') != NULL) {
-        return reason_bad(
+        return reason_bad_arguments(
             "invalid member name: expected a znode name without a slash");
     }
-    node = recipe_path(path, name);
-    code = recipe_check(client, node);
+    node = recipe_join_path(path, name);
+    code = recipe_check_client_path(client, node);
     if (code != CORRAL_OK) {
         mem_free(node);
         return code;
@@ -413,13 +413,13 @@ int corral_member_join(struct corral *client, const char *path,
     made->path = node;
     made->changed = changed;
     made->arg = changed_arg;
-    made->data = recipe_copy(data, len);
+    made->data = recipe_copy_bytes(data, len);
     made->len = len;
-    list_init(&made->settings);
+    list_init(&made->updates);
     settled_init(&made->settled, &made->recipe);
     settled_init(&made->left, &made->recipe);
     recipe_init(&made->recipe, client, &type);
-    recipe_call(&made->recipe, start, made);
+    recipe_call(&made->recipe, start_member, made);
     *member = made;
     return CORRAL_OK;
 }
@@ -447,7 +447,7 @@ void corral_member_leave(struct corral_member *member)
         return;
     }
     if (!member->recipe.client_closed) {
-        recipe_call(&member->recipe, leave, member);
+        recipe_call(&member->recipe, leave_group, member);
         /* If the wait times out, the deletion continues in the background. */
         cancel_block();
         (void)settled_wait(&member->left, LEAVE_MS);

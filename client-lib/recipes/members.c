@@ -8,29 +8,29 @@
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
 
-struct listing {
+struct member_listing {
     struct path_call call;
     corral_done_fn *done;
     void *arg;
 };
 
-static int compare(const void *a, const void *b)
+static int compare_paths(const void *a, const void *b)
 {
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-static void on_names(void *arg, const struct corral_result *result)
+static void on_children_listed(void *arg, const struct corral_result *result)
 {
-    struct listing *listing = arg;
+    struct member_listing *listing = arg;
 
     if (result->code == CORRAL_OK || result->code == CORRAL_NO_NODE) {
         char **paths = MEM_ARRAY(char *, result->names_count + 1);
 
         for (size_t i = 0; i < result->names_count; i++) {
-            paths[i] = recipe_path(listing->call.path, result->names[i]);
+            paths[i] = recipe_join_path(listing->call.path, result->names[i]);
         }
-        qsort(paths, result->names_count, sizeof(char *), compare);
-        gather(listing->call.client, paths, result->names_count, listing->done,
+        qsort(paths, result->names_count, sizeof(char *), compare_paths);
+        gather_node_data(listing->call.client, paths, result->names_count, listing->done,
                listing->arg);
     } else {
         listing->done(listing->arg, result);
@@ -41,12 +41,12 @@ static void on_names(void *arg, const struct corral_result *result)
 int corral_members(struct corral *client, const char *path,
                    corral_done_fn *done, void *arg)
 {
-    struct listing listing = {{client, path, RECIPE_CHILDREN}, done, arg};
+    struct member_listing listing = {{client, path, RECIPE_CHILDREN}, done, arg};
 
     if (done == NULL) {
-        return reason_null("done");
+        return reason_null_argument("done");
     }
-    return path_begin(&listing.call, sizeof(listing), path_read, on_names);
+    return path_call_start(&listing.call, sizeof(listing), path_call_send_read, on_children_listed);
 }
 
 int corral_members_wait(struct corral *client, const char *path,

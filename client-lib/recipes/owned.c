@@ -12,7 +12,7 @@ enum owned_step {
     /* Sync first, because a lagging server may still show a znode that has been
      * deleted. */
     OWNED_SYNC,
-    OWNED_LOOK,
+    OWNED_VERIFY,
     OWNED_DELETE
 };
 
@@ -26,18 +26,18 @@ struct owned {
     int refusals;
     /* Linked into watch_audit.removals after the first denied deletion. */
     struct list link;
-    bool kept; /* the deletion was canceled by owned_keep() */
+    bool canceled; /* the deletion was canceled by owned_cancel_removal() */
     corral_code_fn *done;
     void *arg;
 };
 
 /* Sends the request that belongs to the current step. */
-static int ask(const struct owned *owned, corral_done_fn *done, void *done_arg)
+static int send_step_request(const struct owned *owned, corral_done_fn *done, void *done_arg)
 {
     switch (owned->step) {
         case OWNED_SYNC:
             return corral_sync(owned->client, owned->path, done, done_arg);
-        case OWNED_LOOK:
+        case OWNED_VERIFY:
             return (owned->id == NULL ? corral_exists : corral_get)(
                 owned->client, owned->path, NULL, done, done_arg);
         case OWNED_DELETE:
@@ -57,12 +57,12 @@ static int send_request(void *arg, corral_done_fn *done, void *done_arg)
     if (owned->sent) {
         owned->step = OWNED_SYNC;
     }
-    code = ask(owned, done, done_arg);
+    code = send_step_request(owned, done, done_arg);
     owned->sent = code == CORRAL_OK;
     return code;
 }
 
-static bool is_ours(const struct owned *owned,
+static bool is_own_node(const struct owned *owned,
                     const struct corral_result *result)
 {
     if (result->stat->ephemeral_owner != corral_session(owned->client).id) {
@@ -76,7 +76,7 @@ static bool is_ours(const struct owned *owned,
             memcmp(result->data, owned->id, result->data_len) == 0);
 }
 
-static void finish(struct owned *owned, int code)
+static void finish_removal(struct owned *owned, int code)
 {
     corral_code_fn *done = owned->done;
     void *arg = owned->arg;
@@ -91,18 +91,18 @@ static void finish(struct owned *owned, int code)
     }
 }
 
-static void on_answer(void *arg, const struct corral_result *result);
+static void on_reply(void *arg, const struct corral_result *result);
 
-static void send_step(void *arg)
+static void start_step(void *arg)
 {
     struct owned *owned = arg;
 
-    retry_alone(owned->client, send_request, on_answer, owned);
+    retry_start_detached(owned->client, send_request, on_reply, owned);
 }
 
 /* Reports NO_AUTH to the caller, and schedules another attempt in the
  * background. */
-static void repeat_later(struct owned *owned)
+static void retry_denied_removal(struct owned *owned)
 {
     corral_code_fn *done = owned->done;
 
@@ -112,43 +112,43 @@ static void repeat_later(struct owned *owned)
     }
     owned->done = NULL;
     owned->step = OWNED_SYNC;
-    corral_post(owned->client, recipe_denied_pause_ms(++owned->refusals),
-                send_step, owned);
+    corral_post(owned->client, recipe_denied_backoff_ms(++owned->refusals),
+                start_step, owned);
     if (done != NULL) {
         done(owned->arg, CORRAL_NO_AUTH);
     }
 }
 
-static void on_answer(void *arg, const struct corral_result *result)
+static void on_reply(void *arg, const struct corral_result *result)
 {
     struct owned *owned = arg;
 
     owned->sent = false;
-    if (owned->kept) {
-        finish(owned, CORRAL_OK);
+    if (owned->canceled) {
+        finish_removal(owned, CORRAL_OK);
         return;
     }
     if (result->code == CORRAL_NO_AUTH && !owned->harmless) {
-        repeat_later(owned);
+        retry_denied_removal(owned);
         return;
     }
     if (result->code != CORRAL_OK || owned->step == OWNED_DELETE) {
-        finish(owned, result->code);
+        finish_removal(owned, result->code);
         return;
     }
     if (owned->step == OWNED_SYNC) {
-        owned->step = OWNED_LOOK;
-    } else if (is_ours(owned, result)) {
+        owned->step = OWNED_VERIFY;
+    } else if (is_own_node(owned, result)) {
         owned->czxid = result->stat->czxid;
         owned->step = OWNED_DELETE;
     } else {
-        finish(owned, CORRAL_OK);
+        finish_removal(owned, CORRAL_OK);
         return;
     }
-    send_step(owned);
+    start_step(owned);
 }
 
-void owned_remove(struct corral *client, const struct owned_node *node,
+void owned_node_remove(struct corral *client, const struct owned_node *node,
                   bool sure, corral_code_fn *done, void *arg)
 {
     struct owned *owned = MEM_NEW(struct owned);
@@ -162,16 +162,16 @@ void owned_remove(struct corral *client, const struct owned_node *node,
     owned->arg = arg;
     owned->harmless = node->harmless;
     list_init(&owned->link);
-    send_step(owned);
+    start_step(owned);
 }
 
-void owned_keep(struct corral *client, const char *path)
+void owned_cancel_removal(struct corral *client, const char *path)
 {
     LIST_EACH (&client_watch_audit(client)->removals, at, after) {
         struct owned *owned = LIST_ENTRY(at, struct owned, link);
 
         if (strcmp(owned->path, path) == 0) {
-            owned->kept = true;
+            owned->canceled = true;
         }
     }
 }

@@ -26,11 +26,11 @@ struct owned_node {
  * NO_AUTH is reported immediately. Unless node->harmless is set, the deletion
  * is still retried afterward, because the permission may be restored during the
  * session. Must be called on the client's thread. */
-void owned_remove(struct corral *client, const struct owned_node *node,
+void owned_node_remove(struct corral *client, const struct owned_node *node,
                   bool sure, corral_code_fn *done, void *arg);
 
 /* Stops retrying denied deletions of path, because the session is using that
  * znode again. Must be called on the client's thread. */
-void owned_keep(struct corral *client, const char *path);
+void owned_cancel_removal(struct corral *client, const char *path);
 
 #endif

@@ -18,11 +18,11 @@ enum {
     SHARES_MAX = 10000
 };
 
-SIZED_IS_FULL(struct corral_partition_options, arg);
+SIZED_ASSERT_NO_PADDING(struct corral_partition_options, arg);
 
 /* Allocates the partitions and validates their names. If names is NULL, each
  * partition is named after its index. */
-static int name_shares(struct corral_partition *partition,
+static int init_shares(struct corral_partition *partition,
                        const char *const *names)
 {
     partition->shares = MEM_ARRAY(struct share, partition->count);
@@ -31,18 +31,18 @@ static int name_shares(struct corral_partition *partition,
         char number[24];
 
         if (names != NULL && names[i] == NULL) {
-            return reason_bad("share %zu: no name", i);
+            return reason_bad_arguments("share %zu: no name", i);
         }
         (void)snprintf(number, sizeof(number), "%zu", i);
         share->partition = partition;
         share->name = mem_copy_text(names == NULL ? number : names[i]);
-        share->path = recipe_path(partition->shares_path, share->name);
+        share->path = recipe_join_path(partition->shares_path, share->name);
         if (strchr(share->name, '/') != NULL || !recipe_path_ok(share->path)) {
-            return reason_bad("share %zu: not a name", i);
+            return reason_bad_arguments("share %zu: not a name", i);
         }
         if (map_find_bytes(&partition->names, slice_from_text(share->name)) !=
             NULL) {
-            return reason_bad("two shares have one name");
+            return reason_bad_arguments("two shares have one name");
         }
         map_add_bytes(&partition->names, &share->link,
                       slice_from_text(share->name));
@@ -50,30 +50,30 @@ static int name_shares(struct corral_partition *partition,
     return CORRAL_OK;
 }
 
-static void forget_taken(struct corral_partition *partition)
+static void unwatch_held_shares(struct corral_partition *partition)
 {
     retry_stop(&partition->making);
     recipe_unwatch(&partition->taken);
 }
 
-static void lose_shares(struct corral_partition *partition, int cause)
+static void mark_shares_lost(struct corral_partition *partition, int cause)
 {
     for (size_t i = 0; i < partition->count && !partition->recipe.ended; i++) {
-        share_lose(&partition->shares[i], cause);
+        share_mark_lost(&partition->shares[i], cause);
     }
 }
 
-static void lose_all(void *partition)
+static void handle_session_loss(void *partition)
 {
-    lose_shares(partition, CORRAL_LOST);
+    mark_shares_lost(partition, CORRAL_LOST);
 }
 
 /* Removes this member's znode and stops its watches, so that the other members
  * no longer leave partitions for it. */
-static void leave_members(struct corral_partition *partition)
+static void leave_member_list(struct corral_partition *partition)
 {
     recipe_unwatch(&partition->members);
-    forget_taken(partition);
+    unwatch_held_shares(partition);
     if (partition->node != NULL) {
         recipe_node_remove(partition->node, NULL, NULL);
         partition->node = NULL;
@@ -89,10 +89,10 @@ void partition_fail(struct corral_partition *partition, int code)
 
         (void)snprintf(reason, sizeof(reason), "%s", corral_reason());
         partition->failed = true;
-        leave_members(partition);
-        lose_shares(partition, code);
+        leave_member_list(partition);
+        mark_shares_lost(partition, code);
         for (size_t i = 0; i < partition->count && !recipe->ended; i++) {
-            share_drop(&partition->shares[i]);
+            share_cancel_acquire(&partition->shares[i]);
         }
         if (!recipe->ended && partition->ended != NULL) {
             reason_set(reason);
@@ -104,17 +104,17 @@ void partition_fail(struct corral_partition *partition, int code)
 
 /* ---- rebalancing --------------------------------------------------------- */
 
-static int compare_turns(const void *a, const void *b)
+static int compare_newest_first(const void *a, const void *b)
 {
     const struct share *const *left = a, *const *right = b;
 
-    return (*left)->turn < (*right)->turn ? 1 : -1;
+    return (*left)->acquire_order < (*right)->acquire_order ? 1 : -1;
 }
 
 /* Requests that the application release the excess partitions, starting with
  * the most recently acquired. An excess partition that is still being acquired
  * is released when its create request completes. */
-static void ask_back(struct corral_partition *partition)
+static void request_excess_release(struct corral_partition *partition)
 {
     struct share **held = MEM_ARRAY(struct share *, partition->count);
     struct recipe *recipe = recipe_ref(&partition->recipe);
@@ -125,11 +125,11 @@ static void ask_back(struct corral_partition *partition)
             held[count++] = &partition->shares[i];
         }
     }
-    qsort(held, count, sizeof(struct share *), compare_turns);
+    qsort(held, count, sizeof(struct share *), compare_newest_first);
     for (size_t i = 0;
          i < count && partition->have > partition->quota && !recipe->ended;
          i++) {
-        share_ask(held[i]);
+        share_request_release(held[i]);
     }
     mem_free(held);
     recipe_unref(recipe);
@@ -138,7 +138,7 @@ static void ask_back(struct corral_partition *partition)
 /* Tries to acquire free partitions until the member reaches its quota. Each
  * member starts at a different index, so that members that start together
  * rarely compete for the same partition. */
-static void take_free(struct corral_partition *partition)
+static void acquire_free_shares(struct corral_partition *partition)
 {
     size_t first = partition->before * partition->quota;
 
@@ -149,51 +149,51 @@ static void take_free(struct corral_partition *partition)
 
         if (!share->listed && share->step == SHARE_NONE) {
             share->listed = true; /* try each partition only once per listing */
-            share_take(share);
+            share_acquire(share);
         }
     }
 }
 
-void partition_balance(struct corral_partition *partition)
+void partition_rebalance(struct corral_partition *partition)
 {
-    if (partition->recipe.ended || partition->failed || !partition->placed) {
+    if (partition->recipe.ended || partition->failed || !partition->quota_known) {
         return;
     }
     if (partition->have > partition->quota) {
-        ask_back(partition);
+        request_excess_release(partition);
     } else if (partition->have == partition->quota) {
-        forget_taken(partition);
+        unwatch_held_shares(partition);
     } else if (partition->taken == NULL) {
-        partition_read_taken(partition);
+        partition_watch_held_shares(partition);
     } else if (partition->taken_known) {
-        take_free(partition);
+        acquire_free_shares(partition);
     }
 }
 
-static int send_path(void *arg, corral_done_fn *done, void *done_arg)
+static int send_create_shares_parent(void *arg, corral_done_fn *done, void *done_arg)
 {
     const struct corral_partition *partition = arg;
 
-    return make_path_below(partition->recipe.client, partition->shares_path,
+    return make_path_within_chroot(partition->recipe.client, partition->shares_path,
                            CORRAL_CONTAINER, done, done_arg);
 }
 
-static void on_path(void *arg, const struct corral_result *result)
+static void on_shares_parent_created(void *arg, const struct corral_result *result)
 {
     if (result->code == CORRAL_OK) {
-        partition_read_taken(arg);
+        partition_watch_held_shares(arg);
     } else {
         partition_fail(arg, result->code);
     }
 }
 
 /* Records which partitions are currently held by any member, and rebalances. */
-static void on_taken(void *arg, const struct corral_result *result)
+static void on_held_shares_listed(void *arg, const struct corral_result *result)
 {
     struct corral_partition *partition = arg;
 
     if (result->code == CORRAL_NO_NODE) {
-        retry_start(&partition->making, &partition->recipe, send_path, on_path,
+        retry_start(&partition->making, &partition->recipe, send_create_shares_parent, on_shares_parent_created,
                     partition);
         return;
     }
@@ -213,42 +213,42 @@ static void on_taken(void *arg, const struct corral_result *result)
         }
     }
     partition->taken_known = true;
-    partition_balance(partition);
+    partition_rebalance(partition);
 }
 
-void partition_read_taken(struct corral_partition *partition)
+void partition_watch_held_shares(struct corral_partition *partition)
 {
     partition->taken_known = false;
     retry_stop(&partition->making);
     recipe_watch(&partition->taken, partition->recipe.client, RECIPE_CHILDREN,
-                 partition->shares_path, on_taken, partition);
+                 partition->shares_path, on_held_shares_listed, partition);
 }
 
 /* ---- the member list ----------------------------------------------------- */
 
-static void join(void *arg);
+static void join_member_list(void *arg);
 
-static void on_members(void *arg, const struct corral_result *result)
+static void on_member_list(void *arg, const struct corral_result *result)
 {
     struct corral_partition *partition = arg;
-    struct partition_place place;
+    struct partition_rank place;
 
     if (result->code != CORRAL_OK && result->code != CORRAL_NO_NODE) {
         partition_fail(partition, result->code);
         return;
     }
-    place = partition_place(result->names, result->names_count,
+    place = partition_member_rank(result->names, result->names_count,
                             recipe_node_name(partition->node));
     /* Another client has deleted this member's znode, so join again. */
     if (place.members == 0) {
-        leave_members(partition);
-        join(partition);
+        leave_member_list(partition);
+        join_member_list(partition);
         return;
     }
-    partition->placed = true;
+    partition->quota_known = true;
     partition->before = place.before;
     partition->quota = partition_quota(place, partition->count);
-    partition_balance(partition);
+    partition_rebalance(partition);
 }
 
 static void on_joined(void *arg, int code)
@@ -257,14 +257,14 @@ static void on_joined(void *arg, int code)
 
     if (code == CORRAL_OK) {
         recipe_watch(&partition->members, partition->recipe.client,
-                     RECIPE_CHILDREN, partition->members_path, on_members,
+                     RECIPE_CHILDREN, partition->members_path, on_member_list,
                      partition);
     } else {
         partition_fail(partition, code);
     }
 }
 
-static void join(void *arg)
+static void join_member_list(void *arg)
 {
     struct corral_partition *partition = arg;
     char name[RECIPE_ID_SIZE + sizeof("__lock__")];
@@ -273,7 +273,7 @@ static void join(void *arg)
                                           .kind = CORRAL_EPHEMERAL_SEQUENTIAL,
                                           .contents = partition->contents};
 
-    recipe_id(name);
+    recipe_generate_id(name);
     memcpy(name + RECIPE_ID_SIZE - 1, "__lock__", sizeof("__lock__"));
     partition->node = recipe_node_create(partition->recipe.client, &options,
                                          on_joined, partition);
@@ -297,30 +297,30 @@ static void partition_free(void *recipe)
     mem_free(partition);
 }
 
-static void state(void *recipe, enum corral_state state)
+static void on_session_state(void *recipe, enum corral_state state)
 {
     struct corral_partition *partition = recipe;
-    int code = result_of_state(state);
+    int code = result_code_for_state(state);
 
     if (code != CORRAL_OK) {
         partition_fail(partition, code);
     } else if (state == CORRAL_STATE_LOST) {
-        lose_all(partition);
+        handle_session_loss(partition);
     }
 }
 
-static void end(void *recipe)
+static void stop_partition(void *recipe)
 {
     struct corral_partition *partition = recipe;
 
     for (size_t i = 0; i < partition->count; i++) {
-        share_end(&partition->shares[i]);
+        share_shutdown(&partition->shares[i]);
     }
-    leave_members(partition);
+    leave_member_list(partition);
 }
 
 static const struct recipe_type partition_type = {
-    .state = state, .end = end, .free = partition_free};
+    .state = on_session_state, .end = stop_partition, .free = partition_free};
 
 int corral_partition_join_sized(struct corral *client, const char *path,
                                 const struct corral_partition_options *given,
@@ -332,11 +332,11 @@ int corral_partition_join_sized(struct corral *client, const char *path,
     int code = sized_copy(&options, sizeof(options), given, size);
 
     if (partition == NULL) {
-        return reason_null("partition");
+        return reason_null_argument("partition");
     }
     *partition = NULL;
     if (code == CORRAL_OK) {
-        code = recipe_check(client, path);
+        code = recipe_check_client_path(client, path);
     }
     if (code == CORRAL_OK) {
         code = reason_check_data(options.data, options.data_len);
@@ -345,30 +345,30 @@ int corral_partition_join_sized(struct corral *client, const char *path,
         return code;
     }
     if (options.count < 1 || options.count > SHARES_MAX) {
-        return reason_bad("%d shares: 1 to %d may be", options.count,
+        return reason_bad_arguments("%d shares: 1 to %d may be", options.count,
                           SHARES_MAX);
     }
     if (options.changed == NULL) {
-        return reason_bad("options.changed is missing");
+        return reason_bad_arguments("options.changed is missing");
     }
     made = MEM_NEW(struct corral_partition);
-    made->members_path = recipe_path(path, "members");
-    made->shares_path = recipe_path(path, "shares");
+    made->members_path = recipe_join_path(path, "members");
+    made->shares_path = recipe_join_path(path, "shares");
     made->count = (size_t)options.count;
     /* A fixed hash seed is safe, because the application chooses the keys. */
     map_init(&made->names, 0);
-    code = name_shares(made, options.names);
+    code = init_shares(made, options.names);
     if (code != CORRAL_OK) {
         partition_free(&made->recipe);
         return code;
     }
     made->contents =
-        recipe_contents(options.data, options.data_len, options.acl);
+        recipe_copy_contents(options.data, options.data_len, options.acl);
     made->changed = options.changed;
     made->ended = options.ended;
     made->arg = options.arg;
     recipe_init(&made->recipe, client, &partition_type);
-    recipe_call(&made->recipe, join, made);
+    recipe_call(&made->recipe, join_member_list, made);
     *partition = made;
     return CORRAL_OK;
 }
@@ -379,32 +379,32 @@ void corral_partition_leave(struct corral_partition *partition)
 }
 
 /* A corral_partition_give() call that is forwarded to the client's thread. */
-struct giving {
+struct release_request {
     struct share *share;
     corral_code_fn *done;
     void *arg;
 };
 
-static void give_call(void *arg)
+static void handle_release(void *arg)
 {
-    struct giving *giving = arg;
-    struct share *share = giving->share;
+    struct release_request *request = arg;
+    struct share *share = request->share;
 
     if (share->step == SHARE_ASKED) {
-        share->given = giving->done;
-        share->given_arg = giving->arg;
+        share->given = request->done;
+        share->given_arg = request->arg;
         share_remove(share, true);
-    } else if (giving->done != NULL) {
+    } else if (request->done != NULL) {
         /* The partition was lost after the call was queued. */
-        giving->done(giving->arg, CORRAL_LOST);
+        request->done(request->arg, CORRAL_LOST);
     }
-    mem_free(giving);
+    mem_free(request);
 }
 
 int corral_partition_give(struct corral_partition *partition, int number,
                           corral_code_fn *done, void *arg)
 {
-    struct giving *giving;
+    struct release_request *request;
     struct share *share;
     int code = recipe_check_handle(partition);
 
@@ -412,7 +412,7 @@ int corral_partition_give(struct corral_partition *partition, int number,
         return code;
     }
     if (number < 0 || (size_t)number >= partition->count) {
-        return reason_bad("no share: %d", number);
+        return reason_bad_arguments("no share: %d", number);
     }
     share = &partition->shares[number];
     recipe_lock(&partition->recipe);
@@ -423,11 +423,11 @@ int corral_partition_give(struct corral_partition *partition, int number,
     } else {
         share->asked = false;
         share->token = 0;
-        giving = MEM_NEW(struct giving);
-        giving->share = share;
-        giving->done = done;
-        giving->arg = arg;
-        recipe_call_locked(&partition->recipe, give_call, giving);
+        request = MEM_NEW(struct release_request);
+        request->share = share;
+        request->done = done;
+        request->arg = arg;
+        recipe_call_locked(&partition->recipe, handle_release, request);
     }
     recipe_unlock(&partition->recipe);
     return code;
@@ -455,7 +455,7 @@ int64_t corral_partition_token(const struct corral_partition *partition,
             self->shares[i].token = 0;
             self->shares[i].asked = false;
         }
-        recipe_call_locked(&self->recipe, lose_all, self);
+        recipe_call_locked(&self->recipe, handle_session_loss, self);
     }
     token = self->shares[number].token;
     recipe_unlock(&self->recipe);

@@ -25,7 +25,7 @@
 
 enum share_step {
     SHARE_NONE,     /* not held by this member */
-    SHARE_MAKING,   /* creating the partition's znode */
+    SHARE_CREATING,   /* creating the partition's znode */
     SHARE_CHECKING, /* reading an existing znode to see who created it */
     SHARE_WATCHING, /* the znode was created, and its watch is being set */
     SHARE_HELD,
@@ -42,7 +42,7 @@ struct share {
     int tries;   /* the number of create requests sent in this attempt */
     bool listed; /* held by some member according to the last listing */
     /* The order of acquisition. The newest partition is released first. */
-    uint64_t turn;
+    uint64_t acquire_order;
     struct recipe_watch *watch;
     /* The current step's request, or the write of the holder's data. */
     struct retry *request;
@@ -69,51 +69,51 @@ struct corral_partition {
     struct recipe_node *node;     /* this member's znode */
     struct recipe_watch *members; /* watches the list of members */
     size_t before; /* the number of members that joined earlier */
-    bool placed;   /* the quota has been computed */
+    bool quota_known;   /* the quota has been computed */
     /* The number of partitions that this member should hold, and the number
-     * that it holds or is acquiring (SHARE_MAKING to SHARE_HELD). */
+     * that it holds or is acquiring (SHARE_CREATING to SHARE_HELD). */
     size_t quota, have;
     /* Watches the list of held partitions while this member is below its
      * quota. */
     struct recipe_watch *taken;
     struct retry *making; /* the request that creates the shares znode */
     bool taken_known;
-    uint64_t turns;
+    uint64_t acquire_count;
 };
 
 /* Acquires partitions, or requests their release, to reach the member's quota.
  * This may invoke the application's callback, which may leave the job, so check
  * recipe.ended afterward. */
-void partition_balance(struct corral_partition *partition);
+void partition_rebalance(struct corral_partition *partition);
 
 /* Starts watching which partitions are held, creating their parent znode if
  * necessary. */
-void partition_read_taken(struct corral_partition *partition);
+void partition_watch_held_shares(struct corral_partition *partition);
 
 /* Fails the membership permanently: removes the member, reports all held
  * partitions as lost, and calls the ended callback with code. */
 void partition_fail(struct corral_partition *partition, int code);
 
 /* Starts acquiring a partition by creating its znode. */
-void share_take(struct share *share);
+void share_acquire(struct share *share);
 
 /* Requests that the application finish its work on a partition and release
  * it. */
-void share_ask(struct share *share);
+void share_request_release(struct share *share);
 
 /* Deletes the znode of a partition that the application has released or never
- * received. sure has the same meaning as in owned_remove(). */
+ * received. sure has the same meaning as in owned_node_remove(). */
 void share_remove(struct share *share, bool sure);
 
 /* Marks the partition as lost, and removes its znode if the znode still exists.
- * cause has the same meaning as in recipe_lost(). */
-void share_lose(struct share *share, int cause);
+ * cause has the same meaning as in recipe_lost_error(). */
+void share_mark_lost(struct share *share, int cause);
 
 /* Cancels the acquisition of a partition, if one is in progress. */
-void share_drop(struct share *share);
+void share_cancel_acquire(struct share *share);
 
 /* Releases a partition when the member's handle is destroyed, without reporting
  * SHARE_LOST. */
-void share_end(struct share *share);
+void share_shutdown(struct share *share);
 
 #endif

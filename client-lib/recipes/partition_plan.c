@@ -5,30 +5,30 @@
 
 #include "client-lib/recipes/claim_queue.h"
 
-struct partition_place partition_place(const char *const *names, size_t count,
+struct partition_rank partition_member_rank(const char *const *names, size_t count,
                                        const char *own)
 {
-    struct line_place mine = line_place(own);
-    struct partition_place place = {.members = 0};
+    struct lock_queue_entry mine = lock_queue_parse_name(own);
+    struct partition_rank place = {.members = 0};
     bool found = false;
 
     for (size_t i = 0; i < count; i++) {
-        struct line_place other = line_place(names[i]);
+        struct lock_queue_entry other = lock_queue_parse_name(names[i]);
 
-        if (other.role == LINE_NOBODY) {
+        if (other.role == LOCK_ROLE_NONE) {
             continue;
         }
         place.members++;
         if (strcmp(names[i], own) == 0) {
             found = true;
-        } else if (line_is_before(other.number, mine.number)) {
+        } else if (lock_queue_is_before(other.number, mine.number)) {
             place.before++;
         }
     }
-    return found ? place : (struct partition_place){.members = 0};
+    return found ? place : (struct partition_rank){.members = 0};
 }
 
-size_t partition_quota(struct partition_place place, size_t shares)
+size_t partition_quota(struct partition_rank place, size_t shares)
 {
     if (place.members == 0) {
         return 0;

@@ -10,16 +10,16 @@
  * oldest members get one extra each. As a result, a new member acquires only
  * partitions that it will keep, and when a member leaves, the other members
  * only gain partitions. */
-struct partition_place {
+struct partition_rank {
     size_t before;  /* the number of members that joined earlier */
     size_t members; /* the total number of members; 0 if own is not listed */
 };
 
 /* Returns the rank of the member `own` among the znode names in names. */
-struct partition_place partition_place(const char *const *names, size_t count,
+struct partition_rank partition_member_rank(const char *const *names, size_t count,
                                        const char *own);
 
 /* Returns how many of the job's partitions the given member should hold. */
-size_t partition_quota(struct partition_place place, size_t shares);
+size_t partition_quota(struct partition_rank place, size_t shares);
 
 #endif

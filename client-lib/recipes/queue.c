@@ -8,16 +8,16 @@
 #include "client-lib/wait.h"
 
 /* The state of a pending corral_queue_count() call. */
-struct counting {
+struct count_request {
     struct path_call call;
     corral_done_fn *done;
     void *arg;
 };
 
-static void state(void *recipe, enum corral_state state)
+static void on_session_state(void *recipe, enum corral_state state)
 {
     struct corral_queue *queue = recipe;
-    int code = result_of_state(state);
+    int code = result_code_for_state(state);
 
     if (code != CORRAL_OK) {
         queue_put_fail(queue, code);
@@ -25,13 +25,13 @@ static void state(void *recipe, enum corral_state state)
     }
 }
 
-static void end(void *recipe)
+static void stop_queue(void *recipe)
 {
     struct corral_queue *queue = recipe;
 
     retry_stop(&queue->paths);
-    queue_put_end(queue);
-    queue_take_end(queue);
+    queue_put_shutdown(queue);
+    queue_take_shutdown(queue);
 }
 
 static void queue_free(void *recipe)
@@ -49,7 +49,7 @@ static void queue_free(void *recipe)
 }
 
 static const struct recipe_type queue_type = {
-    .state = state, .end = end, .free = queue_free};
+    .state = on_session_state, .end = stop_queue, .free = queue_free};
 
 int corral_queue_create(struct corral *client, const char *path,
                         struct corral_queue **queue)
@@ -58,7 +58,7 @@ int corral_queue_create(struct corral *client, const char *path,
     int code = client_check(client);
 
     if (queue == NULL) {
-        return reason_null("queue");
+        return reason_null_argument("queue");
     }
     *queue = NULL;
     if (code != CORRAL_OK) {
@@ -69,10 +69,10 @@ int corral_queue_create(struct corral *client, const char *path,
     }
     made = MEM_NEW(struct corral_queue);
     made->path = mem_copy_text(path);
-    made->entries = recipe_path(path, "entries");
-    made->taken = recipe_path(path, "taken");
-    made->puts = recipe_path(path, "puts");
-    made->waiting_path = recipe_path(path, "waiting");
+    made->entries = recipe_join_path(path, "entries");
+    made->taken = recipe_join_path(path, "taken");
+    made->puts = recipe_join_path(path, "puts");
+    made->waiting_path = recipe_join_path(path, "waiting");
     queue_put_init(made);
     queue_take_init(made);
     recipe_init(&made->recipe, client, &queue_type);
@@ -87,7 +87,7 @@ void corral_queue_destroy(struct corral_queue *queue)
 
 static void on_count(void *arg, const struct corral_result *result)
 {
-    struct counting *counting = arg;
+    struct count_request *request = arg;
     struct corral_result count = {.code = result->code, .zxid = result->zxid};
 
     if (result->code == CORRAL_OK) {
@@ -95,25 +95,25 @@ static void on_count(void *arg, const struct corral_result *result)
     } else if (result->code == CORRAL_NO_NODE) {
         count.code = CORRAL_OK;
     }
-    counting->done(counting->arg, &count);
-    mem_free(counting);
+    request->done(request->arg, &count);
+    mem_free(request);
 }
 
 int corral_queue_count(struct corral_queue *queue, corral_done_fn *done,
                        void *arg)
 {
-    struct counting counting = {.done = done, .arg = arg};
-    int code = done == NULL ? reason_null("done") : recipe_check_handle(queue);
+    struct count_request request = {.done = done, .arg = arg};
+    int code = done == NULL ? reason_null_argument("done") : recipe_check_handle(queue);
 
     if (code != CORRAL_OK) {
         return code;
     }
-    counting.call =
+    request.call =
         (struct path_call){queue->recipe.client, queue->entries, RECIPE_EXISTS};
-    return path_begin(&counting.call, sizeof(counting), path_read, on_count);
+    return path_call_start(&request.call, sizeof(request), path_call_send_read, on_count);
 }
 
-static int count_wait(struct corral *client, struct corral_queue *queue,
+static int wait_for_count(struct corral *client, struct corral_queue *queue,
                       struct corral_result **result)
 {
     WAIT_FOR(result, corral_queue_count(queue, waiter_done, waiting));
@@ -122,7 +122,7 @@ static int count_wait(struct corral *client, struct corral_queue *queue,
 int corral_queue_count_wait(struct corral_queue *queue)
 {
     struct corral_result *result;
-    int code = count_wait(recipe_client(queue), queue, &result);
+    int code = wait_for_count(recipe_client(queue), queue, &result);
 
     if (code == CORRAL_OK) {
         code = result->number;
@@ -133,7 +133,7 @@ int corral_queue_count_wait(struct corral_queue *queue)
 
 /* ---- parent znodes ------------------------------------------------------- */
 
-static int send_path(void *arg, corral_done_fn *done, void *done_arg)
+static int send_create_parent(void *arg, corral_done_fn *done, void *done_arg)
 {
     const struct corral_queue *queue = arg;
     struct corral *client = queue->recipe.client;
@@ -144,14 +144,14 @@ static int send_path(void *arg, corral_done_fn *done, void *done_arg)
         case 2:
             return corral_make_path(client, queue->taken, done, done_arg);
         default:
-            return make_path_below(client, queue->puts, CORRAL_CONTAINER, done,
+            return make_path_within_chroot(client, queue->puts, CORRAL_CONTAINER, done,
                                    done_arg);
     }
 }
 
-static void make_step(struct corral_queue *queue);
+static void create_next_parent(struct corral_queue *queue);
 
-static void on_made(void *arg, const struct corral_result *result)
+static void on_parent_created(void *arg, const struct corral_result *result)
 {
     struct corral_queue *queue = arg;
 
@@ -161,7 +161,7 @@ static void on_made(void *arg, const struct corral_result *result)
 
     if (result->code == CORRAL_OK && queue->making < last) {
         queue->making++;
-        make_step(queue);
+        create_next_parent(queue);
         return;
     }
     queue->making = 0;
@@ -169,22 +169,22 @@ static void on_made(void *arg, const struct corral_result *result)
         queue_put_fail(queue, result->code);
         queue_take_fail(queue, result->code);
     } else {
-        queue_put_pump(queue);
-        queue_take_pump(queue);
+        queue_put_send_next(queue);
+        queue_take_advance(queue);
     }
 }
 
-static void make_step(struct corral_queue *queue)
+static void create_next_parent(struct corral_queue *queue)
 {
-    retry_start(&queue->paths, &queue->recipe, send_path, on_made, queue);
+    retry_start(&queue->paths, &queue->recipe, send_create_parent, on_parent_created, queue);
 }
 
 /* Creates `entries` and `taken` as persistent znodes, because kazoo clients
  * create them only once and expect them to remain. */
-void queue_make(struct corral_queue *queue)
+void queue_create_parents(struct corral_queue *queue)
 {
     if (queue->making == 0) {
         queue->making = 1;
-        make_step(queue);
+        create_next_parent(queue);
     }
 }

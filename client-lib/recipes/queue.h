@@ -18,13 +18,13 @@
 #include "client-lib/recipes/retry.h"
 
 /* This consumer's position in the wait queue of consumers. */
-enum queue_line {
-    QUEUE_LINE_OUT,
-    QUEUE_LINE_ASKED,
+enum consumer_position {
+    CONSUMER_IDLE,
+    CONSUMER_WAITING,
     /* This consumer watches the entries, because it is first in the wait queue
      * or could not join it. */
-    QUEUE_LINE_HEAD,
-    QUEUE_LINE_LEAVING
+    CONSUMER_FIRST,
+    CONSUMER_LEAVING
 };
 
 /* A pending corral_queue_put() call. */
@@ -71,7 +71,7 @@ struct corral_queue {
     size_t put_single;   /* the number of puts to send individually */
 
     /* Consumer state. */
-    struct list takes_waiting, takes_marking, takes_done;
+    struct list takes_waiting, takes_locking, takes_done;
     struct recipe_timer take_due, take_poll;
     bool stale, listing;
     struct recipe_watch *entries_read, *taken_read;
@@ -80,47 +80,47 @@ struct corral_queue {
      * the index of the next one to try. */
     const char **available;
     size_t available_count, available_at;
-    enum queue_line line;
+    enum consumer_position position;
     struct corral_claim *claim;
 };
 
 /* Creates the queue's missing parent znodes, and then resumes the pending puts
  * and takes. */
-void queue_make(struct corral_queue *queue);
+void queue_create_parents(struct corral_queue *queue);
 
 void queue_put_init(struct corral_queue *queue);
 
 /* Sends the next batch of pending puts, unless a request is already in
  * flight. */
-void queue_put_pump(struct corral_queue *queue);
+void queue_put_send_next(struct corral_queue *queue);
 
 /* Fails all pending puts with code. */
 void queue_put_fail(struct corral_queue *queue, int code);
-void queue_put_end(struct corral_queue *queue);
+void queue_put_shutdown(struct corral_queue *queue);
 
 void queue_take_init(struct corral_queue *queue);
 
 /* Advances the pending takes: assigns available entries to them, lists the
  * entries again, or joins the wait queue of consumers. */
-void queue_take_pump(struct corral_queue *queue);
+void queue_take_advance(struct corral_queue *queue);
 
 /* Fails all pending takes with code. */
 void queue_take_fail(struct corral_queue *queue, int code);
-void queue_take_end(struct corral_queue *queue);
+void queue_take_shutdown(struct corral_queue *queue);
 void queue_take_free(struct corral_queue *queue);
 
 /* Tries to lock the named entry for take, and reports the outcome to
- * queue_take_settled(). */
-void queue_item_start(struct queue_take *take, const char *name);
+ * queue_take_handle_lock_result(). */
+void queue_item_try_lock(struct queue_take *take, const char *name);
 
 /* Handles the outcome of an attempt to lock an entry. OK completes the take
  * with its item. After NODE_EXISTS or NO_NODE, the take keeps waiting, because
  * another client got the entry first or, if no_parent is true, the `taken`
  * znode is missing. Any other code fails the take. */
-void queue_take_settled(struct queue_take *take, int code, bool no_parent);
+void queue_take_handle_lock_result(struct queue_take *take, int code, bool no_parent);
 
 /* Detaches an item from a take that was canceled. If the item is locked later,
  * it is returned to the queue. */
-void queue_item_orphan(struct corral_item *item);
+void queue_item_detach(struct corral_item *item);
 
 #endif

@@ -2,7 +2,7 @@
  * finished or returned. An item is locked by creating an ephemeral lock znode
  * of the same name under `taken`.
  *
- * Each step retries one request until a server replies, and decide() selects
+ * Each step retries one request until a server replies, and on_step_reply() selects
  * the next step. If a request was sent more than once, an earlier attempt may
  * have succeeded. The steps ITEM_FIND and ITEM_CHECK determine whether it
  * did. */
@@ -15,7 +15,7 @@
 #include "client-lib/wait.h"
 
 enum item_step {
-    ITEM_MARK,   /* create the lock znode if the entry still exists */
+    ITEM_LOCK,   /* create the lock znode if the entry still exists */
     ITEM_FIND,   /* read the lock znode to see who created it */
     ITEM_READ,   /* wait for the entry's data, which was requested earlier */
     ITEM_HELD,   /* wait for the application to finish or return the item */
@@ -26,32 +26,32 @@ enum item_step {
 struct corral_item {
     struct recipe recipe;
     struct queue_take *take; /* the take call waiting for this item, or NULL */
-    char *path, *mark;
+    char *path, *lock_node;
     char id[RECIPE_ID_SIZE]; /* the unique ID stored in the lock znode */
     enum item_step step;
     struct retry *request; /* the current step's request */
     int tries;             /* the number of times that request has been sent */
     bool no_parent;        /* the parent of the lock znode does not exist */
-    atomic_bool marked;    /* this handle holds the item's lock znode */
-    atomic_int loss;       /* why the lock was lost, for recipe_lost() */
-    struct recipe_watch *mark_watch;
+    atomic_bool locked;    /* this handle holds the item's lock znode */
+    atomic_int loss;       /* why the lock was lost, for recipe_lost_error() */
+    struct recipe_watch *lock_watch;
     struct retry *reading;       /* the request that reads the entry's data */
     struct corral_result *entry; /* the result of reading the entry */
     corral_code_fn *done;
     void *arg;
 };
 
-static void remove_mark(struct corral_item *item, bool sure,
+static void remove_lock_node(struct corral_item *item, bool sure,
                         corral_code_fn *done, void *arg)
 {
-    struct owned_node mark = {.path = item->mark, .id = item->id};
+    struct owned_node lock_node = {.path = item->lock_node, .id = item->id};
 
-    owned_remove(item->recipe.client, &mark, sure, done, arg);
+    owned_node_remove(item->recipe.client, &lock_node, sure, done, arg);
 }
 
 /* Completes the attempt to take an item. On failure, or if the take call was
  * canceled, unlocks and destroys the item. */
-static void settle(struct corral_item *item, int code)
+static void complete_take(struct corral_item *item, int code)
 {
     struct queue_take *take = item->take;
     bool no_parent = item->no_parent;
@@ -60,13 +60,13 @@ static void settle(struct corral_item *item, int code)
     if (code == CORRAL_OK && take != NULL) {
         item->step = ITEM_HELD;
     } else {
-        if (item->marked) {
-            remove_mark(item, true, NULL, NULL);
+        if (item->locked) {
+            remove_lock_node(item, true, NULL, NULL);
         }
         recipe_destroy(item);
     }
     if (take != NULL) {
-        queue_take_settled(take, code, no_parent);
+        queue_take_handle_lock_result(take, code, no_parent);
     }
 }
 
@@ -77,59 +77,59 @@ static int send_read(void *arg, corral_done_fn *done, void *done_arg)
     return corral_get(item->recipe.client, item->path, NULL, done, done_arg);
 }
 
-static void on_entry(void *arg, const struct corral_result *entry)
+static void on_entry_data(void *arg, const struct corral_result *entry)
 {
     struct corral_item *item = arg;
 
     item->entry = result_copy(entry);
     if (item->step == ITEM_READ) {
-        settle(item, entry->code);
+        complete_take(item, entry->code);
     }
 }
 
-static void on_marked(struct corral_item *item)
+static void on_item_locked(struct corral_item *item)
 {
-    atomic_store(&item->marked, true);
+    atomic_store(&item->locked, true);
     item->step = ITEM_READ;
     if (item->entry != NULL) {
-        settle(item, item->entry->code);
+        complete_take(item, item->entry->code);
     }
 }
 
 /* Checks that the lock znode still contains this item's ID. While the client
  * was disconnected, the znode may have been deleted and re-created by another
  * client. */
-static void on_mark(void *arg, const struct corral_result *mark)
+static void on_lock_node_data(void *arg, const struct corral_result *lock_node)
 {
     struct corral_item *item = arg;
-    bool ours = mark->code == CORRAL_OK &&
-                mark->data_len == RECIPE_ID_SIZE - 1 &&
-                memcmp(mark->data, item->id, RECIPE_ID_SIZE - 1) == 0;
+    bool ours = lock_node->code == CORRAL_OK &&
+                lock_node->data_len == RECIPE_ID_SIZE - 1 &&
+                memcmp(lock_node->data, item->id, RECIPE_ID_SIZE - 1) == 0;
 
     if (!ours) {
         atomic_store(&item->loss,
-                     mark->code == CORRAL_OK ? CORRAL_NO_NODE : mark->code);
-        atomic_store(&item->marked, false);
+                     lock_node->code == CORRAL_OK ? CORRAL_NO_NODE : lock_node->code);
+        atomic_store(&item->locked, false);
     }
     if (item->step == ITEM_FIND && ours) {
-        on_marked(item);
-    } else if (item->step == ITEM_FIND && mark->code == CORRAL_NO_AUTH) {
+        on_item_locked(item);
+    } else if (item->step == ITEM_FIND && lock_node->code == CORRAL_NO_AUTH) {
         /* Try to delete the lock znode, because an earlier attempt may have
          * created it. */
-        remove_mark(item, false, NULL, NULL);
-        settle(item, mark->code);
+        remove_lock_node(item, false, NULL, NULL);
+        complete_take(item, lock_node->code);
     } else if (item->step == ITEM_FIND) {
-        settle(item, CORRAL_NODE_EXISTS);
+        complete_take(item, CORRAL_NODE_EXISTS);
     }
 }
 
-static void watch_mark(struct corral_item *item)
+static void watch_lock_node(struct corral_item *item)
 {
-    recipe_watch(&item->mark_watch, item->recipe.client, RECIPE_GET, item->mark,
-                 on_mark, item);
+    recipe_watch(&item->lock_watch, item->recipe.client, RECIPE_GET, item->lock_node,
+                 on_lock_node_data, item);
 }
 
-static void finish(struct corral_item *item, int code)
+static void complete_finish_call(struct corral_item *item, int code)
 {
     corral_code_fn *done = item->done;
     void *arg = item->arg;
@@ -147,19 +147,19 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
     struct corral_op take[] = {
         {.type = CORRAL_OP_CHECK, .path = item->path, .version = -1},
         {.type = CORRAL_OP_CREATE,
-         .path = item->mark,
+         .path = item->lock_node,
          .data = item->id,
          .len = RECIPE_ID_SIZE - 1,
          .create.kind = CORRAL_EPHEMERAL}};
     /* Delete the lock znode first. If that operation fails, this client no
      * longer held the item. */
     struct corral_op removal[] = {
-        {.type = CORRAL_OP_DELETE, .path = item->mark, .version = 0},
+        {.type = CORRAL_OP_DELETE, .path = item->lock_node, .version = 0},
         {.type = CORRAL_OP_DELETE, .path = item->path, .version = -1}};
 
     item->tries++;
     switch (item->step) {
-        case ITEM_MARK:
+        case ITEM_LOCK:
             return corral_multi(client, take, 2, done, done_arg);
         case ITEM_REMOVE:
             return corral_multi(client, removal, 2, done, done_arg);
@@ -168,118 +168,118 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
     }
 }
 
-static void decide(void *arg, const struct corral_result *result);
+static void on_step_reply(void *arg, const struct corral_result *result);
 
-static void start(struct corral_item *item, enum item_step step)
+static void start_step(struct corral_item *item, enum item_step step)
 {
     item->step = step;
     item->tries = 0;
-    retry_start(&item->request, &item->recipe, send_step, decide, item);
+    retry_start(&item->request, &item->recipe, send_step, on_step_reply, item);
 }
 
-static void decide(void *arg, const struct corral_result *result)
+static void on_step_reply(void *arg, const struct corral_result *result)
 {
     struct corral_item *item = arg;
     int code = result->code;
     bool repeated = item->tries > 1;
 
     switch (item->step) {
-        case ITEM_MARK:
+        case ITEM_LOCK:
             item->no_parent = code == CORRAL_NO_NODE &&
                               result->parts_count > 0 &&
                               result->parts[0].code == CORRAL_OK;
             if (code == CORRAL_OK) {
-                watch_mark(item);
-                on_marked(item);
+                watch_lock_node(item);
+                on_item_locked(item);
             } else if (repeated && !recipe_session_ended(code)) {
                 item->step = ITEM_FIND;
-                watch_mark(item);
+                watch_lock_node(item);
             } else {
-                settle(item, code);
+                complete_take(item, code);
             }
             break;
         case ITEM_REMOVE:
             if (code == CORRAL_SESSION_EXPIRED && !repeated) {
-                code = recipe_lost(code);
+                code = recipe_lost_error(code);
             } else if (code == CORRAL_NO_NODE || code == CORRAL_BAD_VERSION) {
                 /* Clean up the lock znode, which may still exist if only the
                  * entry was deleted. */
-                remove_mark(item, false, NULL, NULL);
+                remove_lock_node(item, false, NULL, NULL);
                 if (code == CORRAL_NO_NODE && repeated) {
-                    start(item, ITEM_CHECK);
+                    start_step(item, ITEM_CHECK);
                     break;
                 }
-                code = recipe_lost(CORRAL_NO_NODE);
+                code = recipe_lost_error(CORRAL_NO_NODE);
             } else if (code == CORRAL_NO_AUTH) {
                 /* Put the item back in the queue, because its handle is about
                  * to be freed. */
-                remove_mark(item, false, NULL, NULL);
+                remove_lock_node(item, false, NULL, NULL);
             }
-            finish(item, code);
+            complete_finish_call(item, code);
             break;
         /* In ITEM_CHECK, a missing entry means that the earlier attempt
          * succeeded, because the multi deleted either both znodes or
          * neither. */
         default:
-            code = code == CORRAL_OK ? recipe_lost(CORRAL_NO_NODE) : code;
-            finish(item, code == CORRAL_NO_NODE ? CORRAL_OK : code);
+            code = code == CORRAL_OK ? recipe_lost_error(CORRAL_NO_NODE) : code;
+            complete_finish_call(item, code == CORRAL_NO_NODE ? CORRAL_OK : code);
     }
 }
 
-static void state(void *recipe, enum corral_state state)
+static void on_session_state(void *recipe, enum corral_state state)
 {
     struct corral_item *item = recipe;
-    int code = result_of_state(state);
+    int code = result_code_for_state(state);
 
-    if (item->step == ITEM_HELD && item->marked &&
+    if (item->step == ITEM_HELD && item->locked &&
         (code != CORRAL_OK || state == CORRAL_STATE_LOST)) {
         atomic_store(&item->loss, code == CORRAL_OK ? CORRAL_LOST : code);
-        atomic_store(&item->marked, false);
+        atomic_store(&item->locked, false);
         /* The session may still be alive, so delete the lock znode
          * explicitly. */
         if (code == CORRAL_OK) {
-            remove_mark(item, true, NULL, NULL);
+            remove_lock_node(item, true, NULL, NULL);
         }
     }
 }
 
-static void end(void *recipe)
+static void stop_item(void *recipe)
 {
     struct corral_item *item = recipe;
 
     retry_stop(&item->request);
     retry_stop(&item->reading);
-    recipe_unwatch(&item->mark_watch);
+    recipe_unwatch(&item->lock_watch);
 }
 
 static void item_free(void *recipe)
 {
     struct corral_item *item = recipe;
 
-    end(recipe);
+    stop_item(recipe);
     mem_free(item->path);
-    mem_free(item->mark);
+    mem_free(item->lock_node);
     corral_result_free(item->entry);
     mem_free(item);
 }
 
-void queue_item_start(struct queue_take *take, const char *name)
+void queue_item_try_lock(struct queue_take *take, const char *name)
 {
     static const struct recipe_type type = {
-        .state = state, .end = end, .free = item_free};
+        .state = on_session_state, .end = stop_item, .free = item_free};
     struct corral_item *item = MEM_NEW(struct corral_item);
 
     item->take = take;
-    item->path = recipe_path(take->queue->entries, name);
-    item->mark = recipe_path(take->queue->taken, name);
-    recipe_id(item->id);
+    item->path = recipe_join_path(take->queue->entries, name);
+    item->lock_node = recipe_join_path(take->queue->taken, name);
+    recipe_generate_id(item->id);
     recipe_init(&item->recipe, take->queue->recipe.client, &type);
     take->item = item;
-    start(item, ITEM_MARK);
-    retry_start(&item->reading, &item->recipe, send_read, on_entry, item);
+    start_step(item, ITEM_LOCK);
+    retry_start(&item->reading, &item->recipe, send_read, on_entry_data, item);
 }
 
-void queue_item_orphan(struct corral_item *item)
+void queue_item_detach(struct corral_item *item)
 {
     item->take = NULL;
 }
@@ -291,10 +291,10 @@ bool corral_item_held(const struct corral_item *item)
     if (recipe_check_handle(item) != CORRAL_OK) {
         return false;
     }
-    if (item->marked && corral_time_left_ms(item->recipe.client) > 0) {
+    if (item->locked && corral_time_left_ms(item->recipe.client) > 0) {
         return true;
     }
-    (void)recipe_lost(item->marked ? CORRAL_LOST : item->loss);
+    (void)recipe_lost_error(item->locked ? CORRAL_LOST : item->loss);
     return false;
 }
 
@@ -310,10 +310,10 @@ const void *corral_item_data(const struct corral_item *item, size_t *len)
 
 const char *corral_item_name(const struct corral_item *item)
 {
-    return item == NULL ? "" : recipe_name(item->path);
+    return item == NULL ? "" : recipe_basename(item->path);
 }
 
-static int call(struct corral_item *item, void (*fn)(void *item),
+static int forward_item_call(struct corral_item *item, void (*fn)(void *item),
                 corral_code_fn *done, void *arg)
 {
     int code = recipe_check_handle(item);
@@ -327,48 +327,48 @@ static int call(struct corral_item *item, void (*fn)(void *item),
     return CORRAL_OK;
 }
 
-static void finish_call(void *arg)
+static void handle_item_finish(void *arg)
 {
     struct corral_item *item = arg;
 
     if (corral_item_held(item)) {
-        start(item, ITEM_REMOVE);
+        start_step(item, ITEM_REMOVE);
     } else {
-        remove_mark(item, item->marked, NULL, NULL);
-        finish(item, recipe_lost(item->marked ? CORRAL_LOST : item->loss));
+        remove_lock_node(item, item->locked, NULL, NULL);
+        complete_finish_call(item, recipe_lost_error(item->locked ? CORRAL_LOST : item->loss));
     }
 }
 
 int corral_item_finish(struct corral_item *item, corral_code_fn *done,
                        void *arg)
 {
-    return call(item, finish_call, done, arg);
+    return forward_item_call(item, handle_item_finish, done, arg);
 }
 
-static void return_call(void *arg)
+static void handle_item_return(void *arg)
 {
     struct corral_item *item = arg;
 
-    remove_mark(item, item->marked, item->done, item->arg);
+    remove_lock_node(item, item->locked, item->done, item->arg);
     recipe_destroy(item);
 }
 
 int corral_item_return(struct corral_item *item, corral_code_fn *done,
                        void *arg)
 {
-    return call(item, return_call, done, arg);
+    return forward_item_call(item, handle_item_return, done, arg);
 }
 
 int corral_item_finish_wait(struct corral_item *item)
 {
     struct corral *client = recipe_client(item);
 
-    WAIT_FOR(NULL, corral_item_finish(item, waiter_code, waiting));
+    WAIT_FOR(NULL, corral_item_finish(item, waiter_complete_with_code, waiting));
 }
 
 int corral_item_return_wait(struct corral_item *item)
 {
     struct corral *client = recipe_client(item);
 
-    WAIT_FOR(NULL, corral_item_return(item, waiter_code, waiting));
+    WAIT_FOR(NULL, corral_item_return(item, waiter_complete_with_code, waiting));
 }

@@ -12,7 +12,7 @@ bool queue_is_entry(const char *name)
     return strncmp(name, "entry-", 6) == 0;
 }
 
-int queue_compare(const char *a, const char *b)
+int queue_compare_entries(const char *a, const char *b)
 {
     int order = strncmp(a, b, HEAD_LEN);
     int64_t left, right;

@@ -12,6 +12,6 @@ bool queue_is_entry(const char *name);
 
 /* Compares two entry names, and returns a negative, zero or positive value like
  * strcmp(). */
-int queue_compare(const char *a, const char *b);
+int queue_compare_entries(const char *a, const char *b);
 
 #endif

@@ -26,7 +26,7 @@ void queue_put_init(struct corral_queue *queue)
     list_init(&queue->puts_done);
 }
 
-static int send_receipt(void *arg, corral_done_fn *done, void *done_arg)
+static int send_create_receipt(void *arg, corral_done_fn *done, void *done_arg)
 {
     struct corral_create_options options = {.kind = CORRAL_EPHEMERAL};
     struct corral_queue *queue = arg;
@@ -34,14 +34,14 @@ static int send_receipt(void *arg, corral_done_fn *done, void *done_arg)
     if (queue->receipt == NULL) {
         char id[RECIPE_ID_SIZE];
 
-        recipe_id(id);
-        queue->receipt = recipe_path(queue->puts, id);
+        recipe_generate_id(id);
+        queue->receipt = recipe_join_path(queue->puts, id);
     }
     return corral_create(queue->recipe.client, queue->receipt, "", 0, &options,
                          done, done_arg);
 }
 
-static void on_receipt(void *arg, const struct corral_result *result)
+static void on_receipt_created(void *arg, const struct corral_result *result)
 {
     struct corral_queue *queue = arg;
 
@@ -50,9 +50,9 @@ static void on_receipt(void *arg, const struct corral_result *result)
     if (result->code == CORRAL_OK || result->code == CORRAL_NODE_EXISTS) {
         queue->receipt_exists = true;
         queue->put_version = 0;
-        queue_put_pump(queue);
+        queue_put_send_next(queue);
     } else if (result->code == CORRAL_NO_NODE) {
-        queue_make(queue);
+        queue_create_parents(queue);
     } else {
         queue_put_fail(queue, result->code);
     }
@@ -60,7 +60,7 @@ static void on_receipt(void *arg, const struct corral_result *result)
 
 /* Moves waiting puts into the next batch, up to the limits on its count and
  * size. */
-static void fill(struct corral_queue *queue)
+static void fill_batch(struct corral_queue *queue)
 {
     size_t count = 0, bytes = 0;
     size_t max = queue->put_single > 0 ? 1 : BATCH_MAX;
@@ -98,7 +98,7 @@ static int send_batch(void *arg, corral_done_fn *done, void *done_arg)
 
         snprintf(name, sizeof(name), "entry-%03d-",
                  (int)((unsigned)put->priority % 1000));
-        paths[count] = recipe_path(queue->entries, name);
+        paths[count] = recipe_join_path(queue->entries, name);
         ops[count].type = CORRAL_OP_CREATE;
         ops[count].path = paths[count];
         ops[count].data = put->data;
@@ -116,7 +116,7 @@ static int send_batch(void *arg, corral_done_fn *done, void *done_arg)
 
 /* Returns the index of the first failed operation of a multi, or the number of
  * operations if none failed. */
-static size_t failed_part(const struct corral_result *result)
+static size_t first_failed_op(const struct corral_result *result)
 {
     size_t i = 0;
 
@@ -126,12 +126,12 @@ static size_t failed_part(const struct corral_result *result)
     return i;
 }
 
-static void drop_receipt(struct corral_queue *queue)
+static void delete_receipt(struct corral_queue *queue)
 {
     struct owned_node receipt = {.path = queue->receipt, .harmless = true};
 
     if (queue->receipt != NULL) {
-        owned_remove(queue->recipe.client, &receipt, true, NULL, NULL);
+        owned_node_remove(queue->recipe.client, &receipt, true, NULL, NULL);
         mem_free(queue->receipt);
         queue->receipt = NULL;
     }
@@ -140,7 +140,7 @@ static void drop_receipt(struct corral_queue *queue)
 
 /* Returns true if the batch was sent more than once, so that an earlier attempt
  * may have been applied. */
-static bool is_unsure(const struct corral_queue *queue)
+static bool batch_may_be_applied(const struct corral_queue *queue)
 {
     return queue->put_tries > 1;
 }
@@ -148,7 +148,7 @@ static bool is_unsure(const struct corral_queue *queue)
 /* Runs the callbacks of the completed puts. Removes one put from the list at a
  * time, because any callback may destroy the queue, which completes the
  * rest. */
-static void call_done(struct corral_queue *queue)
+static void run_put_callbacks(struct corral_queue *queue)
 {
     while (!list_empty(&queue->puts_done)) {
         struct queue_put *put =
@@ -164,43 +164,43 @@ static void call_done(struct corral_queue *queue)
 }
 
 /* Completes all puts in the list `from` with code, and sends the next batch. */
-static void finish(struct list *from, struct corral_queue *queue, int code)
+static void complete_puts(struct list *from, struct corral_queue *queue, int code)
 {
     LIST_EACH (from, at, after) {
         LIST_ENTRY(at, struct queue_put, link)->code = code;
         list_remove(at);
         list_push_back(&queue->puts_done, at);
     }
-    call_done(queue);
-    queue_put_pump(queue);
+    run_put_callbacks(queue);
+    queue_put_send_next(queue);
 }
 
 /* Handles a batch that failed on the update of the receipt. After a retry,
  * BAD_VERSION means that the earlier attempt succeeded. */
-static void check_receipt(struct corral_queue *queue, int code)
+static void handle_receipt_error(struct corral_queue *queue, int code)
 {
-    if (code == CORRAL_BAD_VERSION && is_unsure(queue)) {
+    if (code == CORRAL_BAD_VERSION && batch_may_be_applied(queue)) {
         queue->put_version++;
-        finish(&queue->puts_sent, queue, CORRAL_OK);
+        complete_puts(&queue->puts_sent, queue, CORRAL_OK);
         return;
     }
     if (code != CORRAL_BAD_VERSION && code != CORRAL_NO_NODE) {
-        finish(&queue->puts_sent, queue, code);
+        complete_puts(&queue->puts_sent, queue, code);
         return;
     }
     /* Another client has modified or deleted the receipt, so create a new
      * one. */
-    drop_receipt(queue);
-    if (is_unsure(queue)) {
-        finish(&queue->puts_sent, queue, CORRAL_CONNECTION_LOSS);
+    delete_receipt(queue);
+    if (batch_may_be_applied(queue)) {
+        complete_puts(&queue->puts_sent, queue, CORRAL_CONNECTION_LOSS);
     } else {
-        queue_put_pump(queue);
+        queue_put_send_next(queue);
     }
 }
 
 /* Moves the puts of the current batch back to the front of the waiting list,
  * preserving their order. Returns the number of puts moved. */
-static size_t take_back(struct corral_queue *queue)
+static size_t requeue_batch(struct corral_queue *queue)
 {
     size_t count = 0;
 
@@ -217,26 +217,26 @@ static size_t take_back(struct corral_queue *queue)
 /* Handles a rejected batch by resending its puts individually, so that only the
  * offending put fails. Fails the whole batch if it cannot be split or safely
  * resent. */
-static void split(struct corral_queue *queue, int code)
+static void split_rejected_batch(struct corral_queue *queue, int code)
 {
     bool single = queue->puts_sent.next == queue->puts_sent.prev;
 
-    if (single || recipe_session_ended(code) || is_unsure(queue)) {
-        finish(&queue->puts_sent, queue, code);
+    if (single || recipe_session_ended(code) || batch_may_be_applied(queue)) {
+        complete_puts(&queue->puts_sent, queue, code);
     } else {
-        queue->put_single = take_back(queue);
-        queue_put_pump(queue);
+        queue->put_single = requeue_batch(queue);
+        queue_put_send_next(queue);
     }
 }
 
-static void on_sent(void *arg, const struct corral_result *result)
+static void on_batch_reply(void *arg, const struct corral_result *result)
 {
     struct corral_queue *queue = arg;
-    size_t part = failed_part(result);
+    size_t part = first_failed_op(result);
 
     if (result->code == CORRAL_OK) {
         queue->put_version++;
-        finish(&queue->puts_sent, queue, CORRAL_OK);
+        complete_puts(&queue->puts_sent, queue, CORRAL_OK);
     } else if (result->parts_count == 0 || part > 0) {
         if (part > 0) {
             /* The receipt's version matched, so no earlier attempt was applied
@@ -244,43 +244,43 @@ static void on_sent(void *arg, const struct corral_result *result)
             queue->put_tries = 0;
         }
         if (result->code == CORRAL_NO_NODE) {
-            queue_make(queue);
+            queue_create_parents(queue);
         } else {
-            split(queue, result->code);
+            split_rejected_batch(queue, result->code);
         }
     } else {
-        check_receipt(queue, result->code);
+        handle_receipt_error(queue, result->code);
     }
 }
 
-void queue_put_pump(struct corral_queue *queue)
+void queue_put_send_next(struct corral_queue *queue)
 {
     if (queue->recipe.ended || queue->put != NULL || queue->making != 0) {
         return;
     }
     if (list_empty(&queue->puts_sent)) {
-        fill(queue);
+        fill_batch(queue);
     }
     if (list_empty(&queue->puts_sent)) {
         return;
     }
     queue->put_tries = 0;
     retry_start(&queue->put, &queue->recipe,
-                queue->receipt_exists ? send_batch : send_receipt,
-                queue->receipt_exists ? on_sent : on_receipt, queue);
+                queue->receipt_exists ? send_batch : send_create_receipt,
+                queue->receipt_exists ? on_batch_reply : on_receipt_created, queue);
 }
 
-static void put_call(void *arg)
+static void handle_put(void *arg)
 {
     struct queue_put *put = arg;
     struct corral_queue *queue = put->queue;
-    int code = result_of_state(corral_state(queue->recipe.client));
+    int code = result_code_for_state(corral_state(queue->recipe.client));
 
     list_push_back(&queue->puts_waiting, &put->link);
     if (code != CORRAL_OK) {
         queue_put_fail(queue, code);
     } else {
-        queue_put_pump(queue);
+        queue_put_send_next(queue);
     }
 }
 
@@ -291,7 +291,7 @@ int corral_queue_put(struct corral_queue *queue, const void *data, size_t len,
     struct queue_put *put;
 
     if (priority < 0 || priority > 999) {
-        return reason_bad("a priority is 0 to 999: %d", priority);
+        return reason_bad_arguments("a priority is 0 to 999: %d", priority);
     }
     if (code == CORRAL_OK) {
         code = reason_check_data(data, len);
@@ -301,12 +301,12 @@ int corral_queue_put(struct corral_queue *queue, const void *data, size_t len,
     }
     put = MEM_NEW(struct queue_put);
     put->queue = queue;
-    put->data = recipe_copy(data, len);
+    put->data = recipe_copy_bytes(data, len);
     put->len = len;
     put->priority = priority;
     put->done = done;
     put->arg = arg;
-    recipe_call(&queue->recipe, put_call, put);
+    recipe_call(&queue->recipe, handle_put, put);
     return CORRAL_OK;
 }
 
@@ -315,7 +315,7 @@ int corral_queue_put_wait(struct corral_queue *queue, const void *data,
 {
     struct corral *client = recipe_client(queue);
 
-    WAIT_FOR(NULL, corral_queue_put(queue, data, len, priority, waiter_code,
+    WAIT_FOR(NULL, corral_queue_put(queue, data, len, priority, waiter_complete_with_code,
                                     waiting));
 }
 
@@ -325,13 +325,13 @@ void queue_put_fail(struct corral_queue *queue, int code)
 {
     retry_stop(&queue->put);
     recipe_ref(&queue->recipe);
-    (void)take_back(queue);
-    finish(&queue->puts_waiting, queue, code);
+    (void)requeue_batch(queue);
+    complete_puts(&queue->puts_waiting, queue, code);
     recipe_unref(&queue->recipe);
 }
 
-void queue_put_end(struct corral_queue *queue)
+void queue_put_shutdown(struct corral_queue *queue)
 {
-    drop_receipt(queue);
+    delete_receipt(queue);
     queue_put_fail(queue, CORRAL_CLOSING);
 }

@@ -20,7 +20,7 @@ enum { POLL_MS = 1000 };
 
 /* Assigns the available entries to the waiting takes, and starts locking
  * them. */
-static void assign(struct corral_queue *queue)
+static void assign_entries(struct corral_queue *queue)
 {
     while (!list_empty(&queue->takes_waiting) &&
            queue->available_at < queue->available_count) {
@@ -29,12 +29,12 @@ static void assign(struct corral_queue *queue)
         const char *name = queue->available[queue->available_at++];
 
         list_remove(&take->link);
-        list_push_back(&queue->takes_marking, &take->link);
-        queue_item_start(take, name);
+        list_push_back(&queue->takes_locking, &take->link);
+        queue_item_try_lock(take, name);
     }
 }
 
-static void drop_available(struct corral_queue *queue)
+static void clear_available_entries(struct corral_queue *queue)
 {
     mem_free(queue->available);
     queue->available = NULL;
@@ -42,92 +42,92 @@ static void drop_available(struct corral_queue *queue)
     queue->available_at = 0;
 }
 
-static void listing_failed(struct corral_queue *queue, int code)
+static void handle_listing_error(struct corral_queue *queue, int code)
 {
     queue->listing = false;
     if (code == CORRAL_NO_NODE) {
         queue->stale = true;
-        queue_make(queue);
+        queue_create_parents(queue);
     } else {
         queue_take_fail(queue, code);
     }
 }
 
-static int compare(const void *a, const void *b)
+static int compare_names(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
 static int compare_entries(const void *a, const void *b)
 {
-    return queue_compare(*(const char *const *)a, *(const char *const *)b);
+    return queue_compare_entries(*(const char *const *)a, *(const char *const *)b);
 }
 
 /* Builds the sorted list of available entries, which are those that have no
  * lock znode under `taken`. */
-static void take_lists(struct corral_queue *queue,
+static void compute_available_entries(struct corral_queue *queue,
                        const struct corral_result *taken)
 {
     const struct corral_result *entries = queue->entries_list;
-    const char **marks = MEM_ARRAY(const char *, taken->names_count + 1);
+    const char **locks = MEM_ARRAY(const char *, taken->names_count + 1);
 
     for (size_t i = 0; i < taken->names_count; i++) {
-        marks[i] = taken->names[i];
+        locks[i] = taken->names[i];
     }
-    qsort(marks, taken->names_count, sizeof(char *), compare);
-    drop_available(queue);
+    qsort(locks, taken->names_count, sizeof(char *), compare_names);
+    clear_available_entries(queue);
     queue->available = MEM_ARRAY(const char *, entries->names_count + 1);
     for (size_t i = 0; i < entries->names_count; i++) {
         const char *name = entries->names[i];
 
-        if (queue_is_entry(name) && bsearch(&name, marks, taken->names_count,
-                                            sizeof(char *), compare) == NULL) {
+        if (queue_is_entry(name) && bsearch(&name, locks, taken->names_count,
+                                            sizeof(char *), compare_names) == NULL) {
             queue->available[queue->available_count++] = name;
         }
     }
     qsort(queue->available, queue->available_count, sizeof(char *),
           compare_entries);
-    mem_free(marks);
+    mem_free(locks);
 }
 
 /* Lists the children of path. The first consumer in the wait queue also sets a
  * watch, so that answer is called again after each change. */
-static void read_names(struct corral_queue *queue, struct recipe_watch **slot,
+static void list_children(struct corral_queue *queue, struct recipe_watch **slot,
                        const char *path, corral_done_fn *answer)
 {
-    (queue->line == QUEUE_LINE_HEAD ? recipe_watch : recipe_read)(
+    (queue->position == CONSUMER_FIRST ? recipe_watch : recipe_read)(
         slot, queue->recipe.client, RECIPE_CHILDREN, path, answer, queue);
 }
 
-static void on_taken(void *arg, const struct corral_result *result)
+static void on_locks_listed(void *arg, const struct corral_result *result)
 {
     struct corral_queue *queue = arg;
 
     if (result->code != CORRAL_OK) {
-        listing_failed(queue, result->code);
-    } else if (recipe_is_answered(queue->entries_read)) {
-        take_lists(queue, result);
+        handle_listing_error(queue, result->code);
+    } else if (recipe_watch_has_result(queue->entries_read)) {
+        compute_available_entries(queue, result);
         queue->listing = false;
-        queue_take_pump(queue);
+        queue_take_advance(queue);
     }
 }
 
-static void on_entries(void *arg, const struct corral_result *result)
+static void on_entries_listed(void *arg, const struct corral_result *result)
 {
     struct corral_queue *queue = arg;
 
     if (result->code != CORRAL_OK) {
-        listing_failed(queue, result->code);
+        handle_listing_error(queue, result->code);
         return;
     }
-    drop_available(queue);
+    clear_available_entries(queue);
     corral_result_free(queue->entries_list);
     queue->entries_list = result_copy(result);
     if (result->names_count > 0) {
-        read_names(queue, &queue->taken_read, queue->taken, on_taken);
+        list_children(queue, &queue->taken_read, queue->taken, on_locks_listed);
     } else {
         queue->listing = false;
-        queue_take_pump(queue);
+        queue_take_advance(queue);
     }
 }
 
@@ -135,61 +135,61 @@ static void stop_reads(struct corral_queue *queue)
 {
     recipe_unwatch(&queue->entries_read);
     recipe_unwatch(&queue->taken_read);
-    drop_available(queue);
+    clear_available_entries(queue);
     corral_result_free(queue->entries_list);
     queue->entries_list = NULL;
     queue->listing = false;
 }
 
-static void list(struct corral_queue *queue)
+static void list_entries(struct corral_queue *queue)
 {
     stop_reads(queue);
     queue->stale = false;
     queue->listing = true;
-    read_names(queue, &queue->entries_read, queue->entries, on_entries);
+    list_children(queue, &queue->entries_read, queue->entries, on_entries_listed);
 }
 
 /* Handles the result of waiting to become the first consumer. */
-static void on_line(void *arg, int code)
+static void on_wait_queue_result(void *arg, int code)
 {
     struct corral_queue *queue = arg;
 
-    if (queue->line != QUEUE_LINE_ASKED || recipe_session_ended(code)) {
+    if (queue->position != CONSUMER_WAITING || recipe_session_ended(code)) {
         return;
     }
     /* If the wait queue cannot be joined, for example because of an ACL, watch
      * the entries directly. */
-    queue->line = code == CORRAL_LOST ? QUEUE_LINE_OUT : QUEUE_LINE_HEAD;
+    queue->position = code == CORRAL_LOST ? CONSUMER_IDLE : CONSUMER_FIRST;
     recipe_timer_stop(&queue->take_poll);
     queue->stale = true;
-    queue_take_pump(queue);
+    queue_take_advance(queue);
 }
 
-static void on_line_changed(void *arg, int code)
+static void on_wait_queue_change(void *arg, int code)
 {
     struct corral_queue *queue = arg;
 
-    if (code == CORRAL_LOST && queue->line == QUEUE_LINE_HEAD) {
-        queue->line = QUEUE_LINE_OUT;
+    if (code == CORRAL_LOST && queue->position == CONSUMER_FIRST) {
+        queue->position = CONSUMER_IDLE;
         queue->stale = true;
-        queue_take_pump(queue);
+        queue_take_advance(queue);
     }
 }
 
 /* Joins the wait queue of consumers, if necessary, and polls the entries while
  * waiting. */
-static void stand_in_line(struct corral_queue *queue)
+static void join_wait_queue(struct corral_queue *queue)
 {
     struct corral_claim_options options = {
-        .kind = CORRAL_LOCK, .changed = on_line_changed, .changed_arg = queue};
+        .kind = CORRAL_LOCK, .changed = on_wait_queue_change, .changed_arg = queue};
 
-    if (queue->line == QUEUE_LINE_ASKED) {
+    if (queue->position == CONSUMER_WAITING) {
         if (queue->take_poll.due_ms < 0) {
             recipe_timer_set(&queue->take_poll, POLL_MS);
         }
         return;
     }
-    if (queue->line != QUEUE_LINE_OUT) {
+    if (queue->position != CONSUMER_IDLE) {
         return;
     }
     if (queue->claim == NULL) {
@@ -198,41 +198,41 @@ static void stand_in_line(struct corral_queue *queue)
 
         CHECK(code == CORRAL_OK);
     }
-    queue->line = QUEUE_LINE_ASKED;
+    queue->position = CONSUMER_WAITING;
     recipe_timer_set(&queue->take_poll, POLL_MS);
     /* Ignore errors. This call fails only if the session is over, which the
      * queue's state callback handles. */
-    (void)corral_claim_acquire(queue->claim, -1, on_line, queue);
+    (void)corral_claim_acquire(queue->claim, -1, on_wait_queue_result, queue);
 }
 
-static void on_left(void *arg, int code)
+static void on_wait_queue_left(void *arg, int code)
 {
     struct corral_queue *queue = arg;
 
     (void)code;
-    if (queue->line == QUEUE_LINE_LEAVING) {
-        queue->line = QUEUE_LINE_OUT;
-        queue_take_pump(queue);
+    if (queue->position == CONSUMER_LEAVING) {
+        queue->position = CONSUMER_IDLE;
+        queue_take_advance(queue);
     }
 }
 
-static void leave_line(struct corral_queue *queue)
+static void leave_wait_queue(struct corral_queue *queue)
 {
     recipe_timer_stop(&queue->take_poll);
     stop_reads(queue);
-    if (queue->line != QUEUE_LINE_ASKED && queue->line != QUEUE_LINE_HEAD) {
+    if (queue->position != CONSUMER_WAITING && queue->position != CONSUMER_FIRST) {
         return;
     }
-    queue->line = QUEUE_LINE_LEAVING;
-    if (corral_claim_release(queue->claim, on_left, queue) != CORRAL_OK) {
-        queue->line = QUEUE_LINE_OUT; /* the lock was not held or awaited */
+    queue->position = CONSUMER_LEAVING;
+    if (corral_claim_release(queue->claim, on_wait_queue_left, queue) != CORRAL_OK) {
+        queue->position = CONSUMER_IDLE; /* the lock was not held or awaited */
     }
 }
 
 /* Runs the callbacks of the completed takes. Removes one take from the list at
  * a time, because any callback may destroy the queue, which completes the
  * rest. */
-static void call_done(struct corral_queue *queue)
+static void run_take_callbacks(struct corral_queue *queue)
 {
     while (!list_empty(&queue->takes_done)) {
         struct queue_take *take =
@@ -245,7 +245,7 @@ static void call_done(struct corral_queue *queue)
 }
 
 /* Fails the waiting takes that allow only a single attempt (wait_ms is 0). */
-static void fail_once(struct corral_queue *queue)
+static void fail_nonblocking_takes(struct corral_queue *queue)
 {
     LIST_EACH (&queue->takes_waiting, at, after) {
         struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
@@ -256,57 +256,57 @@ static void fail_once(struct corral_queue *queue)
             list_push_back(&queue->takes_done, at);
         }
     }
-    call_done(queue);
+    run_take_callbacks(queue);
 }
 
-void queue_take_pump(struct corral_queue *queue)
+void queue_take_advance(struct corral_queue *queue)
 {
     if (queue->recipe.ended || queue->making != 0) {
         return;
     }
     recipe_ref(&queue->recipe);
-    assign(queue);
+    assign_entries(queue);
     if (list_empty(&queue->takes_waiting)) {
-        leave_line(queue);
+        leave_wait_queue(queue);
     } else if (!queue->listing && queue->stale) {
-        list(queue);
+        list_entries(queue);
     } else if (!queue->listing) {
-        fail_once(queue);
+        fail_nonblocking_takes(queue);
         if (!queue->recipe.ended && !list_empty(&queue->takes_waiting)) {
-            stand_in_line(queue);
+            join_wait_queue(queue);
         }
     }
     recipe_unref(&queue->recipe);
 }
 
-static void poll_due(void *recipe)
+static void on_poll_timer(void *recipe)
 {
     struct corral_queue *queue = recipe;
 
-    if (queue->line == QUEUE_LINE_ASKED) {
+    if (queue->position == CONSUMER_WAITING) {
         queue->stale = true;
-        queue_take_pump(queue);
+        queue_take_advance(queue);
     }
 }
 
 /* Moves a take to takes_done with the result code. On failure, detaches any
  * item that is still being locked for it. */
-static void set_aside(struct queue_take *take, int code)
+static void mark_take_done(struct queue_take *take, int code)
 {
     take->code = code;
     list_remove(&take->link);
     list_push_back(&take->queue->takes_done, &take->link);
     if (take->item != NULL && code != CORRAL_OK) {
-        queue_item_orphan(take->item);
+        queue_item_detach(take->item);
         take->item = NULL;
     }
 }
 
 /* Fails the takes whose deadline is at or before until_ms, and sets the timer
  * for the next deadline. */
-static void end_due(struct corral_queue *queue, int64_t until_ms, int code)
+static void expire_takes(struct corral_queue *queue, int64_t until_ms, int code)
 {
-    struct list *lists[] = {&queue->takes_waiting, &queue->takes_marking};
+    struct list *lists[] = {&queue->takes_waiting, &queue->takes_locking};
     int64_t next_ms = INT64_MAX;
     int64_t now_ms = clock_boot_ms();
 
@@ -316,7 +316,7 @@ static void end_due(struct corral_queue *queue, int64_t until_ms, int code)
             struct queue_take *take = LIST_ENTRY(at, struct queue_take, link);
 
             if (take->due_ms <= until_ms) {
-                set_aside(take, code);
+                mark_take_done(take, code);
             } else if (take->due_ms < next_ms) {
                 next_ms = take->due_ms;
             }
@@ -327,35 +327,35 @@ static void end_due(struct corral_queue *queue, int64_t until_ms, int code)
         recipe_timer_set(&queue->take_due,
                          next_ms > now_ms ? (int)(next_ms - now_ms) : 0);
     }
-    call_done(queue);
-    queue_take_pump(queue);
+    run_take_callbacks(queue);
+    queue_take_advance(queue);
     recipe_unref(&queue->recipe);
 }
 
-static void due(void *queue)
+static void expire_overdue_takes(void *queue)
 {
-    end_due(queue, clock_boot_ms(), CORRAL_OPERATION_TIMEOUT);
+    expire_takes(queue, clock_boot_ms(), CORRAL_OPERATION_TIMEOUT);
 }
 
 void queue_take_fail(struct corral_queue *queue, int code)
 {
-    end_due(queue, INT64_MAX, code);
+    expire_takes(queue, INT64_MAX, code);
 }
 
 void queue_take_init(struct corral_queue *queue)
 {
     list_init(&queue->takes_waiting);
-    list_init(&queue->takes_marking);
+    list_init(&queue->takes_locking);
     list_init(&queue->takes_done);
-    recipe_timer_init(&queue->take_due, &queue->recipe, due);
-    recipe_timer_init(&queue->take_poll, &queue->recipe, poll_due);
+    recipe_timer_init(&queue->take_due, &queue->recipe, expire_overdue_takes);
+    recipe_timer_init(&queue->take_poll, &queue->recipe, on_poll_timer);
 }
 
-static void take_call(void *arg)
+static void handle_take(void *arg)
 {
     struct queue_take *take = arg;
     struct corral_queue *queue = take->queue;
-    int code = result_of_state(corral_state(queue->recipe.client));
+    int code = result_code_for_state(corral_state(queue->recipe.client));
 
     list_push_back(&queue->takes_waiting, &take->link);
     if (code != CORRAL_OK) {
@@ -364,13 +364,13 @@ static void take_call(void *arg)
     }
     if (take->wait_ms >= 0) {
         take->due_ms = clock_boot_ms() +
-                       recipe_bound_ms(queue->recipe.client, take->wait_ms);
+                       recipe_timeout_ms(queue->recipe.client, take->wait_ms);
     }
     /* List the entries again, because another client may have put or returned
      * an item with a higher priority. */
-    drop_available(queue);
+    clear_available_entries(queue);
     queue->stale = true;
-    due(queue);
+    expire_overdue_takes(queue);
 }
 
 int corral_queue_take(struct corral_queue *queue, int wait_ms,
@@ -380,7 +380,7 @@ int corral_queue_take(struct corral_queue *queue, int wait_ms,
     struct queue_take *take;
 
     if (done == NULL) {
-        return reason_null("done");
+        return reason_null_argument("done");
     }
     if (code != CORRAL_OK) {
         return code;
@@ -391,20 +391,20 @@ int corral_queue_take(struct corral_queue *queue, int wait_ms,
     take->due_ms = INT64_MAX;
     take->done = done;
     take->arg = arg;
-    recipe_call(&queue->recipe, take_call, take);
+    recipe_call(&queue->recipe, handle_take, take);
     return CORRAL_OK;
 }
 
 /* Returns an item to the queue if the thread that was waiting for it has been
  * canceled. */
-static void discard(void *item)
+static void return_unwanted_item(void *item)
 {
     (void)corral_item_return(item, NULL, NULL);
 }
 
-static void on_awaited(void *waiter, int code, struct corral_item *item)
+static void on_blocking_take_done(void *waiter, int code, struct corral_item *item)
 {
-    waiter_value(waiter, code, item, discard);
+    waiter_complete_with_value(waiter, code, item, return_unwanted_item);
 }
 
 int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
@@ -417,10 +417,10 @@ int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
     if (item != NULL) {
         *item = NULL;
     } else {
-        code = reason_null("item");
+        code = reason_null_argument("item");
     }
     if (code == CORRAL_OK) {
-        code = corral_queue_take(queue, wait_ms, on_awaited, waiting);
+        code = corral_queue_take(queue, wait_ms, on_blocking_take_done, waiting);
     }
     code = waiter_end(waiting, code, item == NULL ? NULL : &value);
     if (item != NULL) {
@@ -431,12 +431,12 @@ int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
 
 /* ---- shutdown and lock results ------------------------------------------- */
 
-void queue_take_end(struct corral_queue *queue)
+void queue_take_shutdown(struct corral_queue *queue)
 {
     recipe_timer_stop(&queue->take_due);
     recipe_timer_stop(&queue->take_poll);
     stop_reads(queue);
-    queue->line = QUEUE_LINE_OUT;
+    queue->position = CONSUMER_IDLE;
     corral_claim_destroy(queue->claim);
     queue->claim = NULL;
     queue_take_fail(queue, CORRAL_CLOSING);
@@ -448,16 +448,16 @@ void queue_take_free(struct corral_queue *queue)
     corral_claim_destroy(queue->claim);
 }
 
-void queue_take_settled(struct queue_take *take, int code, bool no_parent)
+void queue_take_handle_lock_result(struct queue_take *take, int code, bool no_parent)
 {
     struct corral_queue *queue = take->queue;
 
     if (code != CORRAL_NODE_EXISTS && code != CORRAL_NO_NODE) {
         take->item = code == CORRAL_OK ? take->item : NULL;
         recipe_ref(&queue->recipe);
-        set_aside(take, code);
-        call_done(queue);
-        queue_take_pump(queue);
+        mark_take_done(take, code);
+        run_take_callbacks(queue);
+        queue_take_advance(queue);
         recipe_unref(&queue->recipe);
         return;
     }
@@ -465,11 +465,11 @@ void queue_take_settled(struct queue_take *take, int code, bool no_parent)
     list_remove(&take->link);
     list_push_front(&queue->takes_waiting, &take->link);
     if (no_parent) {
-        drop_available(queue);
+        clear_available_entries(queue);
         queue->stale = true;
-        queue_make(queue);
+        queue_create_parents(queue);
     } else {
         queue->stale |= queue->available_at == queue->available_count;
-        queue_take_pump(queue);
+        queue_take_advance(queue);
     }
 }

@@ -23,7 +23,7 @@ struct retry {
     char *reason; /* the corral_reason() text for that error */
 };
 
-static void send_try(void *arg);
+static void send_attempt(void *arg);
 
 void retry_start(struct retry **slot, struct recipe *recipe,
                  retry_send_fn *send_fn, corral_done_fn *answer, void *arg)
@@ -38,10 +38,10 @@ void retry_start(struct retry **slot, struct recipe *recipe,
     retry->send = send_fn;
     retry->answer = answer;
     retry->arg = arg;
-    send_try(retry);
+    send_attempt(retry);
 }
 
-static struct retry *create_alone(struct corral *client, retry_send_fn *send_fn,
+static struct retry *create_detached_retry(struct corral *client, retry_send_fn *send_fn,
                                   corral_done_fn *answer, void *arg)
 {
     struct retry *retry = MEM_NEW(struct retry);
@@ -54,19 +54,19 @@ static struct retry *create_alone(struct corral *client, retry_send_fn *send_fn,
     return retry;
 }
 
-void retry_alone(struct corral *client, retry_send_fn *send_fn,
+void retry_start_detached(struct corral *client, retry_send_fn *send_fn,
                  corral_done_fn *answer, void *arg)
 {
-    send_try(create_alone(client, send_fn, answer, arg));
+    send_attempt(create_detached_retry(client, send_fn, answer, arg));
 }
 
-void retry_in_session(struct corral *client, retry_send_fn *send_fn,
+void retry_until_session_lost(struct corral *client, retry_send_fn *send_fn,
                       corral_done_fn *answer, void *arg)
 {
-    struct retry *retry = create_alone(client, send_fn, answer, arg);
+    struct retry *retry = create_detached_retry(client, send_fn, answer, arg);
 
     retry->in_session = true;
-    send_try(retry);
+    send_attempt(retry);
 }
 
 void retry_stop(struct retry **slot)
@@ -81,21 +81,21 @@ void retry_stop(struct retry **slot)
  * the request probably exceeds the server's size limit. Apache ZooKeeper
  * servers close the connection when a request exceeds jute.maxbuffer.
  * corral_reason() distinguishes such a connection loss from others. */
-static bool is_too_long(const struct retry *retry, int code)
+static bool is_request_too_large(const struct retry *retry, int code)
 {
     return code == CORRAL_CONNECTION_LOSS && reason_is_maybe_too_big() &&
-           retry->tries + 1 >= RETRY_TOO_LONG;
+           retry->tries + 1 >= RETRY_OVERSIZE_LIMIT;
 }
 
-static void on_answer(void *arg, const struct corral_result *result)
+static void on_reply(void *arg, const struct corral_result *result)
 {
     struct retry *retry = arg;
     struct recipe *recipe = retry->recipe;
 
     if (retry->slot != NULL && recipe_may_retry(result->code) &&
-        !is_too_long(retry, result->code) &&
+        !is_request_too_large(retry, result->code) &&
         (!retry->in_session || corral_time_left_ms(retry->client) > 0)) {
-        corral_post(retry->client, recipe_pause_ms(retry->tries++), send_try,
+        corral_post(retry->client, recipe_backoff_ms(retry->tries++), send_attempt,
                     retry);
         return;
     }
@@ -109,55 +109,55 @@ static void on_answer(void *arg, const struct corral_result *result)
     }
 }
 
-static void on_refused(void *arg)
+static void on_send_rejected(void *arg)
 {
     struct retry *retry = arg;
     struct corral_result result = {.code = retry->refused};
 
     reason_set(retry->reason);
     mem_free(retry->reason);
-    on_answer(retry, &result);
+    on_reply(retry, &result);
 }
 
-static void send_try(void *arg)
+static void send_attempt(void *arg)
 {
     struct retry *retry = arg;
 
     retry->refused = retry->slot == NULL
                          ? CORRAL_CLOSING
-                         : retry->send(retry->arg, on_answer, retry);
+                         : retry->send(retry->arg, on_reply, retry);
     if (retry->refused != CORRAL_OK) {
         /* Count at least one attempt, so that the retry is delayed. */
         retry->tries += retry->tries == 0;
         retry->reason = mem_copy_text(corral_reason());
-        corral_post(retry->client, 0, on_refused, retry);
+        corral_post(retry->client, 0, on_send_rejected, retry);
     }
 }
 
 /* ---- calls that have no recipe handle ------------------------------------ */
 
-int path_read(void *call, corral_done_fn *done, void *done_arg)
+int path_call_send_read(void *call, corral_done_fn *done, void *done_arg)
 {
     const struct path_call *read = call;
 
-    return recipe_ask(read->client, read->kind, read->path, NULL, done,
+    return recipe_send_read(read->client, read->kind, read->path, NULL, done,
                       done_arg);
 }
 
-int path_begin(const struct path_call *call, size_t size,
+int path_call_start(const struct path_call *call, size_t size,
                retry_send_fn *send_fn, corral_done_fn *answer)
 {
-    int code = recipe_check(call->client, call->path);
+    int code = recipe_check_client_path(call->client, call->path);
 
     if (code == CORRAL_OK) {
         size_t path_size = strlen(call->path) + 1;
         struct path_call *copy = mem_alloc(size + path_size);
-        struct retry *retry = create_alone(call->client, send_fn, answer, copy);
+        struct retry *retry = create_detached_retry(call->client, send_fn, answer, copy);
 
         memcpy(copy, call, size);
         copy->path = memcpy((char *)copy + size, call->path, path_size);
         retry->in_session = true;
-        corral_post(call->client, 0, send_try, retry);
+        corral_post(call->client, 0, send_attempt, retry);
     }
     return code;
 }

@@ -7,7 +7,7 @@
 #include "client-lib/wait.h"
 
 /* One call that is waiting for the result. */
-struct caller {
+struct settled_waiter {
     struct list link;
     struct settled *settled;
     int wait_ms;
@@ -24,72 +24,72 @@ void settled_init(struct settled *settled, struct recipe *recipe)
 }
 
 /* Completes a waiting call. Frees it unless it has a timeout, in which case
- * late() frees it. */
-static void call_back(struct caller *caller, int code)
+ * on_wait_timeout() frees it. */
+static void complete_waiter(struct settled_waiter *waiter, int code)
 {
-    corral_code_fn *done = caller->done;
-    void *arg = caller->arg;
+    corral_code_fn *done = waiter->done;
+    void *arg = waiter->arg;
 
-    reason_set(code == caller->settled->code ? caller->settled->reason : "");
-    caller->called = true;
-    list_remove(&caller->link);
-    if (caller->wait_ms < 0) {
-        mem_free(caller);
+    reason_set(code == waiter->settled->code ? waiter->settled->reason : "");
+    waiter->called = true;
+    list_remove(&waiter->link);
+    if (waiter->wait_ms < 0) {
+        mem_free(waiter);
     }
     if (done != NULL) {
         done(arg, code);
     }
 }
 
-void settled_set(struct settled *settled, int code)
+void settled_set_result(struct settled *settled, int code)
 {
     settled->code = code;
     (void)snprintf(settled->reason, REASON_SIZE, "%s", corral_reason());
     while (settled->code != CORRAL_BUSY && !list_empty(&settled->waiting)) {
-        call_back(LIST_ENTRY(settled->waiting.next, struct caller, link),
+        complete_waiter(LIST_ENTRY(settled->waiting.next, struct settled_waiter, link),
                   settled->code);
     }
 }
 
-static void late(void *arg)
+static void on_wait_timeout(void *arg)
 {
-    struct caller *caller = arg;
-    struct recipe *recipe = caller->settled->recipe;
+    struct settled_waiter *waiter = arg;
+    struct recipe *recipe = waiter->settled->recipe;
 
-    if (!caller->called) {
-        call_back(caller, CORRAL_OPERATION_TIMEOUT);
+    if (!waiter->called) {
+        complete_waiter(waiter, CORRAL_OPERATION_TIMEOUT);
     }
-    mem_free(caller);
+    mem_free(waiter);
     recipe_unref(recipe);
 }
 
-static void begin(void *arg)
+static void add_waiter(void *arg)
 {
-    struct caller *caller = arg;
-    struct recipe *recipe = caller->settled->recipe;
+    struct settled_waiter *waiter = arg;
+    struct recipe *recipe = waiter->settled->recipe;
 
-    list_push_back(&caller->settled->waiting, &caller->link);
+    list_push_back(&waiter->settled->waiting, &waiter->link);
     /* A posted callback cannot be canceled, so the timeout callback always
      * frees the waiter. */
-    if (caller->wait_ms >= 0) {
+    if (waiter->wait_ms >= 0) {
         recipe_ref(recipe);
-        corral_post(recipe->client, caller->wait_ms, late, caller);
+        corral_post(recipe->client, waiter->wait_ms, on_wait_timeout, waiter);
     }
-    if (caller->settled->code != CORRAL_BUSY) {
-        call_back(caller, caller->settled->code);
+    if (waiter->settled->code != CORRAL_BUSY) {
+        complete_waiter(waiter, waiter->settled->code);
     }
 }
 
 int settled_await(struct settled *settled, int wait_ms, corral_code_fn *done,
                   void *arg)
 {
-    struct caller *caller = MEM_NEW(struct caller);
+    struct settled_waiter *waiter = MEM_NEW(struct settled_waiter);
 
-    caller->settled = settled;
-    caller->wait_ms = wait_ms;
-    caller->done = done;
-    caller->arg = arg;
-    recipe_call(settled->recipe, begin, caller);
+    waiter->settled = settled;
+    waiter->wait_ms = wait_ms;
+    waiter->done = done;
+    waiter->arg = arg;
+    recipe_call(settled->recipe, add_waiter, waiter);
     return CORRAL_OK;
 }
 
@@ -97,5 +97,5 @@ int settled_wait(struct settled *settled, int wait_ms)
 {
     struct corral *client = settled->recipe->client;
 
-    WAIT_FOR(NULL, settled_await(settled, wait_ms, waiter_code, waiting));
+    WAIT_FOR(NULL, settled_await(settled, wait_ms, waiter_complete_with_code, waiting));
 }

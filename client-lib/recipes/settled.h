@@ -19,7 +19,7 @@ void settled_init(struct settled *settled, struct recipe *recipe);
 /* Sets the result and completes all waiting calls, or resets the result if code
  * is CORRAL_BUSY. The caller must hold a reference to the recipe, because a
  * callback may destroy it. */
-void settled_set(struct settled *settled, int code);
+void settled_set_result(struct settled *settled, int code);
 
 /* Calls done with the result once there is one, or with OPERATION_TIMEOUT after
  * wait_ms. A negative wait_ms means no limit. Always returns OK. May be called

@@ -6,7 +6,7 @@
  * to the application, which is the case while the subscription is paused and
  * while corral_follow_next() is consuming events. Replies and notifications
  * that arrive during that time are recorded in struct corral_follower, and
- * processed by the next call of step(). */
+ * processed by the next call of advance_subscription(). */
 #include <errno.h>
 
 #include "base/check.h"
@@ -20,17 +20,17 @@
 #include "client-lib/sized.h"
 #include "proto/history.h"
 
-SIZED_IS_FULL(struct corral_follow_options, wait_ms);
+SIZED_ASSERT_NO_PADDING(struct corral_follow_options, wait_ms);
 
 enum {
-    MARK_MS = 15000,
+    BOOKMARK_MS = 15000,
     /* The maximum bookmark interval. The query for each bookmark renews the
      * server's watch, which would otherwise expire. */
-    MARK_MAX_MS = 30000,
+    BOOKMARK_MAX_MS = 30000,
     POLL_MS = 250, /* used if the server sends no notifications */
     CREDENTIALS_MAX = 32,
 };
-_Static_assert(MARK_MAX_MS < ZK_HISTORY_WATCH_MS, "the watch must not end");
+_Static_assert(BOOKMARK_MAX_MS < ZK_HISTORY_WATCH_MS, "the watch must not end");
 
 struct corral_follower {
     struct recipe recipe;
@@ -39,11 +39,11 @@ struct corral_follower {
     struct feed *feed; /* NULL after corral_follow_continue() has taken it */
 
     /* The following fields are used only on the client's thread. */
-    struct history_bell bell;
-    struct recipe_timer pause, mark;
+    struct history_listener bell;
+    struct recipe_timer pause, bookmark_timer;
     /* A page that has not been passed to the feed yet. */
     struct corral_page *answer;
-    bool started, asking, synced;
+    bool started, in_flight, synced;
     /* True if a sync must precede the next query. A server omits the changes of
      * znodes that are unreadable in its current state. A server that lags
      * behind the previous server would omit those changes without reporting the
@@ -51,7 +51,7 @@ struct corral_follower {
     bool must_sync;
     bool answered; /* A server has sent a page. */
     bool watched;  /* the server will send a notification of new changes */
-    bool rung, broke, mark_due;
+    bool notified, interrupted, bookmark_due;
     int tries;
 
     /* The following fields are protected by the recipe's mutex. */
@@ -65,37 +65,37 @@ struct corral_follower {
     char *reason; /* owns the string that end.reason points to */
 };
 
-static void step(struct corral_follower *follower);
+static void advance_subscription(struct corral_follower *subscriber);
 
-static bool is_over(const struct corral_follower *follower)
+static bool has_ended(const struct corral_follower *subscriber)
 {
-    return follower->recipe.ended || follower->end.code != CORRAL_OK;
+    return subscriber->recipe.ended || subscriber->end.code != CORRAL_OK;
 }
 
 /* Unregisters the subscriber's change listener and stops its timers. */
-static void let_go(void *recipe)
+static void stop_notifications(void *recipe)
 {
-    struct corral_follower *follower = recipe;
+    struct corral_follower *subscriber = recipe;
 
-    list_remove(&follower->bell.link);
-    recipe_timer_stop(&follower->pause);
-    recipe_timer_stop(&follower->mark);
+    list_remove(&subscriber->bell.link);
+    recipe_timer_stop(&subscriber->pause);
+    recipe_timer_stop(&subscriber->bookmark_timer);
 }
 
 /* Terminates the subscription with an END event. The caller must hold a
  * reference. The client's thread does not access the feed afterward. */
-static void finish(struct corral_follower *follower, int code,
+static void end_subscription(struct corral_follower *subscriber, int code,
                    const char *reason)
 {
-    let_go(follower);
-    recipe_lock(&follower->recipe);
-    follower->reason = mem_copy_text(reason);
-    follower->end = (struct corral_feed_event){
-        .type = CORRAL_FEED_END, .code = code, .reason = follower->reason};
-    (void)pthread_cond_broadcast(&follower->changed);
-    recipe_unlock(&follower->recipe);
-    if (follower->options.fn != NULL) {
-        (void)follower->options.fn(follower->options.arg, &follower->end);
+    stop_notifications(subscriber);
+    recipe_lock(&subscriber->recipe);
+    subscriber->reason = mem_copy_text(reason);
+    subscriber->end = (struct corral_feed_event){
+        .type = CORRAL_FEED_END, .code = code, .reason = subscriber->reason};
+    (void)pthread_cond_broadcast(&subscriber->changed);
+    recipe_unlock(&subscriber->recipe);
+    if (subscriber->options.fn != NULL) {
+        (void)subscriber->options.fn(subscriber->options.arg, &subscriber->end);
     }
 }
 
@@ -103,107 +103,107 @@ static void finish(struct corral_follower *follower, int code,
 
 static void on_page(void *arg, const struct corral_page *page)
 {
-    struct corral_follower *follower = arg;
+    struct corral_follower *subscriber = arg;
 
-    follower->asking = false;
-    follower->answer = corral_page_keep(page);
-    step(follower);
-    recipe_unref(&follower->recipe);
+    subscriber->in_flight = false;
+    subscriber->answer = corral_page_keep(page);
+    advance_subscription(subscriber);
+    recipe_unref(&subscriber->recipe);
 }
 
-static void try_again(struct corral_follower *follower)
+static void schedule_retry(struct corral_follower *subscriber)
 {
-    follower->broke = true;
-    recipe_timer_set(&follower->pause, 1 + recipe_pause_ms(follower->tries++));
+    subscriber->interrupted = true;
+    recipe_timer_set(&subscriber->pause, 1 + recipe_backoff_ms(subscriber->tries++));
 }
 
 static void on_synced(void *arg, const struct corral_result *result)
 {
-    struct corral_follower *follower = arg;
+    struct corral_follower *subscriber = arg;
 
-    follower->asking = false;
-    follower->synced = result->code == CORRAL_OK;
-    if (follower->must_sync &&
-        (follower->synced || result->code == CORRAL_NOT_READ_ONLY)) {
-        follower->must_sync = false;
-    } else if (!follower->synced && !is_over(follower)) {
-        try_again(follower);
+    subscriber->in_flight = false;
+    subscriber->synced = result->code == CORRAL_OK;
+    if (subscriber->must_sync &&
+        (subscriber->synced || result->code == CORRAL_NOT_READ_ONLY)) {
+        subscriber->must_sync = false;
+    } else if (!subscriber->synced && !has_ended(subscriber)) {
+        schedule_retry(subscriber);
     }
-    step(follower);
-    recipe_unref(&follower->recipe);
+    advance_subscription(subscriber);
+    recipe_unref(&subscriber->recipe);
 }
 
 /* Handles the return code of sending a request: records the request as in
  * flight, schedules a retry, or terminates the subscription. */
-static void asked(struct corral_follower *follower, int code)
+static void handle_send_result(struct corral_follower *subscriber, int code)
 {
     if (code == CORRAL_OK) {
-        follower->asking = true;
-        recipe_ref(&follower->recipe);
+        subscriber->in_flight = true;
+        recipe_ref(&subscriber->recipe);
     } else if (recipe_may_retry(code)) {
-        try_again(follower);
+        schedule_retry(subscriber);
     } else {
-        finish(follower, code, corral_reason());
+        end_subscription(subscriber, code, corral_reason());
     }
 }
 
 /* Sends the feed's next query, or a sync if one is required first. */
-static void ask(struct corral_follower *follower)
+static void send_next_query(struct corral_follower *subscriber)
 {
     struct corral_history_options options;
-    const char *path = feed_question(follower->feed, &options);
+    const char *path = feed_next_query(subscriber->feed, &options);
 
-    if (follower->must_sync) {
-        asked(follower,
-              corral_sync(follower->recipe.client, "/", on_synced, follower));
+    if (subscriber->must_sync) {
+        handle_send_result(subscriber,
+              corral_sync(subscriber->recipe.client, "/", on_synced, subscriber));
         return;
     }
-    options.wait_ms = follower->options.wait_ms;
-    follower->rung = false;
-    asked(follower, client_history_ask(follower->recipe.client, path, &options,
-                                       on_page, follower));
+    options.wait_ms = subscriber->options.wait_ms;
+    subscriber->notified = false;
+    handle_send_result(subscriber, client_history_query(subscriber->recipe.client, path, &options,
+                                       on_page, subscriber));
 }
 
 /* Passes a page to the feed. If the feed cannot use the page, syncs, retries or
  * terminates the subscription. */
-static void take_answer(struct corral_follower *follower,
+static void handle_page(struct corral_follower *subscriber,
                         const struct corral_page *page)
 {
     uint16_t tags[CREDENTIALS_MAX];
-    size_t count = client_history_credentials(follower->recipe.client, tags,
+    size_t count = client_history_credentials(subscriber->recipe.client, tags,
                                               CREDENTIALS_MAX);
 
     if (page->code == CORRAL_OK &&
-        !feed_use_credentials(follower->feed, tags, count)) {
-        finish(follower, CORRAL_HISTORY_UNKNOWN,
+        !feed_use_credentials(subscriber->feed, tags, count)) {
+        end_subscription(subscriber, CORRAL_HISTORY_UNKNOWN,
                "the cursor was issued for other credentials, and changes could "
                "be missed without them");
         return;
     }
-    switch (feed_take(follower->feed, page)) {
-        case FEED_TAKEN:
-            follower->tries = 0;
-            follower->answered = true;
-            follower->watched = (page->notes & ZK_HISTORY_WATCHING) != 0;
+    switch (feed_handle_page(subscriber->feed, page)) {
+        case FEED_ACCEPTED:
+            subscriber->tries = 0;
+            subscriber->answered = true;
+            subscriber->watched = (page->notes & ZK_HISTORY_WATCHING) != 0;
             return;
         /* The cursor is ahead of the server. A new session may be connected to
          * a lagging server, so sync once before giving up. */
         case FEED_AHEAD:
-            if (follower->synced) {
-                finish(follower, CORRAL_HISTORY_UNKNOWN,
+            if (subscriber->synced) {
+                end_subscription(subscriber, CORRAL_HISTORY_UNKNOWN,
                        "the ensemble has not come to this zxid");
             } else {
-                asked(follower, corral_sync(follower->recipe.client, "/",
-                                            on_synced, follower));
+                handle_send_result(subscriber, corral_sync(subscriber->recipe.client, "/",
+                                            on_synced, subscriber));
             }
             return;
         case FEED_REFUSED:
             if (recipe_may_retry(page->code) &&
                 (page->code != CORRAL_OPERATION_TIMEOUT ||
-                 follower->options.wait_ms == 0)) {
-                try_again(follower);
+                 subscriber->options.wait_ms == 0)) {
+                schedule_retry(subscriber);
             } else {
-                finish(follower, page->code, page->reason);
+                end_subscription(subscriber, page->code, page->reason);
             }
             return;
     }
@@ -212,178 +212,178 @@ static void take_answer(struct corral_follower *follower,
 /* ---- event delivery ------------------------------------------------------ */
 
 /* Hands the feed over to the application, and wakes corral_follow_next(). */
-static void lend(struct corral_follower *follower,
+static void lend_feed_to_app(struct corral_follower *subscriber,
                  const struct corral_feed_event *first)
 {
-    recipe_lock(&follower->recipe);
-    follower->lent = true;
-    follower->first = first;
-    (void)pthread_cond_broadcast(&follower->changed);
-    recipe_unlock(&follower->recipe);
+    recipe_lock(&subscriber->recipe);
+    subscriber->lent = true;
+    subscriber->first = first;
+    (void)pthread_cond_broadcast(&subscriber->changed);
+    recipe_unlock(&subscriber->recipe);
 }
 
-static bool is_lent(struct corral_follower *follower)
+static bool is_feed_lent(struct corral_follower *subscriber)
 {
     bool lent;
 
-    recipe_lock(&follower->recipe);
-    lent = follower->lent;
-    recipe_unlock(&follower->recipe);
+    recipe_lock(&subscriber->recipe);
+    lent = subscriber->lent;
+    recipe_unlock(&subscriber->recipe);
     return lent;
 }
 
 /* Delivers the feed's buffered events. Returns true if all were delivered and
  * the client's thread still owns the feed. */
-static bool deliver(struct corral_follower *follower)
+static bool deliver_events(struct corral_follower *subscriber)
 {
-    corral_feed_fn *fn = follower->options.fn;
+    corral_feed_fn *fn = subscriber->options.fn;
     const struct corral_feed_event *event;
 
-    while (!is_over(follower) && (event = feed_next(follower->feed)) != NULL) {
-        if (fn == NULL || !fn(follower->options.arg, event)) {
-            lend(follower, fn == NULL ? event : NULL);
+    while (!has_ended(subscriber) && (event = feed_next(subscriber->feed)) != NULL) {
+        if (fn == NULL || !fn(subscriber->options.arg, event)) {
+            lend_feed_to_app(subscriber, fn == NULL ? event : NULL);
             return false;
         }
     }
-    return !is_over(follower);
+    return !has_ended(subscriber);
 }
 
 /* Advances the subscription: processes any received page, delivers its events,
  * and sends the next query if needed. The caller must hold a reference. */
-static void step(struct corral_follower *follower)
+static void advance_subscription(struct corral_follower *subscriber)
 {
-    struct corral_page *answer = follower->answer;
+    struct corral_page *answer = subscriber->answer;
 
-    if (is_over(follower) || is_lent(follower)) {
+    if (has_ended(subscriber) || is_feed_lent(subscriber)) {
         return;
     }
     if (answer != NULL) {
-        follower->answer = NULL;
-        take_answer(follower, answer);
+        subscriber->answer = NULL;
+        handle_page(subscriber, answer);
         corral_page_free(answer);
-        if (is_over(follower)) {
+        if (has_ended(subscriber)) {
             return;
         }
     }
-    if (follower->broke) {
-        feed_want_stale(follower->feed);
+    if (subscriber->interrupted) {
+        feed_request_stale_event(subscriber->feed);
     }
-    if (follower->mark_due) {
-        feed_want_mark(follower->feed);
+    if (subscriber->bookmark_due) {
+        feed_request_bookmark(subscriber->feed);
     }
-    follower->broke = follower->mark_due = false;
-    if (!deliver(follower) || follower->asking || follower->pause.due_ms >= 0) {
+    subscriber->interrupted = subscriber->bookmark_due = false;
+    if (!deliver_events(subscriber) || subscriber->in_flight || subscriber->pause.due_ms >= 0) {
         return;
     }
-    if (!feed_is_at_end(follower->feed) || follower->rung) {
-        ask(follower);
-    } else if (!follower->watched) {
-        recipe_timer_set(&follower->pause, POLL_MS);
+    if (!feed_is_at_end(subscriber->feed) || subscriber->notified) {
+        send_next_query(subscriber);
+    } else if (!subscriber->watched) {
+        recipe_timer_set(&subscriber->pause, POLL_MS);
     }
 }
 
-static void take_back(void *arg)
+static void reclaim_feed(void *arg)
 {
-    struct corral_follower *follower = arg;
+    struct corral_follower *subscriber = arg;
 
-    recipe_lock(&follower->recipe);
-    follower->lent = false;
-    recipe_unlock(&follower->recipe);
-    step(follower);
+    recipe_lock(&subscriber->recipe);
+    subscriber->lent = false;
+    recipe_unlock(&subscriber->recipe);
+    advance_subscription(subscriber);
 }
 
-static void on_rung(void *arg)
+static void check_for_changes(void *arg)
 {
-    struct corral_follower *follower = arg;
+    struct corral_follower *subscriber = arg;
 
-    follower->rung = true;
-    step(follower);
+    subscriber->notified = true;
+    advance_subscription(subscriber);
 }
 
 /* Handles a change notification from the server. Defers the work, because the
  * client is iterating over its listeners, and an application callback could
  * modify that list. */
-static void on_bell(void *arg)
+static void on_change_notification(void *arg)
 {
-    struct corral_follower *follower = arg;
+    struct corral_follower *subscriber = arg;
 
-    recipe_call(&follower->recipe, on_rung, follower);
+    recipe_call(&subscriber->recipe, check_for_changes, subscriber);
 }
 
-static void on_mark_due(void *arg)
+static void on_bookmark_timer(void *arg)
 {
-    struct corral_follower *follower = arg;
+    struct corral_follower *subscriber = arg;
 
-    follower->mark_due = true;
-    recipe_timer_set(&follower->mark, follower->options.mark_ms);
-    step(follower);
+    subscriber->bookmark_due = true;
+    recipe_timer_set(&subscriber->bookmark_timer, subscriber->options.mark_ms);
+    advance_subscription(subscriber);
 }
 
 /* ---- lifecycle ----------------------------------------------------------- */
 
-static void on_state(void *recipe, enum corral_state state)
+static void on_session_state(void *recipe, enum corral_state state)
 {
-    struct corral_follower *follower = recipe;
-    int code = result_of_state(state);
+    struct corral_follower *subscriber = recipe;
+    int code = result_code_for_state(state);
 
-    if (!follower->started || is_over(follower)) {
+    if (!subscriber->started || has_ended(subscriber)) {
         return;
     }
     if (code != CORRAL_OK) {
-        finish(follower, code, "");
+        end_subscription(subscriber, code, "");
         return;
     }
     if (state == CORRAL_STATE_CONNECTED || state == CORRAL_STATE_READ_ONLY) {
-        recipe_timer_stop(&follower->pause);
+        recipe_timer_stop(&subscriber->pause);
     } else {
-        follower->broke = true;
-        follower->must_sync = follower->answered || follower->must_sync;
+        subscriber->interrupted = true;
+        subscriber->must_sync = subscriber->answered || subscriber->must_sync;
     }
-    on_rung(follower);
+    check_for_changes(subscriber);
 }
 
-static void start(void *arg)
+static void start_subscription(void *arg)
 {
-    struct corral_follower *follower = arg;
-    int code = result_of_state(corral_state(follower->recipe.client));
+    struct corral_follower *subscriber = arg;
+    int code = result_code_for_state(corral_state(subscriber->recipe.client));
 
-    follower->started = true;
+    subscriber->started = true;
     if (code != CORRAL_OK) {
-        finish(follower, code, "");
+        end_subscription(subscriber, code, "");
         return;
     }
-    client_history_add_bell(follower->recipe.client, &follower->bell);
-    recipe_timer_set(&follower->mark, follower->options.mark_ms);
-    on_rung(follower);
+    client_history_add_listener(subscriber->recipe.client, &subscriber->bell);
+    recipe_timer_set(&subscriber->bookmark_timer, subscriber->options.mark_ms);
+    check_for_changes(subscriber);
 }
 
-static void follower_free(void *recipe)
+static void subscriber_free(void *recipe)
 {
-    struct corral_follower *follower = recipe;
+    struct corral_follower *subscriber = recipe;
 
-    (void)pthread_cond_destroy(&follower->changed);
-    corral_page_free(follower->answer);
-    feed_destroy(follower->feed);
-    mem_free(follower->reason);
-    mem_free(follower->path);
-    mem_free(follower);
+    (void)pthread_cond_destroy(&subscriber->changed);
+    corral_page_free(subscriber->answer);
+    feed_destroy(subscriber->feed);
+    mem_free(subscriber->reason);
+    mem_free(subscriber->path);
+    mem_free(subscriber);
 }
 
 static int check_client(const struct corral *client, const char *path)
 {
-    int code = recipe_check(client, path);
+    int code = recipe_check_client_path(client, path);
 
     return code == CORRAL_OK ? client_history_check_size(client) : code;
 }
 
 /* Creates and starts a subscriber, which takes ownership of feed. */
-static void create(struct corral *client, const char *path,
+static void create_subscriber(struct corral *client, const char *path,
                    const struct corral_follow_options *options,
                    struct feed *feed, bool resumes,
-                   struct corral_follower **follower)
+                   struct corral_follower **subscriber)
 {
     static const struct recipe_type type = {
-        .state = on_state, .end = let_go, .free = follower_free};
+        .state = on_session_state, .end = stop_notifications, .free = subscriber_free};
     struct corral_follower *made = MEM_NEW(struct corral_follower);
 
     made->options = *options;
@@ -392,47 +392,47 @@ static void create(struct corral *client, const char *path,
     made->feed = feed;
     made->must_sync = resumes;
     /* A continued feed is no longer up to date, so it must report STALE. */
-    made->broke = true;
+    made->interrupted = true;
     made->bell =
-        (struct history_bell){.path = made->path, .fn = on_bell, .arg = made};
+        (struct history_listener){.path = made->path, .fn = on_change_notification, .arg = made};
     list_init(&made->bell.link);
     CHECK(portable_cond_init_monotonic(&made->changed) == 0);
-    recipe_timer_init(&made->pause, &made->recipe, on_rung);
-    recipe_timer_init(&made->mark, &made->recipe, on_mark_due);
+    recipe_timer_init(&made->pause, &made->recipe, check_for_changes);
+    recipe_timer_init(&made->bookmark_timer, &made->recipe, on_bookmark_timer);
     recipe_init(&made->recipe, client, &type);
-    *follower = made;
-    recipe_call(&made->recipe, start, made);
+    *subscriber = made;
+    recipe_call(&made->recipe, start_subscription, made);
 }
 
 static int check_options(const struct corral_follow_options *options)
 {
-    if (options->id != NULL && !feed_is_id(options->id)) {
-        return reason_bad("not the id of an event");
+    if (options->id != NULL && !feed_is_cursor(options->id)) {
+        return reason_bad_arguments("not the id of an event");
     }
     if (options->id != NULL && options->moment != CORRAL_AT_NOW) {
-        return reason_bad("an id and a moment: only one can be the beginning");
+        return reason_bad_arguments("an id and a moment: only one can be the beginning");
     }
-    if (options->mark_ms < 0 || options->mark_ms > MARK_MAX_MS ||
+    if (options->mark_ms < 0 || options->mark_ms > BOOKMARK_MAX_MS ||
         options->wait_ms < 0) {
-        return reason_bad("mark_ms is 0 to %d, and wait_ms not negative",
-                          MARK_MAX_MS);
+        return reason_bad_arguments("mark_ms is 0 to %d, and wait_ms not negative",
+                          BOOKMARK_MAX_MS);
     }
     return client_history_check_moment(options->moment, options->at);
 }
 
 int corral_follow_sized(struct corral *client, const char *path,
                         const struct corral_follow_options *given,
-                        struct corral_follower **follower, size_t size)
+                        struct corral_follower **subscriber, size_t size)
 {
     struct corral_follow_options options = {.id = NULL};
     int code = given == NULL
                    ? CORRAL_OK
                    : sized_copy(&options, sizeof(options), given, size);
 
-    if (follower == NULL) {
-        return reason_null("follower");
+    if (subscriber == NULL) {
+        return reason_null_argument("follower");
     }
-    *follower = NULL;
+    *subscriber = NULL;
     if (code == CORRAL_OK) {
         code = check_options(&options);
     }
@@ -443,69 +443,69 @@ int corral_follow_sized(struct corral *client, const char *path,
         return code;
     }
     if (options.mark_ms == 0) {
-        options.mark_ms = MARK_MS;
+        options.mark_ms = BOOKMARK_MS;
     }
-    create(client, path, &options, feed_create(path, &options),
-           options.id != NULL, follower);
+    create_subscriber(client, path, &options, feed_create(path, &options),
+           options.id != NULL, subscriber);
     return CORRAL_OK;
 }
 
-void corral_follow_stop(struct corral_follower *follower)
+void corral_follow_stop(struct corral_follower *subscriber)
 {
-    recipe_destroy(follower);
+    recipe_destroy(subscriber);
 }
 
-void corral_follow_resume(struct corral_follower *follower)
+void corral_follow_resume(struct corral_follower *subscriber)
 {
-    if (recipe_check_handle(follower) == CORRAL_OK &&
-        follower->options.fn != NULL) {
-        recipe_call(&follower->recipe, take_back, follower);
+    if (recipe_check_handle(subscriber) == CORRAL_OK &&
+        subscriber->options.fn != NULL) {
+        recipe_call(&subscriber->recipe, reclaim_feed, subscriber);
     }
 }
 
-static void step_call(void *follower)
+static void handle_advance(void *subscriber)
 {
-    step(follower);
+    advance_subscription(subscriber);
 }
 
 /* Returns the next event for corral_follow_next(), or NULL if there is none
  * yet. Hands the feed back to the client's thread once its events are consumed.
  * Must be called with the recipe's mutex held. */
 static const struct corral_feed_event *
-take_event(struct corral_follower *follower)
+pop_event(struct corral_follower *subscriber)
 {
-    const struct corral_feed_event *event = follower->first;
-    bool ended = follower->end.code != CORRAL_OK;
+    const struct corral_feed_event *event = subscriber->first;
+    bool ended = subscriber->end.code != CORRAL_OK;
 
-    follower->first = NULL;
-    if (event == NULL && follower->lent && follower->feed != NULL) {
-        event = feed_next(follower->feed);
+    subscriber->first = NULL;
+    if (event == NULL && subscriber->lent && subscriber->feed != NULL) {
+        event = feed_next(subscriber->feed);
     }
-    if (event == NULL && follower->lent) {
-        follower->lent = false;
+    if (event == NULL && subscriber->lent) {
+        subscriber->lent = false;
         if (!ended) {
-            recipe_call_locked(&follower->recipe, step_call, follower);
+            recipe_call_locked(&subscriber->recipe, handle_advance, subscriber);
         }
     }
-    return event == NULL && ended ? &follower->end : event;
+    return event == NULL && ended ? &subscriber->end : event;
 }
 
 /* Waits up to wait_ms for the next event. Must be called with the recipe's
  * mutex held. */
-static int wait_for_event(struct corral_follower *follower, int wait_ms,
+static int wait_for_event(struct corral_follower *subscriber, int wait_ms,
                           const struct corral_feed_event **event)
 {
-    struct recipe *recipe = &follower->recipe;
-    struct timespec until = clock_after(wait_ms < 0 ? 0 : wait_ms);
+    struct recipe *recipe = &subscriber->recipe;
+    struct timespec until = clock_deadline_after(wait_ms < 0 ? 0 : wait_ms);
     int code = CORRAL_OK;
 
-    while (code == CORRAL_OK && (*event = take_event(follower)) == NULL) {
+    while (code == CORRAL_OK && (*event = pop_event(subscriber)) == NULL) {
         if (wait_ms != 0 && corral_on_thread(recipe->client)) {
             code = CORRAL_WOULD_DEADLOCK;
         } else if (wait_ms < 0) {
-            (void)pthread_cond_wait(&follower->changed, &recipe->mutex);
+            (void)pthread_cond_wait(&subscriber->changed, &recipe->mutex);
         } else if (wait_ms == 0 ||
-                   pthread_cond_timedwait(&follower->changed, &recipe->mutex,
+                   pthread_cond_timedwait(&subscriber->changed, &recipe->mutex,
                                           &until) == ETIMEDOUT) {
             code = CORRAL_OPERATION_TIMEOUT;
         }
@@ -513,44 +513,44 @@ static int wait_for_event(struct corral_follower *follower, int wait_ms,
     return code;
 }
 
-static void unlock_follower(void *follower)
+static void unlock_subscriber(void *subscriber)
 {
-    recipe_unlock(follower);
+    recipe_unlock(subscriber);
 }
 
-int corral_follow_next(struct corral_follower *follower, int wait_ms,
+int corral_follow_next(struct corral_follower *subscriber, int wait_ms,
                        const struct corral_feed_event **event)
 {
-    volatile int code = recipe_check_handle(follower);
+    volatile int code = recipe_check_handle(subscriber);
 
     if (event == NULL) {
-        return reason_null("event");
+        return reason_null_argument("event");
     }
     *event = NULL;
     if (code != CORRAL_OK) {
         return code;
     }
-    if (follower->options.fn != NULL) {
-        return reason_bad("this follower has a callback");
+    if (subscriber->options.fn != NULL) {
+        return reason_bad_arguments("this follower has a callback");
     }
     reason_set("");
-    recipe_lock(&follower->recipe);
-    pthread_cleanup_push(unlock_follower, follower);
-    code = wait_for_event(follower, wait_ms, event);
+    recipe_lock(&subscriber->recipe);
+    pthread_cleanup_push(unlock_subscriber, subscriber);
+    code = wait_for_event(subscriber, wait_ms, event);
     pthread_cleanup_pop(1);
     return code;
 }
 
 int corral_follow_continue(struct corral *client, struct corral_follower *ended,
-                           struct corral_follower **follower)
+                           struct corral_follower **subscriber)
 {
     struct feed *feed = NULL;
     int code = recipe_check_handle(ended);
 
-    if (follower == NULL) {
-        return reason_null("follower");
+    if (subscriber == NULL) {
+        return reason_null_argument("follower");
     }
-    *follower = NULL;
+    *subscriber = NULL;
     if (code == CORRAL_OK) {
         code = check_client(client, ended->path);
     }
@@ -566,6 +566,6 @@ int corral_follow_continue(struct corral *client, struct corral_follower *ended,
     if (feed == NULL) {
         return CORRAL_INVALID_STATE;
     }
-    create(client, ended->path, &ended->options, feed, true, follower);
+    create_subscriber(client, ended->path, &ended->options, feed, true, subscriber);
     return CORRAL_OK;
 }

@@ -16,37 +16,37 @@ static void on_acl(void *arg, const struct corral_result *result)
     bool reads = http_method(call->request) != HTTP_PUT;
     struct json *json;
 
-    if (!call_check(call, result->code)) {
+    if (!call_check_result(call, result->code)) {
         return;
     }
-    if (reads && !call_wants(call, OF_ACL, result->stat)) {
+    if (reads && !call_check_read_conditions(call, ETAG_OF_ACL, result->stat)) {
         return;
     }
-    call_add_tag(call, OF_ACL, result->stat);
-    json = call_begin(call, call->path);
+    call_add_etag(call, ETAG_OF_ACL, result->stat);
+    json = call_begin_reply(call, call->path);
     if (reads) {
         json_acl(json, "acl", result->acl, result->acl_count, true);
     }
     json_stat(json, result->stat);
-    call_answer(call, 200);
+    call_reply(call, 200);
 }
 
 void api_acl_get(struct call *call)
 {
-    call_ask(call, corral_get_acl(call->client, call->path, on_acl, call));
+    call_fail_on_error(call, corral_get_acl(call->client, call->path, on_acl, call));
 }
 
 static void set_acl(struct call *call, int32_t version)
 {
-    cJSON *json = input_parse(call);
+    cJSON *json = input_parse_body(call);
     struct corral_acl_list acl;
     struct buf why = {0};
 
     if (json == NULL) {
         return;
     }
-    if (input_acl(json, &acl, &why)) {
-        call_ask(call, corral_set_acl(call->client, call->path, &acl, version,
+    if (input_parse_acl(json, &acl, &why)) {
+        call_fail_on_error(call, corral_set_acl(call->client, call->path, &acl, version,
                                       on_acl, call));
         input_acl_free(json, &acl);
     } else {
@@ -57,7 +57,7 @@ static void set_acl(struct call *call, int32_t version)
 
 void api_acl_set(struct call *call)
 {
-    call_if(call, OF_ACL, set_acl);
+    call_conditional_write(call, ETAG_OF_ACL, set_acl);
 }
 
 /* ---- Reading quotas ---- */
@@ -72,7 +72,7 @@ struct quota_call {
 
 /* Allocates the state of a quota request. Replies with an error and returns
  * NULL if the path is the root or the gateway uses a chroot. */
-static struct quota_call *quota_begin(struct call *call)
+static struct quota_call *quota_call_create(struct call *call)
 {
     const char *hosts = call->session->ensemble->options.hosts;
     struct quota_call *quota;
@@ -95,7 +95,7 @@ static struct quota_call *quota_begin(struct call *call)
 
 /* Frees the quota state and returns its call, which the caller must still reply
  * to. */
-static struct call *quota_free(struct quota_call *quota)
+static struct call *quota_call_free(struct quota_call *quota)
 {
     struct call *call = quota->call;
 
@@ -108,57 +108,57 @@ static struct call *quota_free(struct quota_call *quota)
 
 /* Replies with an error and frees the quota state if code, the result of
  * sending a request or of its reply, is an error. */
-static void quota_ask(struct quota_call *quota, int code)
+static void fail_quota_call_on_error(struct quota_call *quota, int code)
 {
     if (code != CORRAL_OK) {
-        struct call *call = quota_free(quota);
+        struct call *call = quota_call_free(quota);
 
         bool reads = http_method(call->request) == HTTP_GET ||
                      http_method(call->request) == HTTP_HEAD;
 
-        call_fail_as(call, code,
+        call_fail_with_message(call, code,
                      code == CORRAL_NO_AUTH && !reads ? QUOTA_CLOSED : NULL);
     }
 }
 
-static void on_stats(void *arg, const struct corral_result *result)
+static void on_quota_usage(void *arg, const struct corral_result *result)
 {
     struct quota_call *quota = arg;
     struct json *json;
     struct quota used;
 
     if (result->code != CORRAL_OK) {
-        quota_ask(quota, result->code);
+        fail_quota_call_on_error(quota, result->code);
         return;
     }
     quota_parse(slice_make(result->data, result->data_len), &used);
-    json = call_begin(quota->call, quota->call->path);
+    json = call_begin_reply(quota->call, quota->call->path);
     json_quota(json, &quota->quota);
     json_int(json, "used_count", used.count);
     json_int(json, "used_bytes", used.bytes);
-    call_answer(quota_free(quota), 200);
+    call_reply(quota_call_free(quota), 200);
 }
 
-static void on_limits(void *arg, const struct corral_result *result)
+static void on_quota_limits(void *arg, const struct corral_result *result)
 {
     struct quota_call *quota = arg;
     int code = result->code;
 
     if (code == CORRAL_OK) {
         quota_parse(slice_make(result->data, result->data_len), &quota->quota);
-        code = corral_get(quota->call->client, quota->stats, NULL, on_stats,
+        code = corral_get(quota->call->client, quota->stats, NULL, on_quota_usage,
                           quota);
     }
-    quota_ask(quota, code);
+    fail_quota_call_on_error(quota, code);
 }
 
 void api_quota_get(struct call *call)
 {
-    struct quota_call *quota = quota_begin(call);
+    struct quota_call *quota = quota_call_create(call);
 
     if (quota != NULL) {
-        quota_ask(quota, corral_get(call->client, quota->limits, NULL,
-                                    on_limits, quota));
+        fail_quota_call_on_error(quota, corral_get(call->client, quota->limits, NULL,
+                                    on_quota_limits, quota));
     }
 }
 
@@ -167,15 +167,15 @@ void api_quota_get(struct call *call)
 static void on_quota_done(void *arg, const struct corral_result *result)
 {
     if (result->code == CORRAL_OK) {
-        call_answer_nothing(quota_free(arg));
+        call_reply_no_content(quota_call_free(arg));
     } else {
-        quota_ask(arg, result->code);
+        fail_quota_call_on_error(arg, result->code);
     }
 }
 
 /* Creates the limits znode and the stats znode in one multi, because the
  * servers start tracking usage as soon as the limits exist. */
-static void on_quota_path(void *arg, const struct corral_result *result)
+static void on_quota_path_created(void *arg, const struct corral_result *result)
 {
     static const char nothing_yet[] = "count=0,bytes=0";
     struct quota_call *quota = arg;
@@ -196,7 +196,7 @@ static void on_quota_path(void *arg, const struct corral_result *result)
         code = corral_multi(quota->call->client, ops, 2, on_quota_done, quota);
     }
     buf_finish(&text);
-    quota_ask(quota, code);
+    fail_quota_call_on_error(quota, code);
 }
 
 static void on_quota_set(void *arg, const struct corral_result *result)
@@ -204,8 +204,8 @@ static void on_quota_set(void *arg, const struct corral_result *result)
     struct quota_call *quota = arg;
 
     if (result->code == CORRAL_NO_NODE) {
-        quota_ask(quota, corral_make_path(quota->call->client, quota->node,
-                                          on_quota_path, quota));
+        fail_quota_call_on_error(quota, corral_make_path(quota->call->client, quota->node,
+                                          on_quota_path_created, quota));
     } else {
         on_quota_done(quota, result);
     }
@@ -214,7 +214,7 @@ static void on_quota_set(void *arg, const struct corral_result *result)
 /* Returns true if an ancestor or a descendant of the path has a quota. The last
  * part of the result lists the children of the quota znode, and the other parts
  * are the limits of the ancestors. */
-static bool has_others(const struct corral_result *result)
+static bool has_nested_quota(const struct corral_result *result)
 {
     const struct corral_result *below = &result->parts[result->parts_count - 1];
 
@@ -245,35 +245,35 @@ static int write_limits(struct quota_call *quota)
 
 /* Handles the probe for fence support, and rejects a nested quota if the server
  * lacks it. */
-static void on_fences(void *arg, const struct corral_result *result)
+static void on_fence_support_probe(void *arg, const struct corral_result *result)
 {
     if (result->code == CORRAL_UNIMPLEMENTED) {
-        call_refuse(quota_free(arg), 409, "QUOTA_LINE", QUOTA_NESTED);
+        call_refuse(quota_call_free(arg), 409, "QUOTA_LINE", QUOTA_NESTED);
     } else if (result->code == CORRAL_OK || result->code == CORRAL_NO_AUTH) {
-        quota_ask(arg, write_limits(arg));
+        fail_quota_call_on_error(arg, write_limits(arg));
     } else {
-        quota_ask(arg, result->code);
+        fail_quota_call_on_error(arg, result->code);
     }
 }
 
-static void on_line(void *arg, const struct corral_result *result)
+static void on_nested_quotas(void *arg, const struct corral_result *result)
 {
     struct quota_call *quota = arg;
     int code = result->code;
 
-    if (code == CORRAL_OK && has_others(result)) {
+    if (code == CORRAL_OK && has_nested_quota(result)) {
         code = client_report(quota->call->client, ZK_OP_LOAD, FENCES_QUERY,
-                             on_fences, quota);
+                             on_fence_support_probe, quota);
     } else if (code == CORRAL_OK) {
         code = write_limits(quota);
     }
-    quota_ask(quota, code);
+    fail_quota_call_on_error(quota, code);
 }
 
 /* Looks for quotas on the ancestors and descendants of the path, in a single
  * multi. Servers that do not support fences enforce only the nearest quota, so
  * nested quotas would not work on them. */
-static int ask_line(struct quota_call *quota)
+static int request_nested_quotas(struct quota_call *quota)
 {
     char *above = mem_copy_text(quota->node), *slash;
     size_t depth = 0, count = 0;
@@ -293,7 +293,7 @@ static int ask_line(struct quota_call *quota)
     }
     ops[count++] =
         (struct corral_op){.type = CORRAL_OP_CHILDREN, .path = quota->node};
-    code = corral_multi(quota->call->client, ops, count, on_line, quota);
+    code = corral_multi(quota->call->client, ops, count, on_nested_quotas, quota);
     for (size_t i = 0; i + 1 < count; i++) {
         mem_free((void *)(uintptr_t)ops[i].path);
     }
@@ -302,18 +302,18 @@ static int ask_line(struct quota_call *quota)
     return code;
 }
 
-static void on_quota_exists(void *arg, const struct corral_result *result)
+static void on_target_exists(void *arg, const struct corral_result *result)
 {
-    quota_ask(arg, result->code == CORRAL_OK ? ask_line(arg) : result->code);
+    fail_quota_call_on_error(arg, result->code == CORRAL_OK ? request_nested_quotas(arg) : result->code);
 }
 
 /* Validates the request body. The read-only fields of a GET response are
  * accepted, so that a client can edit that response and send it back. */
-static bool check_quota(const struct call *call, cJSON *json, struct buf *why)
+static bool validate_quota_body(const struct call *call, cJSON *json, struct buf *why)
 {
     const char *path;
 
-    if (!input_check(json, "",
+    if (!input_validate_object(json, "",
                      "count bytes hard_count hard_bytes "
                      "path used_count used_bytes",
                      why)) {
@@ -329,27 +329,27 @@ static bool check_quota(const struct call *call, cJSON *json, struct buf *why)
 
 void api_quota_set(struct call *call)
 {
-    struct quota_call *quota = quota_begin(call);
-    cJSON *json = quota == NULL ? NULL : input_parse(call);
+    struct quota_call *quota = quota_call_create(call);
+    cJSON *json = quota == NULL ? NULL : input_parse_body(call);
     struct buf why = {0};
 
     if (json == NULL) {
         if (quota != NULL) {
-            (void)quota_free(quota);
+            (void)quota_call_free(quota);
         }
         return;
     }
-    if (check_quota(call, json, &why)) {
+    if (validate_quota_body(call, json, &why)) {
         quota->quota = (struct quota){
             .count = input_number(json, "count", -1),
             .bytes = input_number(json, "bytes", -1),
             .hard_count = input_number(json, "hard_count", -1),
             .hard_bytes = input_number(json, "hard_bytes", -1),
         };
-        quota_ask(quota, corral_exists(call->client, call->path, NULL,
-                                       on_quota_exists, quota));
+        fail_quota_call_on_error(quota, corral_exists(call->client, call->path, NULL,
+                                       on_target_exists, quota));
     } else {
-        call_refuse_input(quota_free(quota), "BAD_ARGUMENTS", &why);
+        call_refuse_input(quota_call_free(quota), "BAD_ARGUMENTS", &why);
     }
     cJSON_Delete(json);
 }
@@ -371,7 +371,7 @@ static void on_parent_deleted(void *arg, const struct corral_result *result)
             return;
         }
     }
-    call_answer_nothing(quota_free(quota));
+    call_reply_no_content(quota_call_free(quota));
 }
 
 static void on_limits_deleted(void *arg, const struct corral_result *result)
@@ -383,12 +383,12 @@ static void on_limits_deleted(void *arg, const struct corral_result *result)
         code = corral_delete(quota->call->client, quota->node, -1,
                              on_parent_deleted, quota);
     }
-    quota_ask(quota, code);
+    fail_quota_call_on_error(quota, code);
 }
 
 void api_quota_delete(struct call *call)
 {
-    struct quota_call *quota = quota_begin(call);
+    struct quota_call *quota = quota_call_create(call);
 
     if (quota != NULL) {
         const struct corral_op ops[] = {
@@ -396,7 +396,7 @@ void api_quota_delete(struct call *call)
             {.type = CORRAL_OP_DELETE, .path = quota->limits, .version = -1},
         };
 
-        quota_ask(quota,
+        fail_quota_call_on_error(quota,
                   corral_multi(call->client, ops, 2, on_limits_deleted, quota));
     }
 }

@@ -2,36 +2,36 @@
  * servers. */
 #include "http/gateway/history_calls.h"
 
-static void answer_forgotten(struct call *call, struct reports *reports)
+static void reply_with_redaction_result(struct call *call, struct reports *reports)
 {
-    int code = reports_code(reports);
-    bool whole = reports_are_whole(reports);
+    int code = reports_overall_code(reports);
+    bool whole = reports_are_complete(reports);
     struct json *json;
 
     if (code != CORRAL_OK) {
         call_fail(call, code, call->path);
         return;
     }
-    json = call_begin(call, call->path);
+    json = call_begin_reply(call, call->path);
     forget_json(reports, json);
     if (!whole) {
         json_text(json, "error", "INCOMPLETE");
         json_text(json, "message", "not all servers have forgotten");
     }
-    call_answer(call, whole ? 200 : 503);
+    call_reply(call, whole ? 200 : 503);
 }
 
-static void forget_at_all(struct call *call)
+static void redact_on_all_servers(struct call *call)
 {
     api_reports_forget(
-        call, &(struct forget_request){call->path, call_depth(call) != 0},
-        answer_forgotten);
+        call, &(struct forget_request){call->path, call_recursion_depth(call) != 0},
+        reply_with_redaction_result);
 }
 
-static void on_permission(void *arg, const struct corral_page *page)
+static void on_permission_checked(void *arg, const struct corral_page *page)
 {
     if (call_check_page(arg, page)) {
-        forget_at_all(arg);
+        redact_on_all_servers(arg);
     }
 }
 
@@ -40,16 +40,16 @@ void api_forget_post(struct call *call)
     const struct corral_history_options options = {.question =
                                                        CORRAL_HISTORY_FORGET,
                                                    .moment = CORRAL_AT_ZXID,
-                                                   .depth = call_depth(call),
+                                                   .depth = call_recursion_depth(call),
                                                    .wait_ms = HISTORY_WAIT_MS};
 
     if (call->session->ensemble->operator_file == NULL) {
-        forget_at_all(call);
+        redact_on_all_servers(call);
         return;
     }
     /* Check the caller's permission on this server first, because only this
      * server sees the caller's address. A redaction up to zxid 0 performs the
      * check without erasing anything. */
-    call_ask(call, corral_history(call->client, call->path, &options,
-                                  on_permission, call));
+    call_fail_on_error(call, corral_history(call->client, call->path, &options,
+                                  on_permission_checked, call));
 }

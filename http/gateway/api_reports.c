@@ -7,15 +7,15 @@
 #include "http/gateway/gateway_internal.h"
 
 enum {
-    ASK_MS = 3000,
-    ASKED_MAX = 100,
+    REPORT_TIMEOUT_MS = 3000,
+    JOBS_MAX = 100,
     /* The maximum number of concurrent collections. Each collection opens a
      * session on every server. */
-    ASKING_MAX = 4
+    RUNNING_JOBS_MAX = 4
 };
 
 /* A queued or running collection of reports for one API call. */
-struct asking {
+struct report_job {
     struct list link; /* entry in gateway->asked */
     struct background *background;
     struct call *call; /* accessed only on the listener thread */
@@ -24,191 +24,191 @@ struct asking {
     enum zk_op op;
     const char *query; /* a static string, or NULL */
     /* The path to redact, or NULL. If set, op and query are not used. */
-    char *forgotten;
+    char *redact_path;
     bool recursive;
-    answer_reports_fn *answer;
-    struct own_access own;
+    reports_reply_fn *answer;
+    struct owned_access own;
     struct server_login login;
     /* the storage for the credentials in login and in own's SASL options */
     struct buf user;
     struct reports reports;
 };
 
-static void free_asking(void *arg)
+static void free_report_job(void *arg)
 {
-    struct asking *asking = arg;
+    struct report_job *job = arg;
 
-    reports_finish(&asking->reports);
-    mem_free(asking->forgotten);
-    buf_wipe(&asking->user);
-    own_access_finish(&asking->own);
-    mem_free(asking);
+    reports_finish(&job->reports);
+    mem_free(job->redact_path);
+    buf_wipe(&job->user);
+    owned_access_finish(&job->own);
+    mem_free(job);
 }
 
-static void ask_servers(void *arg)
+static void run_report_job(void *arg)
 {
-    struct asking *asking = arg;
+    struct report_job *job = arg;
     const char *why;
 
-    if (asking->forgotten != NULL) {
-        const struct forget_request request = {asking->forgotten,
-                                               asking->recursive};
+    if (job->redact_path != NULL) {
+        const struct forget_request request = {job->redact_path,
+                                               job->recursive};
 
-        (void)forget_everywhere(&asking->own.access, &request, &asking->reports,
+        (void)forget_on_all_servers(&job->own.access, &request, &job->reports,
                                 &why);
     } else {
-        (void)reports_ask(&asking->own.access, asking->op, asking->query,
-                          &asking->reports, &why);
+        (void)reports_collect(&job->own.access, job->op, job->query,
+                          &job->reports, &why);
     }
 }
 
-static struct asking *find_waiting(const struct gateway *gateway)
+static struct report_job *find_queued_job(const struct gateway *gateway)
 {
-    LIST_EACH (&gateway->asked, at, after) {
-        struct asking *asking = LIST_ENTRY(at, struct asking, link);
+    LIST_EACH (&gateway->report_jobs, at, after) {
+        struct report_job *job = LIST_ENTRY(at, struct report_job, link);
 
-        if (!asking->begun) {
-            return asking;
+        if (!job->begun) {
+            return job;
         }
     }
     return NULL;
 }
 
-static void on_asked(void *arg);
+static void on_report_job_done(void *arg);
 
 /* Starts queued jobs until the concurrency limit is reached. The list is
  * searched again for each job, because sending a reply can dispatch the
  * connection's next request, which modifies the list. */
-static void ask_next(struct gateway *gateway)
+static void start_queued_jobs(struct gateway *gateway)
 {
-    struct asking *asking;
+    struct report_job *job;
 
-    while (gateway->asking_count < ASKING_MAX &&
-           (asking = find_waiting(gateway)) != NULL) {
-        asking->begun = true;
-        gateway->asking_count++;
-        if (http_is_gone(asking->call->request)) {
+    while (gateway->report_jobs_running < RUNNING_JOBS_MAX &&
+           (job = find_queued_job(gateway)) != NULL) {
+        job->begun = true;
+        gateway->report_jobs_running++;
+        if (http_is_disconnected(job->call->request)) {
             /* The client has disconnected, so complete the job without querying
              * any server. */
-            on_asked(asking);
-            free_asking(asking);
+            on_report_job_done(job);
+            free_report_job(job);
         } else {
-            background_start(&asking->background, gateway,
-                             &(struct background_work){ask_servers, on_asked,
-                                                       free_asking, asking});
+            background_start(&job->background, gateway,
+                             &(struct background_work){run_report_job, on_report_job_done,
+                                                       free_report_job, job});
         }
     }
 }
 
-static void on_asked(void *arg)
+static void on_report_job_done(void *arg)
 {
-    struct asking *asking = arg;
-    struct gateway *gateway = asking->call->session->gateway;
+    struct report_job *job = arg;
+    struct gateway *gateway = job->call->session->gateway;
 
-    gateway->asked_count--;
-    gateway->asking_count--;
-    list_remove(&asking->link);
-    asking->answer(asking->call, &asking->reports);
-    ask_next(gateway);
+    gateway->report_jobs_count--;
+    gateway->report_jobs_running--;
+    list_remove(&job->link);
+    job->answer(job->call, &job->reports);
+    start_queued_jobs(gateway);
 }
 
 /* Uses the operator credentials in file, which the other servers also accept.
  * The HTTP client must already have been verified as an administrator on this
  * server. */
-static void log_in_as_operator(struct asking *asking, const char *file)
+static void use_operator_credentials(struct report_job *job, const char *file)
 {
     const char *why;
     char *colon;
 
-    if (text_file_line(file, &asking->user, &why) != 0) {
+    if (text_file_read_first_line(file, &job->user, &why) != 0) {
         return;
     }
-    colon = strchr((char *)asking->user.data, ':');
+    colon = strchr((char *)job->user.data, ':');
     if (colon != NULL) {
         *colon = '\0';
-        asking->login =
-            (struct server_login){(char *)asking->user.data, colon + 1};
-        asking->own.access.logins_count = 1;
+        job->login =
+            (struct server_login){(char *)job->user.data, colon + 1};
+        job->own.access.logins_count = 1;
     }
 }
 
-static void log_in_as_caller(struct asking *asking,
+static void use_caller_credentials(struct report_job *job,
                              const struct api_session *session)
 {
-    buf_append(&asking->user, buf_bytes(&session->user));
+    buf_append(&job->user, buf_bytes(&session->user));
     if (session->user.len > 0 && session->by_sasl) {
-        const char *name = (char *)asking->user.data;
+        const char *name = (char *)job->user.data;
 
-        asking->own.access.client.sasl = "DIGEST-MD5";
-        asking->own.access.client.sasl_user = name;
-        asking->own.access.client.sasl_password = name + strlen(name) + 1;
+        job->own.access.client.sasl = "DIGEST-MD5";
+        job->own.access.client.sasl_user = name;
+        job->own.access.client.sasl_password = name + strlen(name) + 1;
     } else if (session->user.len > 0) {
-        asking->login =
-            (struct server_login){"digest", (char *)asking->user.data};
-        asking->own.access.logins_count = 1;
+        job->login =
+            (struct server_login){"digest", (char *)job->user.data};
+        job->own.access.logins_count = 1;
     }
 }
 
 /* Queues the job and takes ownership of it. Replies with 503 if the queue is
  * full or the gateway is stopping. */
-static void enqueue(struct call *call, struct asking *asking, bool as_operator)
+static void enqueue_report_job(struct call *call, struct report_job *job, bool as_operator)
 {
     struct gateway *gateway = call->session->gateway;
     const struct ensemble *ensemble = call->session->ensemble;
 
-    if (gateway->stopping || gateway->asked_count >= ASKED_MAX) {
-        free_asking(asking);
-        call_busy(call);
+    if (gateway->stopping || gateway->report_jobs_count >= JOBS_MAX) {
+        free_report_job(job);
+        call_reply_busy(call);
         return;
     }
-    asking->call = call;
-    own_access_init(&asking->own, &ensemble->options, ASK_MS);
-    asking->own.access.logins = &asking->login;
+    job->call = call;
+    owned_access_init(&job->own, &ensemble->options, REPORT_TIMEOUT_MS);
+    job->own.access.logins = &job->login;
     if (as_operator) {
-        log_in_as_operator(asking, ensemble->operator_file);
+        use_operator_credentials(job, ensemble->operator_file);
     } else {
-        log_in_as_caller(asking, call->session);
+        use_caller_credentials(job, call->session);
     }
-    list_push_back(&gateway->asked, &asking->link);
-    gateway->asked_count++;
-    ask_next(gateway);
+    list_push_back(&gateway->report_jobs, &job->link);
+    gateway->report_jobs_count++;
+    start_queued_jobs(gateway);
 }
 
-void api_reports_ask(struct call *call, enum zk_op op, const char *query,
-                     bool as_operator, answer_reports_fn *answer)
+void api_reports_collect(struct call *call, enum zk_op op, const char *query,
+                     bool as_operator, reports_reply_fn *answer)
 {
-    struct asking *asking = MEM_NEW(struct asking);
+    struct report_job *job = MEM_NEW(struct report_job);
 
-    asking->op = op;
-    asking->query = query;
-    asking->answer = answer;
-    enqueue(call, asking, as_operator);
+    job->op = op;
+    job->query = query;
+    job->answer = answer;
+    enqueue_report_job(call, job, as_operator);
 }
 
 void api_reports_forget(struct call *call, const struct forget_request *request,
-                        answer_reports_fn *answer)
+                        reports_reply_fn *answer)
 {
-    struct asking *asking = MEM_NEW(struct asking);
+    struct report_job *job = MEM_NEW(struct report_job);
 
-    asking->forgotten = mem_copy_text(request->path);
-    asking->recursive = request->recursive;
-    asking->answer = answer;
-    enqueue(call, asking, call->session->ensemble->operator_file != NULL);
+    job->redact_path = mem_copy_text(request->path);
+    job->recursive = request->recursive;
+    job->answer = answer;
+    enqueue_report_job(call, job, call->session->ensemble->operator_file != NULL);
 }
 
-void api_reports_end(struct gateway *gateway)
+void api_reports_cancel_all(struct gateway *gateway)
 {
-    while (!list_empty(&gateway->asked)) {
-        struct asking *asking =
-            LIST_ENTRY(gateway->asked.next, struct asking, link);
-        struct call *call = asking->call;
+    while (!list_empty(&gateway->report_jobs)) {
+        struct report_job *job =
+            LIST_ENTRY(gateway->report_jobs.next, struct report_job, link);
+        struct call *call = job->call;
 
-        list_remove(&asking->link);
-        if (asking->begun) {
+        list_remove(&job->link);
+        if (job->begun) {
             /* This call may free the job. */
-            background_drop(&asking->background);
+            background_abandon(&job->background);
         } else {
-            free_asking(asking);
+            free_report_job(job);
         }
         call_refuse(call, 503, "BUSY", "the API is ending");
     }

@@ -25,7 +25,7 @@ static void free_background(struct background *background)
     mem_free(background);
 }
 
-static void finish(void *arg)
+static void complete_work(void *arg)
 {
     struct background *background = arg;
 
@@ -36,7 +36,7 @@ static void finish(void *arg)
     free_background(background);
 }
 
-static void *run(void *arg)
+static void *worker_thread_main(void *arg)
 {
     struct background *background = arg;
     bool wanted;
@@ -45,7 +45,7 @@ static void *run(void *arg)
     (void)pthread_mutex_lock(&lock);
     wanted = background->http != NULL;
     if (wanted) {
-        http_post(background->http, finish, background);
+        http_post(background->http, complete_work, background);
     }
     (void)pthread_mutex_unlock(&lock);
     if (!wanted) {
@@ -62,14 +62,14 @@ void background_start(struct background **slot, const struct gateway *gateway,
 
     *background = (struct background){gateway->http, slot, *work};
     *slot = background;
-    if (!gateway->stopping && thread_try(&thread, run, background)) {
+    if (!gateway->stopping && thread_try_start(&thread, worker_thread_main, background)) {
         (void)pthread_detach(thread);
     } else {
-        finish(background);
+        complete_work(background);
     }
 }
 
-void background_drop(struct background **slot)
+void background_abandon(struct background **slot)
 {
     struct background *background = *slot;
 

@@ -23,6 +23,6 @@ void background_start(struct background **slot, const struct gateway *gateway,
                       const struct background_work *work);
 /* Abandons the work, so that done will not be called. arg may already have been
  * freed when this function returns. Does nothing if *slot is NULL. */
-void background_drop(struct background **slot);
+void background_abandon(struct background **slot);
 
 #endif

@@ -9,7 +9,7 @@
 
 void call_free(struct call *call)
 {
-    corral_result_free(call->line);
+    corral_result_free(call->lock_queue);
     if (call->fences != NULL) {
         fence_list_finish(call->fences);
         mem_free(call->fences);
@@ -18,7 +18,7 @@ void call_free(struct call *call)
     mem_free(call);
 }
 
-struct json *call_begin(struct call *call, const char *path)
+struct json *call_begin_reply(struct call *call, const char *path)
 {
     call->json = (struct json){.out = &call->out};
     json_open(&call->json, NULL, '{');
@@ -28,7 +28,7 @@ struct json *call_begin(struct call *call, const char *path)
     return &call->json;
 }
 
-void call_answer(struct call *call, int status)
+void call_reply(struct call *call, int status)
 {
     json_close(&call->json, '}');
     buf_append_text(&call->out, "\n");
@@ -38,13 +38,13 @@ void call_answer(struct call *call, int status)
     call_free(call);
 }
 
-void call_answer_nothing(struct call *call)
+void call_reply_no_content(struct call *call)
 {
     http_answer(call->request, 204, NULL, (struct slice){0});
     call_free(call);
 }
 
-void call_answer_raw(struct call *call, struct slice data)
+void call_reply_raw(struct call *call, struct slice data)
 {
     /* Prevent browsers from rendering the data, even if it looks like HTML. */
     http_add_header(call->request, "Content-Disposition", "attachment");
@@ -52,62 +52,62 @@ void call_answer_raw(struct call *call, struct slice data)
     call_free(call);
 }
 
-void call_answer_error(struct call *call, int code)
+void call_reply_error(struct call *call, int code)
 {
     /* The server closes the connection after this error, so end the session.
      * Otherwise, the next request would be lost. */
-    if (code == CORRAL_SESSION_CLOSED_REQUIRE_SASL && !call->session->over) {
+    if (code == CORRAL_SESSION_CLOSED_REQUIRE_SASL && !call->session->ended) {
         api_session_end(call->session);
     }
-    if (status_of(code) == 503) {
+    if (http_status_for_code(code) == 503) {
         http_add_header(call->request, "Retry-After", "1");
     }
-    call_answer(call, status_of(code));
+    call_reply(call, http_status_for_code(code));
 }
 
 void call_fail(struct call *call, int code, const char *about)
 {
-    json_error(call_begin(call, NULL), code, about);
-    call_answer_error(call, code);
+    json_error(call_begin_reply(call, NULL), code, about);
+    call_reply_error(call, code);
 }
 
 void call_on_resume(struct call *call, void (*resume)(void *arg), void *arg)
 {
     http_on_drained(call->request, resume, arg);
-    http_on_gone(call->request, resume, arg);
+    http_on_disconnect(call->request, resume, arg);
 }
 
 void call_write_line(struct call *call)
 {
     if (!call->streams) {
         call->streams = true;
-        http_begin(call->request, 200, "application/x-ndjson");
+        http_begin_stream(call->request, 200, "application/x-ndjson");
     }
     buf_append_text(&call->out, "}\n");
     http_write(call->request, buf_bytes(&call->out));
     buf_finish(&call->out);
 }
 
-void call_end_lines(struct call *call)
+void call_end_stream(struct call *call)
 {
     call_write_line(call);
     call_on_resume(call, NULL, NULL);
-    http_end(call->request);
+    http_end_stream(call->request);
     call_free(call);
 }
 
-void call_fail_lines(struct call *call, int code, const char *about)
+void call_fail_stream(struct call *call, int code, const char *about)
 {
     if (call->streams) {
-        json_error(call_begin(call, NULL), code, about);
-        call_end_lines(call);
+        json_error(call_begin_reply(call, NULL), code, about);
+        call_end_stream(call);
     } else {
         call_on_resume(call, NULL, NULL);
         call_fail(call, code, about);
     }
 }
 
-void call_fail_as(struct call *call, int code, const char *message)
+void call_fail_with_message(struct call *call, int code, const char *message)
 {
     if (message == NULL) {
         call_fail(call, code, call->path);
@@ -118,7 +118,7 @@ void call_fail_as(struct call *call, int code, const char *message)
     reason_set("");
 }
 
-bool call_check(struct call *call, int code)
+bool call_check_result(struct call *call, int code)
 {
     if (code != CORRAL_OK) {
         call_fail(call, code, call->path);
@@ -126,9 +126,9 @@ bool call_check(struct call *call, int code)
     return code == CORRAL_OK;
 }
 
-void call_ask(struct call *call, int code)
+void call_fail_on_error(struct call *call, int code)
 {
-    (void)call_check(call, code);
+    (void)call_check_result(call, code);
 }
 
 void call_refuse(struct call *call, int status, const char *name,
@@ -146,7 +146,7 @@ void call_refuse_input(struct call *call, const char *name, struct buf *why)
     call_free(call);
 }
 
-bool call_has_own_session(struct call *call, const char *what)
+bool call_require_own_session(struct call *call, const char *what)
 {
     bool own = call->session->token[0] != '\0';
 
@@ -161,25 +161,25 @@ bool call_has_own_session(struct call *call, const char *what)
 
 void call_on_done(void *arg, const struct corral_result *result)
 {
-    if (call_check(arg, result->code)) {
-        call_answer_nothing(arg);
+    if (call_check_result(arg, result->code)) {
+        call_reply_no_content(arg);
     }
 }
 
-void call_answer_stat(struct call *call, int status, const char *path,
+void call_reply_stat(struct call *call, int status, const char *path,
                       const struct corral_stat *stat)
 {
-    json_stat(call_begin(call, path), stat);
-    call_answer(call, status);
+    json_stat(call_begin_reply(call, path), stat);
+    call_reply(call, status);
 }
 
-void call_busy(struct call *call)
+void call_reply_busy(struct call *call)
 {
     http_add_header(call->request, "Retry-After", "1");
     call_refuse(call, 503, "BUSY", "too many streams and waiting calls");
 }
 
-bool request_number(struct http_request *request, const char *name,
+bool request_parse_number(struct http_request *request, const char *name,
                     int64_t least, int64_t most, int64_t *value)
 {
     const char *text = http_query(request, name);
@@ -193,13 +193,13 @@ bool request_number(struct http_request *request, const char *name,
     return false;
 }
 
-bool call_number(struct call *call, const char *name, int64_t least,
+bool call_parse_number(struct call *call, const char *name, int64_t least,
                  int64_t most, int64_t *value)
 {
-    bool sound = request_number(call->request, name, least, most, value);
+    bool valid = request_parse_number(call->request, name, least, most, value);
 
-    if (!sound) {
+    if (!valid) {
         call_free(call);
     }
-    return sound;
+    return valid;
 }

@@ -27,7 +27,7 @@ struct change_stream {
  * the HTTP response. */
 static void stream_free(struct change_stream *stream)
 {
-    http_on_gone(stream->call->request, NULL, NULL);
+    http_on_disconnect(stream->call->request, NULL, NULL);
     http_on_drained(stream->call->request, NULL, NULL);
     corral_follow_stop(stream->follower);
     if (stream->beat != NULL) {
@@ -36,36 +36,36 @@ static void stream_free(struct change_stream *stream)
     mem_free(stream);
 }
 
-static void begin(struct change_stream *stream)
+static void begin_response(struct change_stream *stream)
 {
     struct http_request *request = stream->call->request;
 
     if (!stream->begun) {
         stream->begun = true;
-        http_begin(request, 200, "text/event-stream");
+        http_begin_stream(request, 200, "text/event-stream");
         if (stream->with_state) {
             http_write(request, SLICE_LITERAL("event: state\ndata: {}\n\n"));
         }
     }
 }
 
-static void end(void *arg)
+static void close_stream(void *arg)
 {
     struct change_stream *stream = arg;
     struct call *call = stream->call;
 
-    begin(stream);
+    begin_response(stream);
     stream_free(stream);
-    http_end(call->request);
+    http_end_stream(call->request);
     call_free(call);
 }
 
-static void refuse(struct change_stream *stream, int code, const char *reason)
+static void reject_stream(struct change_stream *stream, int code, const char *reason)
 {
     struct call *call = stream->call;
 
     stream_free(stream);
-    call_fail_as(call, code, *reason == '\0' ? NULL : reason);
+    call_fail_with_message(call, code, *reason == '\0' ? NULL : reason);
 }
 
 static void write_event(struct change_stream *stream,
@@ -87,12 +87,12 @@ static void write_event(struct change_stream *stream,
     json_feed_event(&json, event);
     json_close(&json, '}');
     buf_append_text(&out, "\n\n");
-    begin(stream);
+    begin_response(stream);
     http_write(stream->call->request, buf_bytes(&out));
     buf_finish(&out);
 }
 
-static bool on_event(void *arg, const struct corral_feed_event *event)
+static bool on_feed_event(void *arg, const struct corral_feed_event *event)
 {
     struct change_stream *stream = arg;
     struct http_request *request = stream->call->request;
@@ -102,18 +102,18 @@ static bool on_event(void *arg, const struct corral_feed_event *event)
      * hides the HTTP status from the script and stops reconnecting. */
     if (event->type == CORRAL_FEED_END && !stream->begun &&
         !(stream->resumes && event->code == CORRAL_HISTORY_UNKNOWN)) {
-        refuse(stream, event->code, event->reason);
+        reject_stream(stream, event->code, event->reason);
         return false;
     }
     write_event(stream, event);
-    if (event->type == CORRAL_FEED_END || http_is_gone(request) ||
+    if (event->type == CORRAL_FEED_END || http_is_disconnected(request) ||
         http_method(request) == HTTP_HEAD) {
-        end(stream);
+        close_stream(stream);
         return false;
     }
-    stream->paused = http_waiting(request) >= HTTP_WAITING_MAX;
+    stream->paused = http_unsent_bytes(request) >= HTTP_UNSENT_MAX;
     if (stream->paused) {
-        http_hold(request,
+        http_set_handler_memory(request,
                   PAGE_BYTES +
                       (event->entry == NULL ? 0 : event->entry->data_len));
     }
@@ -126,7 +126,7 @@ static void on_drained(void *arg)
 
     if (stream->paused) {
         stream->paused = false;
-        http_hold(stream->call->request, 0);
+        http_set_handler_memory(stream->call->request, 0);
         corral_follow_resume(stream->follower);
     }
 }
@@ -134,14 +134,14 @@ static void on_drained(void *arg)
 /* Sends a keep-alive comment so that proxies do not close the stream, because
  * bookmark events stop while no server is reachable. Fails the request if no
  * event has arrived yet. */
-static void on_beat(evutil_socket_t fd, short what, void *arg)
+static void on_keepalive_timer(evutil_socket_t fd, short what, void *arg)
 {
     struct change_stream *stream = arg;
 
     (void)fd;
     (void)what;
     if (!stream->begun) {
-        refuse(stream, CORRAL_OPERATION_TIMEOUT,
+        reject_stream(stream, CORRAL_OPERATION_TIMEOUT,
                "no server has answered, or its history's index is behind");
     } else if (!stream->paused) {
         http_write(stream->call->request, SLICE_LITERAL(":\n\n"));
@@ -150,13 +150,13 @@ static void on_beat(evutil_socket_t fd, short what, void *arg)
 
 /* Parses the query parameters and the Last-Event-ID header into options.
  * Returns NULL on success, or an error message. */
-static const char *take_options(struct http_request *request,
+static const char *parse_feed_options(struct http_request *request,
                                 struct change_stream *stream,
                                 struct corral_follow_options *options)
 {
     const char *from = http_query(request, "from");
     const char *id = http_header(request, "Last-Event-ID");
-    const char *wrong = feed_parse_beginning(from == NULL ? "now" : from,
+    const char *wrong = feed_parse_start(from == NULL ? "now" : from,
                                              clock_wall_ms(), options);
 
     stream->resumes = id != NULL && *id != '\0';
@@ -170,9 +170,9 @@ static const char *take_options(struct http_request *request,
         *options = (struct corral_follow_options){.id = id};
     }
     options->with_state = stream->with_state;
-    options->fn = on_event;
+    options->fn = on_feed_event;
     options->arg = stream;
-    return stream->resumes && (!feed_is_id(id) ||
+    return stream->resumes && (!feed_is_cursor(id) ||
                                http_header_at(request, "Last-Event-ID", 1))
                ? "Last-Event-ID is not the id of one event"
                : NULL;
@@ -183,29 +183,29 @@ void api_changes_get(struct call *call)
     static const struct timeval beat = {15, 0};
     struct corral_follow_options options;
     struct change_stream *stream = MEM_NEW(struct change_stream);
-    const char *wrong = take_options(call->request, stream, &options);
+    const char *wrong = parse_feed_options(call->request, stream, &options);
     int code;
 
     stream->call = call;
     if (wrong != NULL) {
-        refuse(stream, CORRAL_BAD_ARGUMENTS, wrong);
+        reject_stream(stream, CORRAL_BAD_ARGUMENTS, wrong);
         return;
     }
-    if (!http_may_last(call->request)) {
+    if (!http_try_mark_long_lived(call->request)) {
         stream_free(stream);
-        call_busy(call);
+        call_reply_busy(call);
         return;
     }
     code = corral_follow(call->client, call->path, &options, &stream->follower);
     if (code != CORRAL_OK) {
-        refuse(stream, code, "");
+        reject_stream(stream, code, "");
         return;
     }
-    stream->beat = event_new(http_base(call->session->gateway->http), -1,
-                             EV_PERSIST, on_beat, stream);
+    stream->beat = event_new(http_event_base(call->session->gateway->http), -1,
+                             EV_PERSIST, on_keepalive_timer, stream);
     if (stream->beat != NULL) {
         (void)event_add(stream->beat, &beat);
     }
     http_on_drained(call->request, on_drained, stream);
-    http_on_gone(call->request, end, stream);
+    http_on_disconnect(call->request, close_stream, stream);
 }

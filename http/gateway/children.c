@@ -14,15 +14,15 @@
 enum {
     PAGE = 1000,
     PAGE_MAX = 10000,
-    KEPT_MAX = 4 << 20, /* the maximum size of one cached list, in bytes */
+    CACHE_LIST_MAX = 4 << 20, /* the maximum size of one cached list, in bytes */
     /* the maximum size of all sessions' cached lists, in bytes */
-    KEPT_ALL_MAX = 32 << 20,
+    CACHE_TOTAL_MAX = 32 << 20,
     /* the approximate bytes that the client library uses per outstanding
      * request */
-    ASKED = 256,
+    REQUEST_BYTES = 256,
 };
 
-struct names {
+struct child_list {
     char *path;
     struct corral_stat stat; /* the parent's stat when the list was read */
     struct buf text;         /* the NUL-terminated names */
@@ -31,14 +31,14 @@ struct names {
 };
 
 /* A page of children for which the stats are being read. */
-struct page {
+struct stat_page {
     struct call *call;
     struct corral_stat stat; /* the parent's stat */
-    size_t behind;           /* the number of children after this page */
+    size_t remaining;           /* the number of children after this page */
     /* the number of items, and of outstanding stat requests */
     size_t count, missing;
     struct item {
-        struct page *page;
+        struct stat_page *page;
         char *name;
         bool found;
         struct corral_stat stat;
@@ -46,13 +46,13 @@ struct page {
 };
 
 /* A contiguous range of the sorted list of children. */
-struct part {
+struct child_range {
     const char *const *items;
-    size_t count, behind;
+    size_t count, remaining;
     const struct corral_stat *stat;
 };
 
-static void names_free(struct names *names)
+static void child_list_free(struct child_list *names)
 {
     mem_free(names->path);
     buf_finish(&names->text);
@@ -60,16 +60,16 @@ static void names_free(struct names *names)
     mem_free(names);
 }
 
-static size_t size_of(const struct names *names)
+static size_t child_list_size(const struct child_list *names)
 {
     return names->text.capacity + names->count * sizeof(*names->items);
 }
 
-void api_names_drop(struct api_session *session)
+void api_children_drop_cache(struct api_session *session)
 {
     if (session->names != NULL) {
-        session->gateway->names_held -= size_of(session->names);
-        names_free(session->names);
+        session->gateway->child_cache_bytes -= child_list_size(session->names);
+        child_list_free(session->names);
         session->names = NULL;
     }
 }
@@ -77,22 +77,22 @@ void api_names_drop(struct api_session *session)
 /* Replaces the session's cached list with names and takes ownership of it.
  * Returns false, without taking ownership, if a cache size limit would be
  * exceeded. */
-static bool keep(struct api_session *session, struct names *names)
+static bool cache_child_list(struct api_session *session, struct child_list *names)
 {
-    size_t size = size_of(names);
+    size_t size = child_list_size(names);
 
-    api_names_drop(session);
-    if (size > KEPT_MAX || session->gateway->names_held + size > KEPT_ALL_MAX) {
+    api_children_drop_cache(session);
+    if (size > CACHE_LIST_MAX || session->gateway->child_cache_bytes + size > CACHE_TOTAL_MAX) {
         return false;
     }
     session->names = names;
-    session->gateway->names_held += size;
+    session->gateway->child_cache_bytes += size;
     return true;
 }
 
 /* Returns true if names is the cached list for path, and neither the children
  * nor the ACL have changed since it was read. */
-static bool is_true_still(const struct names *names, const char *path,
+static bool is_cache_valid(const struct child_list *names, const char *path,
                           const struct corral_stat *stat)
 {
     return names != NULL && strcmp(names->path, path) == 0 &&
@@ -102,12 +102,12 @@ static bool is_true_still(const struct names *names, const char *path,
            names->stat.aversion == stat->aversion;
 }
 
-static int compare(const void *a, const void *b)
+static int compare_names(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-static void fill(struct names *names, const struct corral_result *result)
+static void copy_sorted_names(struct child_list *names, const struct corral_result *result)
 {
     const char *at;
 
@@ -122,28 +122,28 @@ static void fill(struct names *names, const struct corral_result *result)
         names->items[i] = at;
         at += strlen(at) + 1;
     }
-    qsort(names->items, names->count, sizeof(*names->items), compare);
+    qsort(names->items, names->count, sizeof(*names->items), compare_names);
 }
 
-static struct json *begin(struct call *call)
+static struct json *begin_children_reply(struct call *call)
 {
-    struct json *json = call_begin(call, call->path);
+    struct json *json = call_begin_reply(call, call->path);
 
     json_open(json, "children", '[');
     return json;
 }
 
-static void end(struct call *call, size_t left, const struct corral_stat *stat)
+static void send_children_reply(struct call *call, size_t left, const struct corral_stat *stat)
 {
     json_close(&call->json, ']');
     json_int(&call->json, "left", (int64_t)left);
     json_stat(&call->json, stat);
-    call_answer(call, 200);
+    call_reply(call, 200);
 }
 
-static void finish_page(struct page *page)
+static void finish_page(struct stat_page *page)
 {
-    struct json *json = begin(page->call);
+    struct json *json = begin_children_reply(page->call);
 
     for (size_t i = 0; i < page->count; i++) {
         struct item *item = &page->items[i];
@@ -154,11 +154,11 @@ static void finish_page(struct page *page)
         json_close(json, '}');
         mem_free(item->name);
     }
-    end(page->call, page->behind, &page->stat);
+    send_children_reply(page->call, page->remaining, &page->stat);
     mem_free(page);
 }
 
-static void on_item(void *arg, const struct corral_result *result)
+static void on_child_stat(void *arg, const struct corral_result *result)
 {
     struct item *item = arg;
 
@@ -172,20 +172,20 @@ static void on_item(void *arg, const struct corral_result *result)
     }
 }
 
-static void read_stats(struct call *call, const struct part *part)
+static void request_child_stats(struct call *call, const struct child_range *part)
 {
-    struct page *page =
+    struct stat_page *page =
         mem_zalloc(sizeof(*page) + part->count * sizeof(struct item));
     struct buf path = {0};
 
     page->call = call;
     page->stat = *part->stat;
-    page->behind = part->behind;
+    page->remaining = part->remaining;
     page->count = part->count;
     /* The extra count keeps the page alive until all requests have been
      * sent. */
     page->missing = part->count + 1;
-    http_hold(call->request, part->count * (sizeof(struct item) + ASKED));
+    http_set_handler_memory(call->request, part->count * (sizeof(struct item) + REQUEST_BYTES));
     for (size_t i = 0; i < part->count; i++) {
         struct item *item = &page->items[i];
 
@@ -194,7 +194,7 @@ static void read_stats(struct call *call, const struct part *part)
         buf_clear(&path);
         buf_printf(&path, "%s/%s",
                    strcmp(call->path, "/") == 0 ? "" : call->path, item->name);
-        if (corral_exists(call->client, buf_text(&path), NULL, on_item, item) !=
+        if (corral_exists(call->client, buf_text(&path), NULL, on_child_stat, item) !=
             CORRAL_OK) {
             page->missing--;
         }
@@ -207,28 +207,28 @@ static void read_stats(struct call *call, const struct part *part)
 
 /* Replies with the first page of the range, and reads the children's stats
  * first if the request asks for them. */
-static void answer(struct call *call, const struct part *part)
+static void reply_with_range(struct call *call, const struct child_range *part)
 {
-    struct part shown = *part;
+    struct child_range shown = *part;
     struct json *json;
     int64_t limit = PAGE;
 
-    if (!call_number(call, "limit", 1, PAGE_MAX, &limit)) {
+    if (!call_parse_number(call, "limit", 1, PAGE_MAX, &limit)) {
         return;
     }
     if (shown.count > (size_t)limit) {
-        shown.behind += shown.count - (size_t)limit;
+        shown.remaining += shown.count - (size_t)limit;
         shown.count = (size_t)limit;
     }
     if (http_query(call->request, "stat") != NULL && shown.count > 0) {
-        read_stats(call, &shown);
+        request_child_stats(call, &shown);
         return;
     }
-    json = begin(call);
+    json = begin_children_reply(call);
     for (size_t i = 0; i < shown.count; i++) {
         json_text(json, NULL, shown.items[i]);
     }
-    end(call, shown.behind, shown.stat);
+    send_children_reply(call, shown.remaining, shown.stat);
 }
 
 static void on_page(void *arg, const struct corral_result *result)
@@ -243,14 +243,14 @@ static void on_page(void *arg, const struct corral_result *result)
                   call->path);
         return;
     }
-    answer(call, &(struct part){.items = result->names,
+    reply_with_range(call, &(struct child_range){.items = result->names,
                                 .count = result->names_count,
-                                .behind = (size_t)result->number,
+                                .remaining = (size_t)result->number,
                                 .stat = result->stat});
 }
 
 /* Replies with the names that follow the "after" parameter. */
-static void answer_from(struct call *call, const struct names *names)
+static void reply_from_child_list(struct call *call, const struct child_list *names)
 {
     const char *after = http_query(call->request, "after");
     size_t from = 0, to = names->count;
@@ -265,15 +265,15 @@ static void answer_from(struct call *call, const struct names *names)
             to = middle;
         }
     }
-    answer(call, &(struct part){.items = names->items + from,
+    reply_with_range(call, &(struct child_range){.items = names->items + from,
                                 .count = names->count - from,
                                 .stat = &names->stat});
 }
 
-static void on_list(void *arg, const struct corral_result *result)
+static void on_children(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
-    struct names *names;
+    struct child_list *names;
     int code = result->code;
     bool kept;
 
@@ -287,36 +287,36 @@ static void on_list(void *arg, const struct corral_result *result)
             return;
         }
     }
-    if (!call_check(call, code)) {
+    if (!call_check_result(call, code)) {
         return;
     }
-    names = MEM_NEW(struct names);
+    names = MEM_NEW(struct child_list);
     names->path = mem_copy_text(call->path);
     names->stat = *result->stat;
-    fill(names, result);
-    kept = keep(call->session, names);
-    answer_from(call, names);
+    copy_sorted_names(names, result);
+    kept = cache_child_list(call->session, names);
+    reply_from_child_list(call, names);
     if (!kept) {
-        names_free(names);
+        child_list_free(names);
     }
 }
 
 static void list_children(struct call *call)
 {
-    call_ask(call,
-             corral_children(call->client, call->path, NULL, on_list, call));
+    call_fail_on_error(call,
+             corral_children(call->client, call->path, NULL, on_children, call));
 }
 
-static void on_stat(void *arg, const struct corral_result *result)
+static void on_parent_stat(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
-    const struct names *names = call->session->names;
+    const struct child_list *names = call->session->names;
 
-    if (!call_check(call, result->code)) {
+    if (!call_check_result(call, result->code)) {
         return;
     }
-    if (is_true_still(names, call->path, result->stat)) {
-        answer_from(call, names);
+    if (is_cache_valid(names, call->path, result->stat)) {
+        reply_from_child_list(call, names);
     } else {
         list_children(call);
     }
@@ -328,8 +328,8 @@ void api_children_get(struct call *call)
         list_children(call);
         return;
     }
-    call_ask(call,
-             corral_exists(call->client, call->path, NULL, on_stat, call));
+    call_fail_on_error(call,
+             corral_exists(call->client, call->path, NULL, on_parent_stat, call));
 }
 
 /* ---- /v1/count ---- */
@@ -338,13 +338,13 @@ static void on_count(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
 
-    if (call_check(call, result->code)) {
-        json_int(call_begin(call, call->path), "count", result->number);
-        call_answer(call, 200);
+    if (call_check_result(call, result->code)) {
+        json_int(call_begin_reply(call, call->path), "count", result->number);
+        call_reply(call, 200);
     }
 }
 
 void api_count_get(struct call *call)
 {
-    call_ask(call, corral_count(call->client, call->path, on_count, call));
+    call_fail_on_error(call, corral_count(call->client, call->path, on_count, call));
 }

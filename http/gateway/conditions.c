@@ -18,29 +18,29 @@
 #include "client-lib/reason.h"
 #include "http/gateway/gateway_internal.h"
 
-enum { NUMBERS = 4 };
+enum { ETAG_NUMBERS = 4 };
 
-struct tag {
-    int64_t numbers[NUMBERS];
+struct etag {
+    int64_t numbers[ETAG_NUMBERS];
     /* the number of valid numbers, or 0 if the tag is not in the gateway's
      * format */
     size_t count;
 };
 
-static struct tag tag_of(enum tagged what, const struct corral_stat *stat)
+static struct etag etag_from_stat(enum etag_subject what, const struct corral_stat *stat)
 {
-    int32_t own = what == OF_DATA ? stat->version : stat->aversion;
-    int32_t other = what == OF_DATA ? stat->aversion : stat->version;
+    int32_t own = what == ETAG_OF_DATA ? stat->version : stat->aversion;
+    int32_t other = what == ETAG_OF_DATA ? stat->aversion : stat->version;
 
-    return (struct tag){
+    return (struct etag){
         .numbers = {(uint32_t)own, stat->czxid, stat->pzxid, (uint32_t)other},
-        .count = NUMBERS};
+        .count = ETAG_NUMBERS};
 }
 
-void call_add_tag(struct call *call, enum tagged what,
+void call_add_etag(struct call *call, enum etag_subject what,
                   const struct corral_stat *stat)
 {
-    struct tag tag = tag_of(what, stat);
+    struct etag tag = etag_from_stat(what, stat);
     char text[96];
 
     (void)snprintf(text, sizeof(text), "\"%lld-%lld-%lld-%lld\"",
@@ -51,10 +51,10 @@ void call_add_tag(struct call *call, enum tagged what,
 
 /* Parses the hyphen-separated numbers between text and end into tag. Sets
  * tag->count to 0 if the text has another format. */
-static void read_numbers(const char *text, const char *end, struct tag *tag)
+static void parse_etag_numbers(const char *text, const char *end, struct etag *tag)
 {
     tag->count = 0;
-    for (size_t count = 0; count < NUMBERS; count++) {
+    for (size_t count = 0; count < ETAG_NUMBERS; count++) {
         size_t digits = strspn(text, "0123456789");
 
         if (digits == 0 || digits > 18) {
@@ -75,7 +75,7 @@ static void read_numbers(const char *text, const char *end, struct tag *tag)
 /* Parses the next entity tag of a comma-separated list, and advances *list past
  * it. Returns false at the end of the list or on a syntax error. After a syntax
  * error, *list is not at the end of the string. */
-static bool take_tag(const char **list, struct tag *tag)
+static bool parse_next_etag(const char **list, struct etag *tag)
 {
     const char *at = *list + strspn(*list, ", \t"), *end;
 
@@ -85,32 +85,32 @@ static bool take_tag(const char **list, struct tag *tag)
     if (end == NULL) {
         return false;
     }
-    read_numbers(at + 1, end, tag);
+    parse_etag_numbers(at + 1, end, tag);
     *list = end + 1;
     /* strchr() also matches the terminating NUL. */
     return strchr(", \t", **list) != NULL;
 }
 
-static bool is_sound(const char *list)
+static bool is_valid_etag_list(const char *list)
 {
-    struct tag tag;
+    struct etag tag;
 
     if (strcmp(list, "*") == 0) {
         return true;
     }
-    while (take_tag(&list, &tag)) {
+    while (parse_next_etag(&list, &tag)) {
     }
     return *list == '\0';
 }
 
 /* Returns true if tag matches there, the znode's current tag. Compares all
  * numbers in tag if whole is true, and otherwise only the version and czxid. */
-static bool is_same(const struct tag *tag, const struct tag *there, bool whole)
+static bool etag_matches(const struct etag *tag, const struct etag *current, bool compare_all)
 {
-    size_t count = whole || tag->count < 2 ? tag->count : 2;
+    size_t count = compare_all || tag->count < 2 ? tag->count : 2;
 
     for (size_t i = 0; i < count; i++) {
-        if (tag->numbers[i] != there->numbers[i]) {
+        if (tag->numbers[i] != current->numbers[i]) {
             return false;
         }
     }
@@ -119,19 +119,19 @@ static bool is_same(const struct tag *tag, const struct tag *there, bool whole)
 
 /* Returns true if any request header with the given name contains "*" or a tag
  * that matches the znode's current tag. */
-static bool has_tag(const struct call *call, const char *header,
-                    const struct tag *there, bool whole)
+static bool header_matches_etag(const struct call *call, const char *header,
+                    const struct etag *current, bool compare_all)
 {
     const char *list;
-    struct tag tag;
+    struct etag tag;
 
     for (size_t i = 0;
          (list = http_header_at(call->request, header, i)) != NULL; i++) {
         if (strcmp(list, "*") == 0) {
             return true;
         }
-        while (take_tag(&list, &tag)) {
-            if (is_same(&tag, there, whole)) {
+        while (parse_next_etag(&list, &tag)) {
+            if (etag_matches(&tag, current, compare_all)) {
                 return true;
             }
         }
@@ -146,7 +146,7 @@ static bool has_header(const struct call *call, const char *name)
 
 /* Checks the syntax of If-Match and If-None-Match. If either is invalid,
  * replies with 400 and returns false. */
-static bool are_sound(struct call *call)
+static bool validate_condition_headers(struct call *call)
 {
     static const char *const headers[] = {"If-Match", "If-None-Match"};
     const char *list;
@@ -155,7 +155,7 @@ static bool are_sound(struct call *call)
         for (size_t i = 0;
              (list = http_header_at(call->request, headers[h], i)) != NULL;
              i++) {
-            if (!is_sound(list)) {
+            if (!is_valid_etag_list(list)) {
                 http_error(call->request, 400, "BAD_ARGUMENTS",
                            "%s has versions or entity tags in quotes, as "
                            "\"3\", or *",
@@ -170,7 +170,7 @@ static bool are_sound(struct call *call)
 
 /* Replies with 412. Clears the client library's error reason first, because it
  * may be left over from an earlier request. */
-static void fail(struct call *call)
+static void fail_precondition(struct call *call)
 {
     reason_set("");
     call_fail(call, CORRAL_BAD_VERSION, call->path);
@@ -178,24 +178,24 @@ static void fail(struct call *call)
 
 /* ---- Reads ---- */
 
-bool call_wants(struct call *call, enum tagged what,
+bool call_check_read_conditions(struct call *call, enum etag_subject what,
                 const struct corral_stat *stat)
 {
-    struct tag there = tag_of(what, stat);
+    struct etag current = etag_from_stat(what, stat);
     /* A raw response does not include the stat, so only the content must
      * match. */
-    bool whole = http_query(call->request, "raw") == NULL;
+    bool compare_all = http_query(call->request, "raw") == NULL;
 
-    if (!are_sound(call)) {
+    if (!validate_condition_headers(call)) {
         return false;
     }
     if (has_header(call, "If-Match") &&
-        !has_tag(call, "If-Match", &there, whole)) {
-        fail(call);
+        !header_matches_etag(call, "If-Match", &current, compare_all)) {
+        fail_precondition(call);
         return false;
     }
-    if (has_tag(call, "If-None-Match", &there, whole)) {
-        call_add_tag(call, what, stat);
+    if (header_matches_etag(call, "If-None-Match", &current, compare_all)) {
+        call_add_etag(call, what, stat);
         http_answer(call->request, 304, NULL, (struct slice){0});
         call_free(call);
         return false;
@@ -205,14 +205,14 @@ bool call_wants(struct call *call, enum tagged what,
 
 /* ---- Writes ---- */
 
-bool call_may_create(struct call *call)
+bool call_check_create_conditions(struct call *call)
 {
-    if (!are_sound(call)) {
+    if (!validate_condition_headers(call)) {
         return false;
     }
     /* If-Match can never be satisfied by a znode that does not exist yet. */
     if (has_header(call, "If-Match")) {
-        fail(call);
+        fail_precondition(call);
         return false;
     }
     /* A create never overwrites a znode, so it always satisfies
@@ -223,15 +223,15 @@ bool call_may_create(struct call *call)
 /* Parses the "version" query parameter, which may also be an entity tag without
  * quotes. Sets tag->count to 0 if any version is acceptable. If the value is
  * invalid, replies with 400 and returns false. */
-static bool read_version(struct call *call, struct tag *tag)
+static bool parse_version_parameter(struct call *call, struct etag *tag)
 {
     const char *text = http_query(call->request, "version");
 
-    *tag = (struct tag){0};
+    *tag = (struct etag){0};
     if (text == NULL || strcmp(text, "-1") == 0) {
         return true;
     }
-    read_numbers(text, text + strlen(text), tag);
+    parse_etag_numbers(text, text + strlen(text), tag);
     if (tag->count == 0 || tag->numbers[0] > INT32_MAX) {
         call_refuse(call, 400, "BAD_ARGUMENTS",
                     "version is a number of -1 to 2147483647");
@@ -243,11 +243,11 @@ static bool read_version(struct call *call, struct tag *tag)
 /* Returns true if the request's conditions reduce to a single expected version
  * (or -1), which is stored in *version. Returns false if the znode's stat is
  * needed to evaluate them. */
-static bool is_plain(const struct call *call, const struct tag *wanted,
+static bool reduce_to_version(const struct call *call, const struct etag *wanted,
                      int32_t *version)
 {
     const char *match = http_header(call->request, "If-Match");
-    struct tag tag;
+    struct etag tag;
 
     *version = wanted->count == 0 ? -1 : (int32_t)wanted->numbers[0];
     if (has_header(call, "If-None-Match") || wanted->count > 1) {
@@ -256,7 +256,7 @@ static bool is_plain(const struct call *call, const struct tag *wanted,
     if (match == NULL || strcmp(match, "*") == 0) {
         return true;
     }
-    if (wanted->count == 0 && take_tag(&match, &tag) && *match == '\0' &&
+    if (wanted->count == 0 && parse_next_etag(&match, &tag) && *match == '\0' &&
         tag.count == 1 && tag.numbers[0] <= INT32_MAX &&
         http_header_at(call->request, "If-Match", 1) == NULL) {
         *version = (int32_t)tag.numbers[0];
@@ -265,45 +265,45 @@ static bool is_plain(const struct call *call, const struct tag *wanted,
     return false;
 }
 
-static void on_there(void *arg, const struct corral_result *result)
+static void on_current_stat(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
-    struct tag there, wanted;
+    struct etag current, wanted;
 
-    if (!call_check(call, result->code)) {
+    if (!call_check_result(call, result->code)) {
         return;
     }
-    if (!read_version(call, &wanted)) {
+    if (!parse_version_parameter(call, &wanted)) {
         return;
     }
-    there = tag_of(call->condition_of, result->stat);
-    if ((wanted.count > 0 && !is_same(&wanted, &there, false)) ||
+    current = etag_from_stat(call->condition_of, result->stat);
+    if ((wanted.count > 0 && !etag_matches(&wanted, &current, false)) ||
         (has_header(call, "If-Match") &&
-         !has_tag(call, "If-Match", &there, false)) ||
-        has_tag(call, "If-None-Match", &there, false)) {
-        fail(call);
+         !header_matches_etag(call, "If-Match", &current, false)) ||
+        header_matches_etag(call, "If-None-Match", &current, false)) {
+        fail_precondition(call);
         return;
     }
     /* Pass the version that was checked, so that a concurrent write makes this
      * write fail. Only a znode that is deleted and re-created in the meantime
      * could go undetected. */
-    call->write(call, (int32_t)there.numbers[0]);
+    call->write(call, (int32_t)current.numbers[0]);
 }
 
-void call_if(struct call *call, enum tagged what, call_write_fn *write)
+void call_conditional_write(struct call *call, enum etag_subject what, call_write_fn *write)
 {
-    struct tag wanted;
+    struct etag wanted;
     int32_t version;
 
-    if (!are_sound(call) || !read_version(call, &wanted)) {
+    if (!validate_condition_headers(call) || !parse_version_parameter(call, &wanted)) {
         return;
     }
-    if (is_plain(call, &wanted, &version)) {
+    if (reduce_to_version(call, &wanted, &version)) {
         write(call, version);
         return;
     }
     call->condition_of = what;
     call->write = write;
-    call_ask(call,
-             corral_exists(call->client, call->path, NULL, on_there, call));
+    call_fail_on_error(call,
+             corral_exists(call->client, call->path, NULL, on_current_stat, call));
 }

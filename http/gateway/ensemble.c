@@ -15,7 +15,7 @@
 #include "http/gateway/gateway_internal.h"
 
 enum {
-    ASK_MS = 1500,
+    POLL_TIMEOUT_MS = 1500,
     FRESH_MS = 1000,
     CONNECT_MS = 500,
 };
@@ -27,58 +27,58 @@ struct waiter {
 
 /* A pending read of /zookeeper/config, which determines whether the caller may
  * see the membership. */
-struct reading {
+struct config_read {
     struct call *call; /* NULL if the call stopped waiting for the read */
     /* Limits the wait, because the read may never complete without a quorum. */
     struct event *late;
 };
 
 /* The input and the result of the background thread that polls the servers. */
-struct asking {
-    struct survey *survey; /* accessed only on the listener thread */
-    struct own_access own;
-    char *members; /* the known membership, which is passed to servers_ask() */
+struct poll_job {
+    struct status_poll *status_poll; /* accessed only on the listener thread */
+    struct owned_access own;
+    char *members; /* the known membership, which is passed to servers_query_status() */
     struct servers servers;
 };
 
-void survey_init(struct survey *survey)
+void status_poll_init(struct status_poll *status_poll)
 {
-    list_init(&survey->waiting);
+    list_init(&status_poll->waiting);
 }
 
-void survey_finish(struct survey *survey)
+void status_poll_finish(struct status_poll *status_poll)
 {
-    buf_finish(&survey->answer);
+    buf_finish(&status_poll->answer);
 }
 
-static void free_asking(void *arg)
+static void free_poll_job(void *arg)
 {
-    struct asking *asking = arg;
+    struct poll_job *job = arg;
 
-    own_access_finish(&asking->own);
-    servers_finish(&asking->servers);
-    mem_free(asking->members);
-    mem_free(asking);
+    owned_access_finish(&job->own);
+    servers_finish(&job->servers);
+    mem_free(job->members);
+    mem_free(job);
 }
 
-static void answer(struct call *call, const struct survey *survey)
+static void reply_with_status(struct call *call, const struct status_poll *status_poll)
 {
     http_answer(call->request, 200, "application/json",
-                buf_bytes(&survey->answer));
+                buf_bytes(&status_poll->answer));
     call_free(call);
 }
 
 /* Replies to all waiting calls, with the result of the poll if heard is true,
  * and otherwise with 503. */
-static void answer_all(struct survey *survey, bool heard)
+static void reply_to_waiters(struct status_poll *status_poll, bool heard)
 {
-    while (!list_empty(&survey->waiting)) {
+    while (!list_empty(&status_poll->waiting)) {
         struct waiter *waiter =
-            LIST_ENTRY(survey->waiting.next, struct waiter, link);
+            LIST_ENTRY(status_poll->waiting.next, struct waiter, link);
 
         list_remove(&waiter->link);
         if (heard) {
-            answer(waiter->call, survey);
+            reply_with_status(waiter->call, status_poll);
         } else {
             call_refuse(waiter->call, 503, "BUSY", "the API is ending");
         }
@@ -86,65 +86,65 @@ static void answer_all(struct survey *survey, bool heard)
     }
 }
 
-static void on_asked(void *arg)
+static void on_poll_done(void *arg)
 {
-    const struct asking *asking = arg;
-    struct survey *survey = asking->survey;
-    struct json json = {.out = &survey->answer};
+    const struct poll_job *job = arg;
+    struct status_poll *status_poll = job->status_poll;
+    struct json json = {.out = &status_poll->answer};
 
-    buf_clear(&survey->answer);
-    servers_json(&asking->servers, &json);
-    buf_append_text(&survey->answer, "\n");
-    survey->answered_ms = clock_monotonic_ms();
-    answer_all(survey, true);
+    buf_clear(&status_poll->answer);
+    servers_json(&job->servers, &json);
+    buf_append_text(&status_poll->answer, "\n");
+    status_poll->answered_ms = clock_monotonic_ms();
+    reply_to_waiters(status_poll, true);
 }
 
-static void ask_servers(void *arg)
+static void poll_servers(void *arg)
 {
-    struct asking *asking = arg;
+    struct poll_job *job = arg;
     const char *why;
 
-    (void)servers_ask(&asking->own.access, asking->members, &asking->servers,
+    (void)servers_query_status(&job->own.access, job->members, &job->servers,
                       &why);
 }
 
 /* Replies from a recent poll, or waits for a new one. may_read is true if the
  * caller may read the membership. */
-static void answer_by_survey(struct call *call, bool may_read)
+static void reply_from_status_poll(struct call *call, bool may_read)
 {
     struct ensemble *ensemble = call->session->ensemble;
-    struct survey *survey = &ensemble->surveys[may_read];
+    struct status_poll *status_poll = &ensemble->status_polls[may_read];
     const char *members = may_read ? buf_text(&ensemble->members) : "";
-    bool first = list_empty(&survey->waiting);
+    bool first = list_empty(&status_poll->waiting);
     struct waiter *waiter;
-    struct asking *asking;
+    struct poll_job *job;
 
-    if (survey->answered_ms != 0 &&
-        clock_monotonic_ms() - survey->answered_ms < FRESH_MS) {
-        answer(call, survey);
+    if (status_poll->answered_ms != 0 &&
+        clock_monotonic_ms() - status_poll->answered_ms < FRESH_MS) {
+        reply_with_status(call, status_poll);
         return;
     }
     waiter = MEM_NEW(struct waiter);
     waiter->call = call;
-    list_push_back(&survey->waiting, &waiter->link);
+    list_push_back(&status_poll->waiting, &waiter->link);
     if (first) {
-        asking = MEM_NEW(struct asking);
-        asking->survey = survey;
-        own_access_init(&asking->own, &ensemble->options, ASK_MS);
-        asking->members = mem_copy_text(members);
-        background_start(&survey->asking, call->session->gateway,
-                         &(struct background_work){ask_servers, on_asked,
-                                                   free_asking, asking});
+        job = MEM_NEW(struct poll_job);
+        job->status_poll = status_poll;
+        owned_access_init(&job->own, &ensemble->options, POLL_TIMEOUT_MS);
+        job->members = mem_copy_text(members);
+        background_start(&status_poll->poller, call->session->gateway,
+                         &(struct background_work){poll_servers, on_poll_done,
+                                                   free_poll_job, job});
     }
 }
 
-static void on_members(void *arg, const struct corral_result *result)
+static void on_config_read(void *arg, const struct corral_result *result)
 {
-    struct reading *reading = arg;
-    struct call *call = reading->call;
+    struct config_read *pending_read = arg;
+    struct call *call = pending_read->call;
 
-    event_free(reading->late);
-    mem_free(reading);
+    event_free(pending_read->late);
+    mem_free(pending_read);
     if (call == NULL) {
         return;
     }
@@ -157,47 +157,47 @@ static void on_members(void *arg, const struct corral_result *result)
     } else if (result->code == CORRAL_NO_AUTH) {
         call->session->reads_members = false;
     }
-    answer_by_survey(call, call->session->reads_members);
+    reply_from_status_poll(call, call->session->reads_members);
 }
 
-static void on_late(evutil_socket_t fd, short what, void *arg)
+static void on_config_read_timeout(evutil_socket_t fd, short what, void *arg)
 {
-    struct reading *reading = arg;
-    struct call *call = reading->call;
+    struct config_read *pending_read = arg;
+    struct call *call = pending_read->call;
 
     (void)fd;
     (void)what;
-    reading->call = NULL;
-    answer_by_survey(call, call->session->reads_members);
+    pending_read->call = NULL;
+    reply_from_status_poll(call, call->session->reads_members);
 }
 
 void api_ensemble_get(struct call *call)
 {
     static const struct timeval connects = {0, CONNECT_MS * 1000L};
-    struct reading *reading;
+    struct config_read *pending_read;
 
     /* While the client is disconnected, for example without a quorum, use the
      * last known membership. */
     if (corral_state(call->client) != CORRAL_STATE_CONNECTED &&
         call->session->reads_members) {
-        answer_by_survey(call, true);
+        reply_from_status_poll(call, true);
         return;
     }
-    reading = MEM_NEW(struct reading);
-    reading->call = call;
-    reading->late =
-        evtimer_new(http_base(call->session->gateway->http), on_late, reading);
-    CHECK(reading->late != NULL && evtimer_add(reading->late, &connects) == 0);
-    if (corral_get(call->client, "/zookeeper/config", NULL, on_members,
-                   reading) != CORRAL_OK) {
-        event_free(reading->late);
-        mem_free(reading);
-        answer_by_survey(call, false);
+    pending_read = MEM_NEW(struct config_read);
+    pending_read->call = call;
+    pending_read->late =
+        evtimer_new(http_event_base(call->session->gateway->http), on_config_read_timeout, pending_read);
+    CHECK(pending_read->late != NULL && evtimer_add(pending_read->late, &connects) == 0);
+    if (corral_get(call->client, "/zookeeper/config", NULL, on_config_read,
+                   pending_read) != CORRAL_OK) {
+        event_free(pending_read->late);
+        mem_free(pending_read);
+        reply_from_status_poll(call, false);
     }
 }
 
-void survey_end(struct survey *survey)
+void status_poll_cancel(struct status_poll *status_poll)
 {
-    background_drop(&survey->asking);
-    answer_all(survey, false);
+    background_abandon(&status_poll->poller);
+    reply_to_waiters(status_poll, false);
 }

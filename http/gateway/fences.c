@@ -11,7 +11,7 @@
 
 /* Replies with 400 and returns false if the gateway uses a chroot or if
  * problem, an error message about the request's path, is not NULL. */
-static bool may_begin(struct call *call, const char *problem)
+static bool validate_fence_request(struct call *call, const char *problem)
 {
     if (strchr(call->session->ensemble->options.hosts, '/') != NULL) {
         problem = "fences cannot be seen below a chroot";
@@ -26,12 +26,12 @@ static bool may_begin(struct call *call, const char *problem)
 
 /* Replies with the list of fences. reports contains the servers' counts of
  * denied requests, or is NULL if the counts were not requested. */
-static void answer_fences(struct call *call, struct reports *reports)
+static void reply_with_fences(struct call *call, struct reports *reports)
 {
-    struct json *json = call_begin(call, NULL);
+    struct json *json = call_begin_reply(call, NULL);
 
     if (reports != NULL) {
-        fence_list_count(call->fences, reports);
+        fence_list_add_denials(call->fences, reports);
         reports_json(reports, json);
     }
     json_open(json, "fences", '[');
@@ -42,36 +42,36 @@ static void answer_fences(struct call *call, struct reports *reports)
         json_close(json, '}');
     }
     json_close(json, ']');
-    call_answer(call, 200);
+    call_reply(call, 200);
 }
 
-static void on_list(void *arg, const struct corral_result *result)
+static void on_fence_list(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
 
     if (result->code != CORRAL_OK) {
-        call_fail_as(call, result->code, fence_list_problem(result->code));
+        call_fail_with_message(call, result->code, fence_list_explain_error(result->code));
     } else if (http_query(call->request, "refused") == NULL) {
-        answer_fences(call, NULL);
+        reply_with_fences(call, NULL);
     } else if (call->fences->count == 0) {
-        answer_fences(call, &(struct reports){0});
+        reply_with_fences(call, &(struct reports){0});
     } else {
         /* The operator credentials are safe to use here, because only the
          * superuser can have read a fence. */
-        api_reports_ask(call, ZK_OP_LOAD, FENCES_QUERY,
+        api_reports_collect(call, ZK_OP_LOAD, FENCES_QUERY,
                         call->session->ensemble->operator_file != NULL,
-                        answer_fences);
+                        reply_with_fences);
     }
 }
 
 void api_fences_get(struct call *call)
 {
-    if (may_begin(call, path_is_valid(slice_from_text(call->path))
+    if (validate_fence_request(call, path_is_valid(slice_from_text(call->path))
                             ? NULL
                             : "not a path")) {
         call->fences = MEM_NEW(struct fence_list);
-        call_ask(call, fence_list_read(call->client, call->path, call->fences,
-                                       on_list, call));
+        call_fail_on_error(call, fence_list_read(call->client, call->path, call->fences,
+                                       on_fence_list, call));
     }
 }
 
@@ -83,16 +83,16 @@ struct fence_call {
     struct arena *arena; /* the arena that holds this struct and the ACL */
 };
 
-static void on_changed(void *arg, const struct corral_result *result)
+static void on_fence_changed(void *arg, const struct corral_result *result)
 {
-    struct fence_call *asked = arg;
+    struct fence_call *fence_call = arg;
 
     if (result->code == CORRAL_OK) {
-        call_answer_nothing(asked->call);
+        call_reply_no_content(fence_call->call);
     } else {
-        call_fail_as(asked->call, result->code, asked->change.why);
+        call_fail_with_message(fence_call->call, result->code, fence_call->change.why);
     }
-    arena_destroy(asked->arena);
+    arena_destroy(fence_call->arena);
 }
 
 static const char *copy_text(struct arena *arena, const char *text)
@@ -103,11 +103,11 @@ static const char *copy_text(struct arena *arena, const char *text)
 
 /* Copies the ACL into the change and hashes its passwords. Returns NULL on
  * success, or a static error message. */
-static const char *take_acl(struct fence_call *asked,
+static const char *copy_hashed_acl(struct fence_call *fence_call,
                             const struct corral_acl_list *acl)
 {
     struct corral_acl *items =
-        ARENA_NEW(asked->arena, struct corral_acl, acl->count);
+        ARENA_NEW(fence_call->arena, struct corral_acl, acl->count);
     const char *problem = NULL;
 
     for (size_t i = 0; i < acl->count && problem == NULL; i++) {
@@ -116,55 +116,55 @@ static const char *take_acl(struct fence_call *asked,
         problem = password_hash(&acl->items[i], &id);
         items[i] = (struct corral_acl){
             .perms = acl->items[i].perms,
-            .scheme = copy_text(asked->arena, acl->items[i].scheme),
-            .id = copy_text(asked->arena, buf_text(&id))};
+            .scheme = copy_text(fence_call->arena, acl->items[i].scheme),
+            .id = copy_text(fence_call->arena, buf_text(&id))};
         buf_finish(&id);
     }
-    asked->change.acl = (struct corral_acl_list){items, acl->count};
+    fence_call->change.acl = (struct corral_acl_list){items, acl->count};
     return problem;
 }
 
-static void change(struct call *call, enum fence_action action,
+static void start_fence_change(struct call *call, enum fence_action action,
                    const struct corral_acl_list *acl)
 {
-    struct fence_call *asked;
+    struct fence_call *fence_call;
     struct arena *arena;
     int code;
 
-    if (!may_begin(call, fence_path_problem(call->path))) {
+    if (!validate_fence_request(call, fence_validate_path(call->path))) {
         return;
     }
     arena = arena_create(1024);
-    asked = ARENA_NEW(arena, struct fence_call, 1);
-    *asked =
+    fence_call = ARENA_NEW(arena, struct fence_call, 1);
+    *fence_call =
         (struct fence_call){.call = call,
                             .change = {.action = action, .path = call->path},
                             .arena = arena};
-    asked->change.why = acl == NULL ? NULL : take_acl(asked, acl);
-    code = asked->change.why != NULL
+    fence_call->change.why = acl == NULL ? NULL : copy_hashed_acl(fence_call, acl);
+    code = fence_call->change.why != NULL
                ? CORRAL_INVALID_ACL
-               : fence_change(call->client, &asked->change, on_changed, asked);
+               : fence_change(call->client, &fence_call->change, on_fence_changed, fence_call);
     if (code != CORRAL_OK) {
-        on_changed(asked, &(struct corral_result){.code = code});
+        on_fence_changed(fence_call, &(struct corral_result){.code = code});
     }
 }
 
-static bool is_of_trial(const struct call *call)
+static bool is_dry_run_request(const struct call *call)
 {
     return http_query(call->request, "trial") != NULL;
 }
 
 void api_fences_put(struct call *call)
 {
-    cJSON *json = input_parse(call);
+    cJSON *json = input_parse_body(call);
     struct corral_acl_list acl;
     struct buf why = {0};
 
     if (json == NULL) {
         return;
     }
-    if (input_acl(json, &acl, &why)) {
-        change(call, is_of_trial(call) ? FENCE_TRY : FENCE_SET, &acl);
+    if (input_parse_acl(json, &acl, &why)) {
+        start_fence_change(call, is_dry_run_request(call) ? FENCE_TRY : FENCE_SET, &acl);
         input_acl_free(json, &acl);
     } else {
         call_refuse_input(call, "INVALID_ACL", &why);
@@ -174,10 +174,10 @@ void api_fences_put(struct call *call)
 
 void api_fences_post(struct call *call)
 {
-    change(call, FENCE_ENFORCE, NULL);
+    start_fence_change(call, FENCE_ENFORCE, NULL);
 }
 
 void api_fences_delete(struct call *call)
 {
-    change(call, is_of_trial(call) ? FENCE_REMOVE_TRIAL : FENCE_REMOVE, NULL);
+    start_fence_change(call, is_dry_run_request(call) ? FENCE_REMOVE_TRIAL : FENCE_REMOVE, NULL);
 }

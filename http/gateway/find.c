@@ -12,8 +12,8 @@ enum { TRIES = 4 };
 
 struct search {
     struct call *call;
-    struct search_request asked;
-    bool asking, done;
+    struct search_request request;
+    bool in_flight, done;
     /* the remaining attempts to reconnect before falling back to a traversal */
     int tries;
     struct found_totals totals;
@@ -23,12 +23,12 @@ struct search {
     struct found_sums child_sums;
 };
 
-static void go_on(void *arg);
+static void continue_search(void *arg);
 
 /* ---- Parameters ---- */
 
 /* Parses the query parameters. Returns false after rejecting the call. */
-static bool take_parameters(struct call *call, struct search_request *asked)
+static bool parse_search_parameters(struct call *call, struct search_request *asked)
 {
     find_request_init(&asked->find, (struct slice){0});
     asked->limit = INT64_MAX;
@@ -39,7 +39,7 @@ static bool take_parameters(struct call *call, struct search_request *asked)
         const char *problem;
 
         if ((is_age || condition->type == FIND_NUMBER) &&
-            !call_number(call, condition->name, 0,
+            !call_parse_number(call, condition->name, 0,
                          is_age ? FIND_AGE_MAX_MS : INT64_MAX, &number)) {
             return false;
         }
@@ -53,14 +53,14 @@ static bool take_parameters(struct call *call, struct search_request *asked)
             return false;
         }
     }
-    return call_number(call, "limit", 1, INT64_MAX, &asked->limit);
+    return call_parse_number(call, "limit", 1, INT64_MAX, &asked->limit);
 }
 
 /* ---- Response ---- */
 
 static struct json *begin_line(struct call *call, const char *path)
 {
-    struct json *json = call_begin(call, NULL);
+    struct json *json = call_begin_reply(call, NULL);
 
     if (path != NULL) {
         json_bytes(json, "path", slice_from_text(path));
@@ -68,7 +68,7 @@ static struct json *begin_line(struct call *call, const char *path)
     return json;
 }
 
-static void write_child(struct search *search)
+static void flush_child_totals(struct search *search)
 {
     if (search->child.len > 0) {
         found_json_sums(begin_line(search->call, buf_text(&search->child)),
@@ -81,7 +81,7 @@ static void write_child(struct search *search)
 
 /* Returns the path of the child of root whose subtree contains path. path must
  * be below root. */
-static struct slice child_of(const char *root, const char *path)
+static struct slice containing_child_path(const char *root, const char *path)
 {
     size_t name = strcmp(root, "/") == 0 ? 1 : strlen(root) + 1;
 
@@ -90,40 +90,40 @@ static struct slice child_of(const char *root, const char *path)
 
 /* Writes one search result, or for du, adds it to the totals of the child that
  * contains it. */
-static void take(struct search *search, const struct corral_result *part)
+static void handle_search_result(struct search *search, const struct corral_result *part)
 {
-    struct found_sums sums = found_sums_of_part(&search->asked.find, part);
+    struct found_sums sums = found_sums_of_part(&search->request.find, part);
 
     found_sums_add(&search->totals.found, sums);
-    if (!search->asked.sums) {
+    if (!search->request.sums) {
         found_json(begin_line(search->call, part->path), found_node(part).kind,
                    part->stat);
         call_write_line(search->call);
     } else if (strlen(part->path) > strlen(search->call->path)) {
-        struct slice child = child_of(search->call->path, part->path);
+        struct slice child = containing_child_path(search->call->path, part->path);
 
         if (!slice_equal(buf_bytes(&search->child), child)) {
-            write_child(search);
+            flush_child_totals(search);
             buf_append(&search->child, child);
         }
         found_sums_add(&search->child_sums, sums);
     }
 }
 
-static bool is_full(const struct search *search)
+static bool is_limit_reached(const struct search *search)
 {
-    return search->totals.found.nodes >= search->asked.limit;
+    return search->totals.found.nodes >= search->request.limit;
 }
 
-static void finish(struct search *search)
+static void finish_search(struct search *search)
 {
     struct call *call = search->call;
 
     call_on_resume(call, NULL, NULL);
-    write_child(search);
-    found_json_end(begin_line(call, search->asked.sums ? call->path : NULL),
-                   &search->asked, &search->totals);
-    call_end_lines(call);
+    flush_child_totals(search);
+    found_json_summary(begin_line(call, search->request.sums ? call->path : NULL),
+                   &search->request, &search->totals);
+    call_end_stream(call);
     buf_finish(&search->child);
     mem_free(search);
 }
@@ -131,7 +131,7 @@ static void finish(struct search *search)
 /* Falls back to a client-side traversal once the client has reconnected.
  * ZooKeeper closes the connection when it receives an unknown operation such as
  * find. */
-static void on_connected(void *arg, const struct corral_result *result)
+static void on_reconnected(void *arg, const struct corral_result *result)
 {
     struct search *search = arg;
     struct call *call = search->call;
@@ -139,30 +139,30 @@ static void on_connected(void *arg, const struct corral_result *result)
 
     if (code == CORRAL_CONNECTION_LOSS && --search->tries > 0) {
         code =
-            corral_exists(call->client, call->path, NULL, on_connected, search);
+            corral_exists(call->client, call->path, NULL, on_reconnected, search);
         if (code == CORRAL_OK) {
             return;
         }
     }
-    subtree_find(call, &search->asked);
+    subtree_find(call, &search->request);
     mem_free(search);
 }
 
 /* Ends the call with an error, or falls back to a traversal if the server does
  * not support find. */
-static void fail(struct search *search, int code)
+static void handle_search_error(struct search *search, int code)
 {
     struct call *call = search->call;
 
     call_on_resume(call, NULL, NULL);
     if (code == CORRAL_UNIMPLEMENTED && !call->streams) {
-        call->session->walks = true;
+        call->session->uses_fallbacks = true;
         search->tries = TRIES;
-        on_connected(search,
+        on_reconnected(search,
                      &(struct corral_result){.code = CORRAL_CONNECTION_LOSS});
         return;
     }
-    call_fail_lines(call, code, call->path);
+    call_fail_stream(call, code, call->path);
     buf_finish(&search->child);
     mem_free(search);
 }
@@ -172,76 +172,76 @@ static void on_page(void *arg, const struct corral_result *result)
     struct search *search = arg;
     struct found_page page;
 
-    search->asking = false;
-    if (found_retry_without_names(&search->asked.find, result->code)) {
-        go_on(search);
+    search->in_flight = false;
+    if (found_retry_without_names(&search->request.find, result->code)) {
+        continue_search(search);
         return;
     }
     if (result->code != CORRAL_OK) {
-        fail(search, result->code);
+        handle_search_error(search, result->code);
         return;
     }
     page = found_page(result);
     search->totals.visited += page.visited;
     search->totals.unreadable += page.unreadable;
-    search->asked.find.walk = page.walk;
+    search->request.find.walk = page.walk;
     search->done = page.walk == 0;
-    for (size_t i = 0; i < result->parts_count && !is_full(search); i++) {
-        take(search, &result->parts[i]);
+    for (size_t i = 0; i < result->parts_count && !is_limit_reached(search); i++) {
+        handle_search_result(search, &result->parts[i]);
     }
-    go_on(search);
+    continue_search(search);
 }
 
 /* Requests the next page or completes the response. Called after each page, and
  * when the HTTP client has consumed the output or disconnected. */
-static void go_on(void *arg)
+static void continue_search(void *arg)
 {
     struct search *search = arg;
     struct call *call = search->call;
     int code;
 
-    if (search->asking) {
+    if (search->in_flight) {
         return;
     }
-    if (search->done || is_full(search) || http_is_gone(call->request)) {
-        finish(search);
-    } else if (http_waiting(call->request) < HTTP_WAITING_MAX) {
-        search->asking = true;
-        code = client_find(call->client, call->path, &search->asked.find,
+    if (search->done || is_limit_reached(search) || http_is_disconnected(call->request)) {
+        finish_search(search);
+    } else if (http_unsent_bytes(call->request) < HTTP_UNSENT_MAX) {
+        search->in_flight = true;
+        code = client_find(call->client, call->path, &search->request.find,
                            on_page, search);
         if (code != CORRAL_OK) {
-            fail(search, code);
+            handle_search_error(search, code);
         }
     }
 }
 
-static void start(struct call *call, bool sums)
+static void start_search(struct call *call, bool sums)
 {
     struct search_request asked = {.sums = sums};
     struct search *search;
 
-    if (!take_parameters(call, &asked)) {
+    if (!parse_search_parameters(call, &asked)) {
         return;
     }
     asked.find.depth = sums ? 1 : -1;
     asked.find.kinds |= sums ? ZK_FIND_NAME_BYTES : 0;
-    if (call->session->walks) {
+    if (call->session->uses_fallbacks) {
         subtree_find(call, &asked);
         return;
     }
     search = MEM_NEW(struct search);
     search->call = call;
-    search->asked = asked;
-    call_on_resume(call, go_on, search);
-    go_on(search);
+    search->request = asked;
+    call_on_resume(call, continue_search, search);
+    continue_search(search);
 }
 
 void api_find_get(struct call *call)
 {
-    start(call, false);
+    start_search(call, false);
 }
 
 void api_du_get(struct call *call)
 {
-    start(call, true);
+    start_search(call, true);
 }

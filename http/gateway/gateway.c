@@ -15,10 +15,10 @@
 #include "http/gateway/gateway_internal.h"
 
 /* The inputs that a route accepts in addition to its query parameters. */
-enum takes {
+enum route_inputs {
     /* An optional znode path after the route name. The default is "/". */
     PATH = 1,
-    GIVEN_PATH = 2, /* A required znode path after the route name. */
+    REQUIRED_PATH = 2, /* A required znode path after the route name. */
     BODY = 4,
     CONDITIONS = 8, /* If-Match and If-None-Match */
 };
@@ -29,20 +29,20 @@ enum takes {
 static const struct route {
     const char *name;
     enum http_method method; /* GET routes also handle HEAD. */
-    int takes;
-    call_fn *fn; /* NULL for /v1 itself, which answer_about() handles */
+    int inputs;
+    call_fn *fn; /* NULL for /v1 itself, which reply_with_api_info() handles */
     const char *parameters;
 } routes[] = {
     {"", HTTP_GET, 0, NULL, ""},
     {"node", HTTP_GET, PATH | CONDITIONS, api_node_get, "raw base64 nodata at"},
-    {"node", HTTP_POST, GIVEN_PATH | BODY | CONDITIONS, api_node_create,
+    {"node", HTTP_POST, REQUIRED_PATH | BODY | CONDITIONS, api_node_create,
      "ephemeral sequential container ttl parents acl"},
-    {"node", HTTP_PUT, GIVEN_PATH | BODY | CONDITIONS, api_node_set, "version"},
-    {"node", HTTP_DELETE, GIVEN_PATH | CONDITIONS, api_node_delete, "version"},
+    {"node", HTTP_PUT, REQUIRED_PATH | BODY | CONDITIONS, api_node_set, "version"},
+    {"node", HTTP_DELETE, REQUIRED_PATH | CONDITIONS, api_node_delete, "version"},
     {"children", HTTP_GET, PATH, api_children_get, "stat limit after at"},
     {"count", HTTP_GET, PATH, api_count_get, ""},
     {"tree", HTTP_GET, PATH, api_tree_get, "match limit at"},
-    {"tree", HTTP_DELETE, GIVEN_PATH, api_tree_delete, ""},
+    {"tree", HTTP_DELETE, REQUIRED_PATH, api_tree_delete, ""},
     {"find", HTTP_GET, PATH, api_find_get,
      "name text kind owner larger smaller children older newer unchanged "
      "changed_within limit"},
@@ -51,25 +51,25 @@ static const struct route {
      "changed_within"},
     {"export", HTTP_GET, PATH, api_export_get, "stat at"},
     {"acl", HTTP_GET, PATH | CONDITIONS, api_acl_get, "at"},
-    {"acl", HTTP_PUT, GIVEN_PATH | BODY | CONDITIONS, api_acl_set, "version"},
+    {"acl", HTTP_PUT, REQUIRED_PATH | BODY | CONDITIONS, api_acl_set, "version"},
     {"quota", HTTP_GET, PATH, api_quota_get, ""},
-    {"quota", HTTP_PUT, GIVEN_PATH | BODY, api_quota_set, ""},
-    {"quota", HTTP_DELETE, GIVEN_PATH, api_quota_delete, ""},
+    {"quota", HTTP_PUT, REQUIRED_PATH | BODY, api_quota_set, ""},
+    {"quota", HTTP_DELETE, REQUIRED_PATH, api_quota_delete, ""},
     {"fences", HTTP_GET, PATH, api_fences_get, "refused"},
-    {"fences", HTTP_PUT, GIVEN_PATH | BODY, api_fences_put, "trial"},
-    {"fences", HTTP_POST, GIVEN_PATH, api_fences_post, ""},
-    {"fences", HTTP_DELETE, GIVEN_PATH, api_fences_delete, "trial"},
+    {"fences", HTTP_PUT, REQUIRED_PATH | BODY, api_fences_put, "trial"},
+    {"fences", HTTP_POST, REQUIRED_PATH, api_fences_post, ""},
+    {"fences", HTTP_DELETE, REQUIRED_PATH, api_fences_delete, "trial"},
     {"log", HTTP_GET, PATH, api_log_get,
      "recursive values deleted at since user limit next"},
     {"history", HTTP_GET, 0, api_history_get, ""},
     {"diff", HTTP_GET, PATH, api_diff_get, "at to recursive nodata"},
     {"undo", HTTP_GET, PATH, api_undo, "zxid nodata"},
     {"undo", HTTP_POST, PATH, api_undo, "zxid base nodata"},
-    {"revert", HTTP_GET, GIVEN_PATH, api_revert, "at recursive nodata"},
-    {"revert", HTTP_POST, GIVEN_PATH, api_revert, "at recursive base nodata"},
-    {"undelete", HTTP_GET, GIVEN_PATH, api_undelete, "at nodata"},
-    {"undelete", HTTP_POST, GIVEN_PATH, api_undelete, "at base nodata"},
-    {"forget", HTTP_POST, GIVEN_PATH, api_forget_post, "recursive"},
+    {"revert", HTTP_GET, REQUIRED_PATH, api_revert, "at recursive nodata"},
+    {"revert", HTTP_POST, REQUIRED_PATH, api_revert, "at recursive base nodata"},
+    {"undelete", HTTP_GET, REQUIRED_PATH, api_undelete, "at nodata"},
+    {"undelete", HTTP_POST, REQUIRED_PATH, api_undelete, "at base nodata"},
+    {"forget", HTTP_POST, REQUIRED_PATH, api_forget_post, "recursive"},
     {"sync", HTTP_POST, PATH, api_sync_post, ""},
     {"multi", HTTP_POST, BODY, api_multi_post, ""},
     {"whoami", HTTP_GET, 0, api_whoami_get, ""},
@@ -78,10 +78,10 @@ static const struct route {
     {"ensemble", HTTP_GET, 0, api_ensemble_get, ""},
     {"load", HTTP_GET, 0, api_load_get, "history"},
     {"lock", HTTP_GET, PATH, api_lock_get, "addresses"},
-    {"lock", HTTP_POST, GIVEN_PATH, api_lock_post, "wait data"},
-    {"lock", HTTP_DELETE, GIVEN_PATH, api_lock_delete, ""},
+    {"lock", HTTP_POST, REQUIRED_PATH, api_lock_post, "wait data"},
+    {"lock", HTTP_DELETE, REQUIRED_PATH, api_lock_delete, ""},
     {"sessions", HTTP_GET, 0, api_sessions_get, ""},
-    {"sessions", HTTP_DELETE, GIVEN_PATH, api_sessions_delete, ""},
+    {"sessions", HTTP_DELETE, REQUIRED_PATH, api_sessions_delete, ""},
     {"session", HTTP_GET, 0, api_session_get, "raw"},
     {"session", HTTP_DELETE, 0, api_session_delete, ""},
     {"session", HTTP_POST, 0, api_session_post, "timeout raw"},
@@ -91,12 +91,12 @@ enum { ROUTES_COUNT = ARRAY_SIZE(routes) };
 /* Maps each read handler to the handler that reads from the history instead
  * when the request has the "at" parameter. */
 static const struct {
-    call_fn *present, *past;
-} reads[] = {{api_node_get, past_node_get},
-             {api_acl_get, past_acl_get},
-             {api_children_get, past_children_get},
-             {api_tree_get, past_tree_get},
-             {api_export_get, past_export_get}};
+    call_fn *present, *historical;
+} reads[] = {{api_node_get, historical_node_get},
+             {api_acl_get, historical_acl_get},
+             {api_children_get, historical_children_get},
+             {api_tree_get, historical_tree_get},
+             {api_export_get, historical_export_get}};
 
 /* flags names the boolean query parameters, which need no value. lists names
  * the parameters that may be repeated. */
@@ -107,21 +107,21 @@ static const char lists[] = "path tree";
 /* Values that turn a flag on. An HTML checkbox sends "on". */
 static const char flag_values[] = "1 true t yes y on enabled";
 
-static void on_sweep(evutil_socket_t fd, short what, void *arg)
+static void on_sweep_timer(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
     (void)what;
-    api_session_sweep(arg, clock_monotonic_ms());
+    api_session_expire_idle(arg, clock_monotonic_ms());
 }
 
-static void answer_about(struct gateway *gateway, struct http_request *request)
+static void reply_with_api_info(struct gateway *gateway, struct http_request *request)
 {
     struct buf out = {0};
     struct json json = {.out = &out};
 
     json_open(&json, NULL, '{');
     json_text(&json, "version", corral_version());
-    json_text(&json, "token", http_token(gateway->http));
+    json_text(&json, "token", http_csrf_token(gateway->http));
     json_open(&json, "ensembles", '[');
     for (size_t i = 0; i < gateway->ensembles_count; i++) {
         const struct ensemble *ensemble = &gateway->ensembles[i];
@@ -140,7 +140,7 @@ static void answer_about(struct gateway *gateway, struct http_request *request)
     buf_finish(&out);
 }
 
-static bool is_repeated(struct http_request *request, size_t i)
+static bool is_repeated_parameter(struct http_request *request, size_t i)
 {
     const char *name = http_query_name(request, i);
 
@@ -168,12 +168,12 @@ static bool check_parameter(const struct route *route,
                    name);
         return false;
     }
-    if (is_repeated(request, i) && !text_has_word(lists, name)) {
+    if (is_repeated_parameter(request, i) && !text_has_word(lists, name)) {
         http_error(request, 400, "BAD_ARGUMENTS", "%s is there twice", name);
         return false;
     }
     if (text_has_word(flags, name) && *value != '\0' &&
-        !text_has_token(flag_values, value) && strcmp(value, name) != 0) {
+        !text_has_word_nocase(flag_values, value) && strcmp(value, name) != 0) {
         http_error(request, 400, "BAD_ARGUMENTS",
                    "invalid value for the flag %s: use true to turn it on, or "
                    "omit it to turn it off",
@@ -185,7 +185,7 @@ static bool check_parameter(const struct route *route,
 
 /* Replies with 400 and returns false if an authentication or session header is
  * repeated, because the caller's identity would be ambiguous. */
-static bool is_one_caller(struct http_request *request)
+static bool check_identity_headers(struct http_request *request)
 {
     static const char *const headers[] = {"Authorization", "Corral-Login",
                                           "Corral-Session"};
@@ -202,7 +202,7 @@ static bool is_one_caller(struct http_request *request)
 
 /* Returns true if the body is empty or "{}". Some HTTP clients send an empty
  * object with every request. */
-static bool says_nothing(struct slice body)
+static bool is_empty_body(struct slice body)
 {
     body = slice_trim(body);
     return body.len == 0 || slice_equal_text(body, "{}");
@@ -221,15 +221,15 @@ static bool check_request(const struct route *route,
             return false;
         }
     }
-    if ((route->takes & GIVEN_PATH) != 0 && *rest == '\0') {
+    if ((route->inputs & REQUIRED_PATH) != 0 && *rest == '\0') {
         wrong = "a node's path is missing behind the call's name";
-    } else if ((route->takes & (PATH | GIVEN_PATH)) == 0 && *rest != '\0' &&
+    } else if ((route->inputs & (PATH | REQUIRED_PATH)) == 0 && *rest != '\0' &&
                strcmp(rest, "/") != 0) {
         wrong = "nothing may stand behind this call's name";
-    } else if ((route->takes & BODY) == 0 &&
-               !says_nothing(http_body(request))) {
+    } else if ((route->inputs & BODY) == 0 &&
+               !is_empty_body(http_body(request))) {
         wrong = "this call takes no body: its parameters stand in the URL";
-    } else if ((route->takes & CONDITIONS) == 0 && route->method != HTTP_GET &&
+    } else if ((route->inputs & CONDITIONS) == 0 && route->method != HTTP_GET &&
                (http_header(request, "If-Match") != NULL ||
                 http_header(request, "If-None-Match") != NULL)) {
         wrong = "this call does not know If-Match and If-None-Match";
@@ -238,7 +238,7 @@ static bool check_request(const struct route *route,
         http_error(request, 400, "BAD_ARGUMENTS", "%s", wrong);
         return false;
     }
-    return is_one_caller(request);
+    return check_identity_headers(request);
 }
 
 /* Rejects the request's method, and lists the methods that the route
@@ -291,13 +291,13 @@ static const struct route *find_route(struct http_request *request,
     return NULL;
 }
 
-static call_fn *choose_fn(const struct route *route,
+static call_fn *select_handler(const struct route *route,
                           const struct http_request *request)
 {
     for (size_t i = 0; i < ARRAY_SIZE(reads); i++) {
         if (reads[i].present == route->fn &&
             http_query(request, "at") != NULL) {
-            return reads[i].past;
+            return reads[i].historical;
         }
     }
     return route->fn;
@@ -334,7 +334,7 @@ static void on_request(void *arg, struct http_request *request)
         return;
     }
     if (route->fn == NULL) {
-        answer_about(gateway, request);
+        reply_with_api_info(gateway, request);
         return;
     }
     if (!is_admitted(gateway, request)) {
@@ -351,7 +351,7 @@ static void on_request(void *arg, struct http_request *request)
     call->client = session->client;
     call->request = request;
     call->path = name[len] == '\0' ? "/" : name + len;
-    choose_fn(route, request)(call);
+    select_handler(route, request)(call);
 }
 
 struct gateway *gateway_create(struct http *http,
@@ -376,13 +376,13 @@ struct gateway *gateway_create(struct http *http,
             gateway->ensembles[i].operator_file =
                 mem_copy_text(ensembles[i].operator_file);
         }
-        survey_init(&gateway->ensembles[i].surveys[0]);
-        survey_init(&gateway->ensembles[i].surveys[1]);
+        status_poll_init(&gateway->ensembles[i].status_polls[0]);
+        status_poll_init(&gateway->ensembles[i].status_polls[1]);
     }
     list_init(&gateway->sessions);
-    list_init(&gateway->asked);
+    list_init(&gateway->report_jobs);
     gateway->sweep =
-        event_new(http_base(http), -1, EV_PERSIST, on_sweep, gateway);
+        event_new(http_event_base(http), -1, EV_PERSIST, on_sweep_timer, gateway);
     CHECK(gateway->sweep != NULL && event_add(gateway->sweep, &second) == 0);
     http_route(http, "/v1", 0, on_request, gateway);
     return gateway;
@@ -420,10 +420,10 @@ static void begin_stop(void *arg)
     event_free(gateway->sweep);
     gateway->closing = gateway->stopping = true;
     for (size_t i = 0; i < gateway->ensembles_count; i++) {
-        survey_end(&gateway->ensembles[i].surveys[0]);
-        survey_end(&gateway->ensembles[i].surveys[1]);
+        status_poll_cancel(&gateway->ensembles[i].status_polls[0]);
+        status_poll_cancel(&gateway->ensembles[i].status_polls[1]);
     }
-    api_reports_end(gateway);
+    api_reports_cancel_all(gateway);
     /* Hold an extra count so that freeing the last session does not also post
      * the semaphore. */
     gateway->sessions_count++;
@@ -455,8 +455,8 @@ void gateway_destroy(struct gateway *gateway)
         mem_free(gateway->ensembles[i].name);
         mem_free(gateway->ensembles[i].operator_file);
         buf_finish(&gateway->ensembles[i].members);
-        survey_finish(&gateway->ensembles[i].surveys[0]);
-        survey_finish(&gateway->ensembles[i].surveys[1]);
+        status_poll_finish(&gateway->ensembles[i].status_polls[0]);
+        status_poll_finish(&gateway->ensembles[i].status_polls[1]);
     }
     mem_free(gateway->ensembles);
     mem_free(gateway);

@@ -24,11 +24,11 @@
 #include "http/gateway/gateway.h"
 
 /* The cached response to GET /v1/ensemble, and the poll that refreshes it. */
-struct survey {
+struct status_poll {
     struct buf answer;   /* the JSON response */
     int64_t answered_ms; /* when the last poll completed, or 0 if none has */
     struct list waiting; /* the calls that are waiting for the current poll */
-    struct background *asking; /* the running poll, or NULL */
+    struct background *poller; /* the running poll, or NULL */
 };
 
 struct ensemble {
@@ -43,7 +43,7 @@ struct ensemble {
     struct buf members; /* the last known content of /zookeeper/config */
     /* Index 1 is for callers who may read /zookeeper/config, and index 0 for
      * all others. */
-    struct survey surveys[2];
+    struct status_poll status_polls[2];
 };
 
 struct gateway {
@@ -55,11 +55,11 @@ struct gateway {
     /* the number of sessions, including those that are closing */
     atomic_size_t sessions_count;
     size_t sessions_max;
-    size_t names_held; /* the total bytes of the sessions' cached child lists */
+    size_t child_cache_bytes; /* the total bytes of the sessions' cached child lists */
     /* the report collections that are queued or running (api_reports.c) */
-    struct list asked;
+    struct list report_jobs;
     /* the number of report collections, and how many of them are running */
-    size_t asked_count, asking_count;
+    size_t report_jobs_count, report_jobs_running;
     /* the number of diffs and plans that are being computed (plans.c) */
     size_t comparing_count;
     gateway_admit_fn *admit; /* NULL admits every request */
@@ -80,7 +80,7 @@ struct api_session {
     struct ensemble *ensemble;
     struct corral *client;
     struct list link;
-    char token[GUARD_TOKEN_SIZE]; /* empty for a shared session */
+    char token[CSRF_TOKEN_SIZE]; /* empty for a shared session */
     /* The lookup key of a shared session. It contains credentials. */
     char *key;
     /* the address of the HTTP client that created the session */
@@ -99,16 +99,16 @@ struct api_session {
     bool reads_members;
     /* The servers support neither find nor session reports, so fallbacks are
      * used. */
-    bool walks;
+    bool uses_fallbacks;
     size_t users; /* the number of calls in progress */
     /* The session has ended, and closes when its last call completes. */
-    bool over;
+    bool ended;
     bool closing, closed; /* the progress of closing the client */
     /* the DELETE request to reply to once the session is closed, or NULL */
     struct http_request *close_call;
     /* the locks that the session holds or waits for (locks.c) */
     struct list locks;
-    struct names *names; /* the cached list of children, or NULL (children.c) */
+    struct child_list *names; /* the cached list of children, or NULL (children.c) */
 };
 
 /* Returns the session for a request, and opens a shared session if necessary.
@@ -124,7 +124,7 @@ void api_session_release(struct api_session *session);
 /* Removes the session from the gateway so that no new call can use it. The
  * session is closed when its last call completes. */
 void api_session_end(struct api_session *session);
-void api_session_sweep(struct gateway *gateway, int64_t now_ms);
+void api_session_expire_idle(struct gateway *gateway, int64_t now_ms);
 /* Closes all sessions. Calls in progress fail with CORRAL_CLOSING. */
 void api_session_end_all(struct gateway *gateway);
 
@@ -132,7 +132,7 @@ void api_session_end_all(struct gateway *gateway);
 
 /* Selects whether a version or entity tag refers to a znode's data or to its
  * ACL. */
-enum tagged { OF_DATA, OF_ACL };
+enum etag_subject { ETAG_OF_DATA, ETAG_OF_ACL };
 struct call;
 /* Performs a conditional write. version is the expected version, or -1 for any
  * version. */
@@ -145,95 +145,95 @@ struct call {
     const char *path; /* the znode path, valid as long as the request */
     /* POST /v1/node has already created the missing parents. */
     bool has_parents;
-    /* whether call_if() checks the data version or the ACL version */
-    enum tagged condition_of;
-    call_write_fn *write; /* called by call_if() if the conditions hold */
+    /* whether call_conditional_write() checks the data version or the ACL version */
+    enum etag_subject condition_of;
+    call_write_fn *write; /* called by call_conditional_write() if the conditions hold */
     /* a lock's wait queue, saved while the session reports are collected */
-    struct corral_result *line;
+    struct corral_result *lock_queue;
     /* the fences, saved while the counts of denied requests are collected */
     struct fence_list *fences;
-    struct buf out; /* the response body, started by call_begin() */
+    struct buf out; /* the response body, started by call_begin_reply() */
     struct json json;
     bool streams; /* call_write_line() has begun the response */
 };
 
-/* Starts the JSON object that call_answer() sends. Unless path is NULL, it is
+/* Starts the JSON object that call_reply() sends. Unless path is NULL, it is
  * written as the first field. */
-struct json *call_begin(struct call *call, const char *path);
-/* Sends the object from call_begin() with the given HTTP status, and frees the
+struct json *call_begin_reply(struct call *call, const char *path);
+/* Sends the object from call_begin_reply() with the given HTTP status, and frees the
  * call. */
-void call_answer(struct call *call, int status);
-void call_answer_nothing(struct call *call); /* Replies with 204 No Content. */
-void call_answer_raw(struct call *call, struct slice data);
-/* Sends the object from call_begin() as one line of a streamed response. */
+void call_reply(struct call *call, int status);
+void call_reply_no_content(struct call *call); /* Replies with 204 No Content. */
+void call_reply_raw(struct call *call, struct slice data);
+/* Sends the object from call_begin_reply() as one line of a streamed response. */
 void call_write_line(struct call *call);
 /* Sends the object as the last line, and frees the call. */
-void call_end_lines(struct call *call);
+void call_end_stream(struct call *call);
 /* Like call_fail(), but sends the error as the last line if the response has
  * already begun. */
-void call_fail_lines(struct call *call, int code, const char *about);
+void call_fail_stream(struct call *call, int code, const char *about);
 /* Registers resume to run when the client has consumed the output so far or has
  * disconnected. NULL removes the registration. */
 void call_on_resume(struct call *call, void (*resume)(void *arg), void *arg);
-/* Sends the object from call_begin() with the HTTP status that corresponds to a
+/* Sends the object from call_begin_reply() with the HTTP status that corresponds to a
  * client error code. */
-void call_answer_error(struct call *call, int code);
+void call_reply_error(struct call *call, int code);
 /* Replies with the error for a client error code. about is the affected path,
  * or NULL. */
 void call_fail(struct call *call, int code, const char *about);
 /* Like call_fail(), but uses message instead of the code's default text, unless
  * message is NULL. */
-void call_fail_as(struct call *call, int code, const char *message);
+void call_fail_with_message(struct call *call, int code, const char *message);
 /* Returns true if code is CORRAL_OK. Otherwise, replies with an error for the
  * call's path and returns false. */
-bool call_check(struct call *call, int code);
+bool call_check_result(struct call *call, int code);
 /* A request callback that replies with 204 on success, and otherwise with the
  * error. arg is the call. */
 void call_on_done(void *arg, const struct corral_result *result);
 /* Replies with the path and stat of a znode. */
-void call_answer_stat(struct call *call, int status, const char *path,
+void call_reply_stat(struct call *call, int status, const char *path,
                       const struct corral_stat *stat);
 /* Checks the result of submitting an asynchronous request, and replies with an
  * error if that failed. Otherwise, the request's callback must reply. */
-void call_ask(struct call *call, int code);
+void call_fail_on_error(struct call *call, int code);
 void call_refuse(struct call *call, int status, const char *name,
                  const char *message);
 /* Replies with 400 and the message in why, and frees why. */
 void call_refuse_input(struct call *call, const char *name, struct buf *why);
-/* Replies with 503 and Retry-After, for example when http_may_last() refuses
+/* Replies with 503 and Retry-After, for example when http_try_mark_long_lived() refuses
  * another long-lived request. */
-void call_busy(struct call *call);
+void call_reply_busy(struct call *call);
 /* Frees the call. Use this function if the response was sent without the
  * helpers above. */
 void call_free(struct call *call);
 
 /* Returns true if the call uses a dedicated session. Otherwise, replies with
  * 400 and returns false. what names the feature that requires the session. */
-bool call_has_own_session(struct call *call, const char *what);
+bool call_require_own_session(struct call *call, const char *what);
 /* Parses the query parameter name as an integer between least and most. Leaves
  * *value unchanged if the parameter is absent. If it is invalid, replies with
  * 400 and returns false. */
-bool call_number(struct call *call, const char *name, int64_t least,
+bool call_parse_number(struct call *call, const char *name, int64_t least,
                  int64_t most, int64_t *value);
-/* Like call_number(), for a request that does not have a struct call yet. */
-bool request_number(struct http_request *request, const char *name,
+/* Like call_parse_number(), for a request that does not have a struct call yet. */
+bool request_parse_number(struct http_request *request, const char *name,
                     int64_t least, int64_t most, int64_t *value);
 
 /* ---- conditions.c: If-Match, If-None-Match, ?version= -------------------- */
 
 /* Adds the ETag header to the response. */
-void call_add_tag(struct call *call, enum tagged what,
+void call_add_etag(struct call *call, enum etag_subject what,
                   const struct corral_stat *stat);
 /* Evaluates If-Match and If-None-Match for a read. Returns true if the read may
  * proceed. Otherwise, replies with 304 or an error and returns false. */
-bool call_wants(struct call *call, enum tagged what,
+bool call_check_read_conditions(struct call *call, enum etag_subject what,
                 const struct corral_stat *stat);
 /* Returns true if the request's conditions allow creating a znode. Otherwise,
  * replies with an error and returns false. */
-bool call_may_create(struct call *call);
+bool call_check_create_conditions(struct call *call);
 /* Calls write if the request's conditions are met, and otherwise replies with
  * an error. */
-void call_if(struct call *call, enum tagged what, call_write_fn *write);
+void call_conditional_write(struct call *call, enum etag_subject what, call_write_fn *write);
 
 /* ---- Request handlers ---- */
 
@@ -252,8 +252,8 @@ call_fn api_log_get, api_history_get, api_forget_post;
 /* These handlers serve both GET and POST. */
 call_fn api_diff_get, api_undo, api_revert, api_undelete;
 /* The handlers for reads with the "at" parameter, in history_reads.c. */
-call_fn past_node_get, past_acl_get, past_children_get, past_tree_get,
-    past_export_get;
+call_fn historical_node_get, historical_acl_get, historical_children_get, historical_tree_get,
+    historical_export_get;
 call_fn api_session_post, api_session_get, api_session_delete;
 
 /* Runs find or du by reading every znode of the subtree, for servers that do
@@ -264,33 +264,33 @@ struct export_node;
 void subtree_write_export(struct call *call, const struct export_node *node);
 
 /* Frees the session's cached list of children. */
-void api_names_drop(struct api_session *session);
+void api_children_drop_cache(struct api_session *session);
 /* Destroys the session's locks. Must be called before its client is closed. */
-void api_locks_drop(struct api_session *session);
+void api_locks_destroy_all(struct api_session *session);
 
 call_fn api_sessions_get, api_sessions_delete, api_load_get;
 
 /* ---- api_reports.c ---- */
 /* Replies to a call after the reports of all servers have been collected. */
-typedef void answer_reports_fn(struct call *call, struct reports *reports);
+typedef void reports_reply_fn(struct call *call, struct reports *reports);
 /* Collects a report from every server and then calls answer. Uses the caller's
  * credentials, or the operator credentials if as_operator is true, in which
  * case the caller must already have been verified as an administrator. query
  * must be a static string or NULL. */
-void api_reports_ask(struct call *call, enum zk_op op, const char *query,
-                     bool as_operator, answer_reports_fn *answer);
+void api_reports_collect(struct call *call, enum zk_op op, const char *query,
+                     bool as_operator, reports_reply_fn *answer);
 /* Sends a redaction to every server and then calls answer. Uses the operator
  * credentials if they are configured, so the caller's permission must already
  * have been verified on this server. */
 void api_reports_forget(struct call *call, const struct forget_request *request,
-                        answer_reports_fn *answer);
+                        reports_reply_fn *answer);
 /* Fails all pending report calls with 503, without waiting for the servers. */
-void api_reports_end(struct gateway *gateway);
+void api_reports_cancel_all(struct gateway *gateway);
 
 /* ---- ensemble.c ---- */
-void survey_init(struct survey *survey);
-void survey_finish(struct survey *survey);
+void status_poll_init(struct status_poll *status_poll);
+void status_poll_finish(struct status_poll *status_poll);
 /* Abandons the running poll and fails the waiting calls with 503. */
-void survey_end(struct survey *survey);
+void status_poll_cancel(struct status_poll *status_poll);
 
 #endif

@@ -13,10 +13,10 @@
 /* Parses the query parameter name as a time or zxid. Leaves *moment unchanged
  * if the parameter is absent. If it is invalid, replies with 400 and returns
  * false. */
-bool call_moment(struct call *call, const char *name, struct moment *moment);
+bool call_parse_point_in_time(struct call *call, const char *name, struct moment *moment);
 /* Returns CORRAL_ALL_DEPTHS if the request has the "recursive" parameter, and
  * otherwise 0. */
-int call_depth(const struct call *call);
+int call_recursion_depth(const struct call *call);
 /* Returns true if the history query succeeded. Otherwise, replies with the
  * page's error and returns false. */
 bool call_check_page(struct call *call, const struct corral_page *page);

@@ -10,7 +10,7 @@
 #include "client-lib/acl_text.h"
 #include "http/gateway/gateway_internal.h"
 
-enum type {
+enum field_type {
     TYPE_TEXT,
     TYPE_DATA, /* a string, base64 data, or null for no data */
     TYPE_ID,   /* a string or base64 data without NUL bytes */
@@ -22,8 +22,8 @@ enum type {
 /* All keys that may appear in a request body or in a line of an export. */
 static const struct key {
     const char *name;
-    enum type type;
-    int64_t most; /* the maximum value of a number; the minimum is always -1 */
+    enum field_type type;
+    int64_t max; /* the maximum value of a number; the minimum is always -1 */
 } keys[] = {
     {"op", TYPE_TEXT, 0},
     {"path", TYPE_ID, 0},
@@ -53,7 +53,7 @@ static const struct key {
 
 /* Returns true if the JSON text contains a literal or escaped NUL. cJSON would
  * silently truncate the string at that point. */
-static bool has_nul(struct slice body)
+static bool contains_nul(struct slice body)
 {
     const char *at = (const char *)body.ptr;
     size_t left = body.len;
@@ -82,12 +82,12 @@ static bool is_blank(const char *at, const char *end)
     return at == end;
 }
 
-cJSON *input_read(struct slice text, const char **why)
+cJSON *input_parse_text(struct slice text, const char **why)
 {
     const char *start = (const char *)text.ptr, *end = NULL;
     cJSON *json;
 
-    if (text.len > 0 && has_nul(text)) {
+    if (text.len > 0 && contains_nul(text)) {
         *why = "\\u0000 in a text: write such data as data_base64";
         return NULL;
     }
@@ -104,10 +104,10 @@ cJSON *input_read(struct slice text, const char **why)
     return json;
 }
 
-cJSON *input_parse(struct call *call)
+cJSON *input_parse_body(struct call *call)
 {
     const char *reason = NULL;
-    cJSON *json = input_read(http_body(call->request), &reason);
+    cJSON *json = input_parse_text(http_body(call->request), &reason);
     struct buf why = {0};
 
     if (json == NULL) {
@@ -139,7 +139,7 @@ static const struct key *find_key(const char *name, bool *base64)
     return NULL;
 }
 
-static const cJSON *find(const cJSON *object, const char *name)
+static const cJSON *find_field(const cJSON *object, const char *name)
 {
     const cJSON *item;
     bool base64;
@@ -155,7 +155,7 @@ static const cJSON *find(const cJSON *object, const char *name)
     return NULL;
 }
 
-static bool is_whole_number(const cJSON *item, int64_t most)
+static bool is_integer_in_range(const cJSON *item, int64_t most)
 {
     double number = item->valuedouble;
 
@@ -165,13 +165,13 @@ static bool is_whole_number(const cJSON *item, int64_t most)
 
 /* Decodes a base64 string in place, and stores the decoded length in
  * valuedouble. Returns false if the item is not valid base64. */
-static bool decode(cJSON *item)
+static bool decode_base64_in_place(cJSON *item)
 {
     struct buf bytes = {0};
-    bool sound = cJSON_IsString(item) &&
+    bool valid = cJSON_IsString(item) &&
                  base64_decode(&bytes, slice_from_text(item->valuestring));
 
-    if (sound) {
+    if (valid) {
         if (bytes.len > 0) {
             memcpy(item->valuestring, bytes.data, bytes.len);
         }
@@ -179,7 +179,7 @@ static bool decode(cJSON *item)
         item->valuedouble = (double)bytes.len;
     }
     buf_finish(&bytes);
-    return sound;
+    return valid;
 }
 
 /* Checks the item against the key's type. Returns NULL if it matches, or a
@@ -187,7 +187,7 @@ static bool decode(cJSON *item)
 static const char *check_type(cJSON *item, const struct key *key, bool base64)
 {
     if (base64) {
-        if (!decode(item)) {
+        if (!decode_base64_in_place(item)) {
             return "base64";
         }
         return key->type == TYPE_ID &&
@@ -209,7 +209,7 @@ static const char *check_type(cJSON *item, const struct key *key, bool base64)
             item->valuedouble = (double)strlen(item->valuestring);
             return NULL;
         case TYPE_NUMBER:
-            return is_whole_number(item, key->most) ? NULL
+            return is_integer_in_range(item, key->max) ? NULL
                                                     : "a whole number in range";
         case TYPE_BOOL:
             return cJSON_IsBool(item) ? NULL : "true or false";
@@ -219,7 +219,7 @@ static const char *check_type(cJSON *item, const struct key *key, bool base64)
     return NULL;
 }
 
-static bool check_item(const cJSON *object, cJSON *item, const char *needs,
+static bool validate_field(const cJSON *object, cJSON *item, const char *needs,
                        const char *may, struct buf *why)
 {
     bool base64;
@@ -231,7 +231,7 @@ static bool check_item(const cJSON *object, cJSON *item, const char *needs,
         buf_printf(why, "unknown key here: \"%.200s\"", item->string);
         return false;
     }
-    if (find(object, key->name) != item) {
+    if (find_field(object, key->name) != item) {
         buf_printf(why, "\"%s\" is there twice", key->name);
         return false;
     }
@@ -242,7 +242,7 @@ static bool check_item(const cJSON *object, cJSON *item, const char *needs,
     return type == NULL;
 }
 
-bool input_check(cJSON *object, const char *needs, const char *may,
+bool input_validate_object(cJSON *object, const char *needs, const char *may,
                  struct buf *why)
 {
     cJSON *item;
@@ -254,13 +254,13 @@ bool input_check(cJSON *object, const char *needs, const char *may,
     }
     cJSON_ArrayForEach(item, object)
     {
-        if (!check_item(object, item, needs, may, why)) {
+        if (!validate_field(object, item, needs, may, why)) {
             return false;
         }
     }
     for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
         if (text_has_word(needs, keys[i].name) &&
-            find(object, keys[i].name) == NULL) {
+            find_field(object, keys[i].name) == NULL) {
             buf_printf(why, "\"%s\" is missing", keys[i].name);
             return false;
         }
@@ -270,7 +270,7 @@ bool input_check(cJSON *object, const char *needs, const char *may,
 
 struct slice input_bytes(const cJSON *object, const char *key)
 {
-    const cJSON *item = find(object, key);
+    const cJSON *item = find_field(object, key);
 
     return cJSON_IsString(item)
                ? slice_make(item->valuestring, (size_t)item->valuedouble)
@@ -284,21 +284,21 @@ const char *input_text(const cJSON *object, const char *key)
 
 bool input_bool(const cJSON *object, const char *key)
 {
-    return cJSON_IsTrue(find(object, key));
+    return cJSON_IsTrue(find_field(object, key));
 }
 
 int64_t input_number(const cJSON *object, const char *key, int64_t otherwise)
 {
-    const cJSON *item = find(object, key);
+    const cJSON *item = find_field(object, key);
 
     return item == NULL ? otherwise : (int64_t)item->valuedouble;
 }
 
 /* ---- ACLs ---------------------------------------------------------------- */
 
-static bool read_entry(cJSON *json, struct corral_acl *acl, struct buf *why)
+static bool parse_acl_entry(cJSON *json, struct corral_acl *acl, struct buf *why)
 {
-    if (!input_check(json, "scheme id perms", "", why)) {
+    if (!input_validate_object(json, "scheme id perms", "", why)) {
         return false;
     }
     acl->scheme = input_text(json, "scheme");
@@ -310,7 +310,7 @@ static bool read_entry(cJSON *json, struct corral_acl *acl, struct buf *why)
     return acl->perms >= 0;
 }
 
-bool input_acl(cJSON *json, struct corral_acl_list *list, struct buf *why)
+bool input_parse_acl(cJSON *json, struct corral_acl_list *list, struct buf *why)
 {
     int count = cJSON_GetArraySize(json);
     struct corral_acl *items;
@@ -329,7 +329,7 @@ bool input_acl(cJSON *json, struct corral_acl_list *list, struct buf *why)
     items = MEM_ARRAY(struct corral_acl, (size_t)count);
     cJSON_ArrayForEach(item, json)
     {
-        if (!read_entry(item, &items[list->count++], why)) {
+        if (!parse_acl_entry(item, &items[list->count++], why)) {
             mem_free(items);
             *list = (struct corral_acl_list){0};
             return false;

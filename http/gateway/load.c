@@ -5,30 +5,30 @@
 #include "client-lib/admin/load_merge.h"
 #include "http/gateway/gateway_internal.h"
 
-static void answer(struct call *call, const struct reports *reports, bool whose)
+static void reply_with_load(struct call *call, const struct reports *reports, bool show_clients)
 {
     struct json json = {.out = &call->out};
 
-    load_merge(reports, whose, &json);
+    load_merge(reports, show_clients, &json);
     buf_append_text(&call->out, "\n");
     http_answer(call->request, 200, "application/json", buf_bytes(&call->out));
     buf_finish(&call->out);
     call_free(call);
 }
 
-static void answer_whole(struct call *call, struct reports *reports)
+static void reply_with_clients(struct call *call, struct reports *reports)
 {
-    answer(call, reports, true);
+    reply_with_load(call, reports, true);
 }
 
 /* Replies without client details. The other servers may have included them
  * because they treat the gateway's machine as an administrator. */
-static void answer_others(struct call *call, struct reports *reports)
+static void reply_without_clients(struct call *call, struct reports *reports)
 {
-    answer(call, reports, false);
+    reply_with_load(call, reports, false);
 }
 
-static const char *query_of(const struct call *call, bool public)
+static const char *select_load_query(const struct call *call, bool public)
 {
     if (http_query(call->request, "history") != NULL) {
         return public ? "public:history" : "history";
@@ -40,7 +40,7 @@ static const char *query_of(const struct call *call, bool public)
  * queries all servers. The report lists top clients only if the caller is an
  * administrator. If the caller may not see behind fences, only public data is
  * requested, because the operator credentials bypass fences. */
-static void on_own_load(void *arg, const struct corral_result *result)
+static void on_local_load_report(void *arg, const struct corral_result *result)
 {
     cJSON *load;
     bool administers, public;
@@ -54,17 +54,17 @@ static void on_own_load(void *arg, const struct corral_result *result)
     public =
         cJSON_IsFalse(json_get(json_get(load, "loudest"), "behind_fences"));
     cJSON_Delete(load);
-    api_reports_ask(arg, ZK_OP_LOAD, query_of(arg, public), administers,
-                    administers ? answer_whole : answer_others);
+    api_reports_collect(arg, ZK_OP_LOAD, select_load_query(arg, public), administers,
+                    administers ? reply_with_clients : reply_without_clients);
 }
 
 void api_load_get(struct call *call)
 {
     if (call->session->ensemble->operator_file == NULL) {
-        api_reports_ask(call, ZK_OP_LOAD, query_of(call, false), false,
-                        answer_whole);
+        api_reports_collect(call, ZK_OP_LOAD, select_load_query(call, false), false,
+                        reply_with_clients);
     } else {
-        call_ask(call, client_report(call->client, ZK_OP_LOAD, NULL,
-                                     on_own_load, call));
+        call_fail_on_error(call, client_report(call->client, ZK_OP_LOAD, NULL,
+                                     on_local_load_report, call));
     }
 }

@@ -40,7 +40,7 @@ static void lock_free(struct lock *lock)
 
 /* Destroying a lock handle invokes the callback of any call that is still
  * waiting for it. */
-void api_locks_drop(struct api_session *session)
+void api_locks_destroy_all(struct api_session *session)
 {
     while (!list_empty(&session->locks)) {
         struct lock *lock = LIST_ENTRY(session->locks.next, struct lock, link);
@@ -59,11 +59,11 @@ static void on_acquired(void *arg, int code)
     struct json *json;
 
     lock->call = NULL;
-    http_on_gone(call->request, NULL, NULL);
+    http_on_disconnect(call->request, NULL, NULL);
     if (code == CORRAL_OK) {
-        json = call_begin(call, call->path);
+        json = call_begin_reply(call, call->path);
         json_int(json, "token", corral_claim_token(lock->claim));
-        call_answer(call, 200);
+        call_reply(call, 200);
         return;
     }
     if (!lock->dropped) {
@@ -78,7 +78,7 @@ static void on_acquired(void *arg, int code)
 
 /* Cancels the acquisition when the HTTP client disconnects. on_acquired() then
  * completes the call. */
-static void on_gone(void *arg)
+static void on_client_disconnected(void *arg)
 {
     const struct lock *lock = arg;
 
@@ -87,7 +87,7 @@ static void on_gone(void *arg)
 
 /* Describes the HTTP client on whose behalf the gateway holds the lock, for
  * example "bob@192.0.2.7 over HTTP". */
-static void put_caller(const struct call *call, struct buf *out)
+static void describe_caller(const struct call *call, struct buf *out)
 {
     const struct buf *user = &call->session->user;
 
@@ -96,13 +96,13 @@ static void put_caller(const struct call *call, struct buf *out)
     if (user->len > 0) {
         const char *name = (const char *)user->data;
 
-        recipe_identity_put(out, slice_make(name, strcspn(name, ":")));
+        recipe_identity_append(out, slice_make(name, strcspn(name, ":")));
         buf_append_text(out, "@");
     }
     buf_printf(out, "%s over HTTP", http_client(call->request));
 }
 
-static int create_claim(struct call *call, struct corral_claim **claim)
+static int create_lock_handle(struct call *call, struct corral_claim **claim)
 {
     const char *data = http_query(call->request, "data");
     struct buf caller = {0};
@@ -113,7 +113,7 @@ static int create_claim(struct call *call, struct corral_claim **claim)
     options.data_len = data == NULL ? 0 : strlen(data);
     code = corral_claim_create(call->client, call->path, &options, claim);
     if (code == CORRAL_OK) {
-        put_caller(call, &caller);
+        describe_caller(call, &caller);
         claim_describe_owner(*claim, buf_text(&caller));
     }
     buf_finish(&caller);
@@ -127,8 +127,8 @@ void api_lock_post(struct call *call)
     struct lock *lock;
     int code;
 
-    if (!call_has_own_session(call, "a lock") ||
-        !call_number(call, "wait", 0, WAIT_MAX_MS, &wait_ms)) {
+    if (!call_require_own_session(call, "a lock") ||
+        !call_parse_number(call, "wait", 0, WAIT_MAX_MS, &wait_ms)) {
         return;
     }
     if (find_lock(call) != NULL) {
@@ -137,14 +137,14 @@ void api_lock_post(struct call *call)
                     "up");
         return;
     }
-    if (wait_ms > 0 && !http_may_last(call->request)) {
-        call_busy(call);
+    if (wait_ms > 0 && !http_try_mark_long_lived(call->request)) {
+        call_reply_busy(call);
         return;
     }
     lock = mem_zalloc(sizeof(*lock) + size);
     memcpy(lock->path, call->path, size);
     list_init(&lock->link);
-    code = create_claim(call, &lock->claim);
+    code = create_lock_handle(call, &lock->claim);
     if (code == CORRAL_OK) {
         lock->call = call;
         code =
@@ -152,7 +152,7 @@ void api_lock_post(struct call *call)
     }
     if (code == CORRAL_OK) {
         list_push_back(&call->session->locks, &lock->link);
-        http_on_gone(call->request, on_gone, lock);
+        http_on_disconnect(call->request, on_client_disconnected, lock);
     } else {
         lock_free(lock);
         call_fail(call, code, call->path);
@@ -168,7 +168,7 @@ static void on_released(void *arg, int code)
         lock_free(lock);
     }
     if (code == CORRAL_OK) {
-        call_answer_nothing(call);
+        call_reply_no_content(call);
     } else {
         call_fail(call, code, call->path);
     }
@@ -179,7 +179,7 @@ void api_lock_delete(struct call *call)
     struct lock *lock;
     int code;
 
-    if (!call_has_own_session(call, "a lock")) {
+    if (!call_require_own_session(call, "a lock")) {
         return;
     }
     lock = find_lock(call);

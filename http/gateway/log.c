@@ -15,14 +15,14 @@ enum {
     SEARCH_MS = 2000
 };
 
-struct log {
+struct log_query {
     struct call *call;
     struct corral_history_options options;
     int64_t until_ms;
     int notes; /* the corral_page_note flags of all pages so far */
 };
 
-bool call_moment(struct call *call, const char *name, struct moment *moment)
+bool call_parse_point_in_time(struct call *call, const char *name, struct moment *moment)
 {
     const char *text = http_query(call->request, name);
     const char *wrong =
@@ -36,7 +36,7 @@ bool call_moment(struct call *call, const char *name, struct moment *moment)
     return wrong == NULL;
 }
 
-int call_depth(const struct call *call)
+int call_recursion_depth(const struct call *call)
 {
     return http_query(call->request, "recursive") != NULL ? CORRAL_ALL_DEPTHS
                                                           : 0;
@@ -45,20 +45,20 @@ int call_depth(const struct call *call)
 bool call_check_page(struct call *call, const struct corral_page *page)
 {
     if (page->code != CORRAL_OK) {
-        json_page_error(call_begin(call, NULL), page, call->path);
-        call_answer_error(call, page->code);
+        json_page_error(call_begin_reply(call, NULL), page, call->path);
+        call_reply_error(call, page->code);
     }
     return page->code == CORRAL_OK;
 }
 
 /* ---- /v1/log ------------------------------------------------------------- */
 
-static void answer_log(const struct log *log, const struct corral_page *page)
+static void reply_with_log_page(const struct log_query *log, const struct corral_page *page)
 {
     struct call *call = log->call;
-    struct json *json = call_begin(call, call->path);
+    struct json *json = call_begin_reply(call, call->path);
 
-    json_moment(json, page->zxid, log->notes);
+    json_point_in_time(json, page->zxid, log->notes);
     json_open(json, "changes", '[');
     for (size_t i = 0; i < page->entries_count; i++) {
         json_open(json, NULL, '{');
@@ -68,51 +68,51 @@ static void answer_log(const struct log *log, const struct corral_page *page)
     }
     json_close(json, ']');
     json_text(json, "next", page->next);
-    call_answer(call, 200);
+    call_reply(call, 200);
 }
 
-static void on_log(void *arg, const struct corral_page *page);
+static void on_log_page(void *arg, const struct corral_page *page);
 
-static void ask_log(struct log *log)
+static void request_log_page(struct log_query *log)
 {
     struct call *call = log->call;
 
-    if (!call_check(call, corral_history(call->client, call->path,
-                                         &log->options, on_log, log))) {
+    if (!call_check_result(call, corral_history(call->client, call->path,
+                                         &log->options, on_log_page, log))) {
         mem_free(log);
     }
 }
 
-static void on_log(void *arg, const struct corral_page *page)
+static void on_log_page(void *arg, const struct corral_page *page)
 {
-    struct log *log = arg;
+    struct log_query *log = arg;
     struct call *call = log->call;
 
     log->notes |= page->notes;
     if (page->code == CORRAL_OK && page->entries_count == 0 &&
         page->next != NULL && clock_monotonic_ms() < log->until_ms &&
-        !http_is_gone(call->request)) {
+        !http_is_disconnected(call->request)) {
         log->options.next = page->next;
-        ask_log(log);
+        request_log_page(log);
         return;
     }
     if (call_check_page(call, page)) {
-        answer_log(log, page);
+        reply_with_log_page(log, page);
     }
     mem_free(log);
 }
 
 /* Parses the query parameters of /v1/log into options. If any is invalid,
  * replies with 400 and returns false. */
-static bool take_conditions(struct call *call,
+static bool parse_log_parameters(struct call *call,
                             struct corral_history_options *options)
 {
     struct moment at = {CORRAL_AT_NOW, 0}, since = {CORRAL_AT_START, 0};
     const char *wrong = NULL;
     int64_t limit = PAGE;
 
-    if (!call_moment(call, "at", &at) || !call_moment(call, "since", &since) ||
-        !call_number(call, "limit", 1, PAGE_MAX, &limit)) {
+    if (!call_parse_point_in_time(call, "at", &at) || !call_parse_point_in_time(call, "since", &since) ||
+        !call_parse_number(call, "limit", 1, PAGE_MAX, &limit)) {
         return false;
     }
     options->moment = at.kind;
@@ -138,11 +138,11 @@ static bool take_conditions(struct call *call,
 void api_log_get(struct call *call)
 {
     struct corral_history_options options = {.question = CORRAL_HISTORY_LOG,
-                                             .depth = call_depth(call),
+                                             .depth = call_recursion_depth(call),
                                              .wait_ms = HISTORY_WAIT_MS};
-    struct log *log;
+    struct log_query *log;
 
-    if (!take_conditions(call, &options)) {
+    if (!parse_log_parameters(call, &options)) {
         return;
     }
     if (http_query(call->request, "values") != NULL) {
@@ -151,9 +151,9 @@ void api_log_get(struct call *call)
     if (http_query(call->request, "deleted") != NULL) {
         options.flags |= CORRAL_HISTORY_ONLY_DELETED;
     }
-    log = MEM_NEW(struct log);
-    *log = (struct log){call, options, clock_monotonic_ms() + SEARCH_MS, 0};
-    ask_log(log);
+    log = MEM_NEW(struct log_query);
+    *log = (struct log_query){call, options, clock_monotonic_ms() + SEARCH_MS, 0};
+    request_log_page(log);
 }
 
 /* ---- /v1/history --------------------------------------------------------- */
@@ -163,8 +163,8 @@ static void on_chapters(void *arg, const struct corral_page *page)
     struct call *call = arg;
 
     if (call_check_page(call, page)) {
-        json_chapters(call_begin(call, NULL), page);
-        call_answer(call, 200);
+        json_chapters(call_begin_reply(call, NULL), page);
+        call_reply(call, 200);
     }
 }
 
@@ -173,6 +173,6 @@ void api_history_get(struct call *call)
     const struct corral_history_options options = {
         .question = CORRAL_HISTORY_CHAPTERS, .wait_ms = HISTORY_WAIT_MS};
 
-    call_ask(call,
+    call_fail_on_error(call,
              corral_history(call->client, "/", &options, on_chapters, call));
 }

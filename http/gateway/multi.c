@@ -20,7 +20,7 @@ struct ops {
 };
 
 /* The required and the optional keys of each operation type. */
-static const struct type {
+static const struct op_syntax {
     const char *name;
     enum corral_op_type type;
     const char *needs, *may;
@@ -35,7 +35,7 @@ static const struct type {
 
 /* Returns the operation type that the "op" field names. If it is unknown,
  * appends a message to why and returns NULL. */
-static const struct type *find_type(const cJSON *json, struct buf *why)
+static const struct op_syntax *find_op_type(const cJSON *json, struct buf *why)
 {
     const char *name =
         cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(json, "op"));
@@ -52,7 +52,7 @@ static const struct type *find_type(const cJSON *json, struct buf *why)
 
 /* Parses the create mode and TTL of a create operation. Returns NULL on
  * success, or an error message. */
-static const char *read_kind(const struct call *call, const cJSON *json,
+static const char *parse_create_mode(const struct call *call, const cJSON *json,
                              struct corral_op *op)
 {
     static const struct {
@@ -91,17 +91,17 @@ static const char *read_kind(const struct call *call, const cJSON *json,
 
 /* Parses one operation into the next slot of ops. On failure, appends a message
  * to why and returns false. */
-static bool read_op(const struct call *call, cJSON *json, struct ops *ops,
+static bool parse_op(const struct call *call, cJSON *json, struct ops *ops,
                     struct buf *why)
 {
     size_t i = ops->count;
     struct corral_op *op = &ops->items[i];
-    const struct type *type = find_type(json, why);
+    const struct op_syntax *type = find_op_type(json, why);
     struct slice data;
     cJSON *acl;
     const char *wrong = NULL;
 
-    if (type == NULL || !input_check(json, type->needs, type->may, why)) {
+    if (type == NULL || !input_validate_object(json, type->needs, type->may, why)) {
         return false;
     }
     data = input_bytes(json, "data");
@@ -112,7 +112,7 @@ static bool read_op(const struct call *call, cJSON *json, struct ops *ops,
     op->len = data.len;
     acl = cJSON_GetObjectItemCaseSensitive(json, "acl");
     if (acl != NULL) {
-        if (!input_acl(acl, &ops->acls[i], why)) {
+        if (!input_parse_acl(acl, &ops->acls[i], why)) {
             return false;
         }
         ops->acl_json[i] = acl;
@@ -121,7 +121,7 @@ static bool read_op(const struct call *call, cJSON *json, struct ops *ops,
     if (op->type == CORRAL_OP_SET && data.ptr == NULL) {
         wrong = "\"data\" must be a text: \"\" empties the node";
     } else if (op->type == CORRAL_OP_CREATE) {
-        wrong = read_kind(call, json, op);
+        wrong = parse_create_mode(call, json, op);
         if (cJSON_GetObjectItemCaseSensitive(json, "data") == NULL &&
             data.ptr == NULL) {
             /* A missing "data" key means empty data. Only an explicit null
@@ -184,7 +184,7 @@ static int compare_names(const void *a, const void *b)
 }
 
 /* Writes the fields that GET /v1/children returns for a complete list. */
-static void put_children(struct json *json, const struct part *part,
+static void write_children(struct json *json, const struct part *part,
                          const struct corral_result *result)
 {
     const char **names = MEM_ARRAY(const char *, result->names_count + 1);
@@ -205,7 +205,7 @@ static void put_children(struct json *json, const struct part *part,
 
 /* Writes the fields that the API returns for the same operation outside a
  * multi. Delete and check operations have no fields. */
-static void put_success(struct json *json, const struct part *part,
+static void write_op_result(struct json *json, const struct part *part,
                         const struct corral_result *result)
 {
     if (part->type == CORRAL_OP_DELETE || part->type == CORRAL_OP_CHECK) {
@@ -213,7 +213,7 @@ static void put_success(struct json *json, const struct part *part,
     }
     json_text(json, "path", result->path != NULL ? result->path : part->path);
     if (part->type == CORRAL_OP_CHILDREN) {
-        put_children(json, part, result);
+        write_children(json, part, result);
         return;
     }
     if (part->type == CORRAL_OP_GET) {
@@ -222,11 +222,11 @@ static void put_success(struct json *json, const struct part *part,
     json_stat(json, result->stat);
 }
 
-static void answer(const struct pending *pending,
+static void reply_with_results(const struct pending *pending,
                    const struct corral_result *result)
 {
     struct call *call = pending->call;
-    struct json *json = call_begin(call, NULL);
+    struct json *json = call_begin_reply(call, NULL);
 
     if (result->code != CORRAL_OK) {
         json_error(json, result->code, NULL);
@@ -241,12 +241,12 @@ static void answer(const struct pending *pending,
         } else if (result->code == CORRAL_OK) {
             /* A successful operation of a failed multi was rolled back, so
              * report its fields only if the multi succeeded. */
-            put_success(json, &pending->parts[i], one);
+            write_op_result(json, &pending->parts[i], one);
         }
         json_close(json, '}');
     }
     json_close(json, ']');
-    call_answer(call, status_of(result->code));
+    call_reply(call, http_status_for_code(result->code));
 }
 
 static void on_multi(void *arg, const struct corral_result *result)
@@ -256,12 +256,12 @@ static void on_multi(void *arg, const struct corral_result *result)
     if (result->code != CORRAL_OK && result->parts_count == 0) {
         call_fail(pending->call, result->code, NULL);
     } else {
-        answer(pending, result);
+        reply_with_results(pending, result);
     }
     pending_release(pending);
 }
 
-static void on_stat(void *arg, const struct corral_result *result)
+static void on_parent_stat(void *arg, const struct corral_result *result)
 {
     struct part *part = arg;
 
@@ -291,7 +291,7 @@ static void send_ops(struct call *call, const struct ops *ops)
         part->type = ops->items[i].type;
         part->path = mem_copy_text(ops->items[i].path);
         if (part->type == CORRAL_OP_CHILDREN &&
-            corral_exists(call->client, part->path, NULL, on_stat, part) ==
+            corral_exists(call->client, part->path, NULL, on_parent_stat, part) ==
                 CORRAL_OK) {
             pending->outstanding++;
         }
@@ -306,7 +306,7 @@ static void send_ops(struct call *call, const struct ops *ops)
 
 void api_multi_post(struct call *call)
 {
-    cJSON *json = input_parse(call);
+    cJSON *json = input_parse_body(call);
     int count = cJSON_GetArraySize(json);
     struct ops ops = {0};
     struct buf why = {0};
@@ -326,7 +326,7 @@ void api_multi_post(struct call *call)
     ops.acl_json = MEM_ARRAY(const cJSON *, (size_t)count);
     cJSON_ArrayForEach(item, json)
     {
-        if (!read_op(call, item, &ops, &why)) {
+        if (!parse_op(call, item, &ops, &why)) {
             break;
         }
         ops.count++;

@@ -8,25 +8,25 @@
 
 /* ---- Read ---- */
 
-static void on_read(void *arg, const struct corral_result *result)
+static void on_node_read(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
     struct http_request *request = call->request;
     const struct slice data = slice_make(result->data, result->data_len);
     struct json *json;
 
-    if (!call_check(call, result->code)) {
+    if (!call_check_result(call, result->code)) {
         return;
     }
-    if (!call_wants(call, OF_DATA, result->stat)) {
+    if (!call_check_read_conditions(call, ETAG_OF_DATA, result->stat)) {
         return;
     }
-    call_add_tag(call, OF_DATA, result->stat);
+    call_add_etag(call, ETAG_OF_DATA, result->stat);
     if (http_query(request, "raw") != NULL) {
-        call_answer_raw(call, data);
+        call_reply_raw(call, data);
         return;
     }
-    json = call_begin(call, call->path);
+    json = call_begin_reply(call, call->path);
     if (http_query(request, "nodata") == NULL) {
         if (result->data != NULL && http_query(request, "base64") != NULL) {
             json_base64(json, "data", data);
@@ -35,25 +35,25 @@ static void on_read(void *arg, const struct corral_result *result)
         }
     }
     json_stat(json, result->stat);
-    call_answer(call, 200);
+    call_reply(call, 200);
 }
 
 void api_node_get(struct call *call)
 {
     /* Use exists if the data is not needed, because it does not require read
      * permission. */
-    call_ask(call,
+    call_fail_on_error(call,
              http_query(call->request, "nodata") != NULL ||
                      http_method(call->request) == HTTP_HEAD
-                 ? corral_exists(call->client, call->path, NULL, on_read, call)
-                 : corral_get(call->client, call->path, NULL, on_read, call));
+                 ? corral_exists(call->client, call->path, NULL, on_node_read, call)
+                 : corral_get(call->client, call->path, NULL, on_node_read, call));
 }
 
 /* ---- Create ---- */
 
 /* Parses the create mode and TTL from the query parameters. If they are
  * invalid, replies with 400 and returns false. */
-static bool read_kind(struct call *call, struct corral_create_options *options)
+static bool parse_create_mode(struct call *call, struct corral_create_options *options)
 {
     struct http_request *request = call->request;
     bool sequential = http_query(request, "sequential") != NULL;
@@ -68,7 +68,7 @@ static bool read_kind(struct call *call, struct corral_create_options *options)
             "is not sequential");
         return false;
     }
-    if (ephemeral && !call_has_own_session(call, "an ephemeral node")) {
+    if (ephemeral && !call_require_own_session(call, "an ephemeral node")) {
         return false;
     }
     options->kind =
@@ -77,18 +77,18 @@ static bool read_kind(struct call *call, struct corral_create_options *options)
         : container  ? CORRAL_CONTAINER
         : sequential ? CORRAL_PERSISTENT_SEQUENTIAL
                      : CORRAL_PERSISTENT;
-    return call_number(call, "ttl", 1, INT64_MAX >> 24, &options->ttl_ms);
+    return call_parse_number(call, "ttl", 1, INT64_MAX >> 24, &options->ttl_ms);
 }
 
 static void on_created(void *arg, const struct corral_result *result);
 
-static void create(struct call *call)
+static void create_node(struct call *call)
 {
     const char *acl = http_query(call->request, "acl");
     struct slice data = http_body(call->request);
     struct corral_create_options options = {0};
 
-    if (!read_kind(call, &options)) {
+    if (!parse_create_mode(call, &options)) {
         return;
     }
     options.acl = acl_by_name(acl == NULL ? "open" : acl);
@@ -96,18 +96,18 @@ static void create(struct call *call)
         call_refuse(call, 400, "BAD_ARGUMENTS", "acl is open, read or creator");
         return;
     }
-    call_ask(call, corral_create(call->client, call->path,
+    call_fail_on_error(call, corral_create(call->client, call->path,
                                  data.ptr == NULL ? "" : (const char *)data.ptr,
                                  data.len, &options, on_created, call));
 }
 
-static void on_parents(void *arg, const struct corral_result *result)
+static void on_parents_created(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
 
     call->has_parents = true;
-    if (call_check(call, result->code)) {
-        create(call);
+    if (call_check_result(call, result->code)) {
+        create_node(call);
     }
 }
 
@@ -116,9 +116,9 @@ static void make_parents(struct call *call)
     char *parent = mem_copy_text(call->path);
 
     *strrchr(parent, '/') = '\0';
-    call_ask(call,
+    call_fail_on_error(call,
              corral_make_path(call->client, *parent == '\0' ? "/" : parent,
-                              on_parents, call));
+                              on_parents_created, call));
     mem_free(parent);
 }
 
@@ -136,37 +136,37 @@ static void on_created(void *arg, const struct corral_result *result)
         call_refuse(call, 412, "NODE_EXISTS", "If-None-Match: there is a node");
         return;
     }
-    if (call_check(call, result->code)) {
-        call_answer_stat(call, 201, result->path, result->stat);
+    if (call_check_result(call, result->code)) {
+        call_reply_stat(call, 201, result->path, result->stat);
     }
 }
 
 void api_node_create(struct call *call)
 {
-    if (call_may_create(call)) {
-        create(call);
+    if (call_check_create_conditions(call)) {
+        create_node(call);
     }
 }
 
 /* ---- Update and delete ---- */
 
-static void on_set(void *arg, const struct corral_result *result)
+static void on_data_set(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
 
-    if (call_check(call, result->code)) {
-        call_add_tag(call, OF_DATA, result->stat);
-        call_answer_stat(call, 200, call->path, result->stat);
+    if (call_check_result(call, result->code)) {
+        call_add_etag(call, ETAG_OF_DATA, result->stat);
+        call_reply_stat(call, 200, call->path, result->stat);
     }
 }
 
-static void set(struct call *call, int32_t version)
+static void set_node_data(struct call *call, int32_t version)
 {
     struct slice data = http_body(call->request);
 
-    call_ask(call, corral_set(call->client, call->path,
+    call_fail_on_error(call, corral_set(call->client, call->path,
                               data.ptr == NULL ? "" : (const char *)data.ptr,
-                              data.len, version, on_set, call));
+                              data.len, version, on_data_set, call));
 }
 
 void api_node_set(struct call *call)
@@ -175,22 +175,22 @@ void api_node_set(struct call *call)
         call_refuse(call, 400, "BAD_ARGUMENTS",
                     "Content-Range: data are only written whole");
     } else {
-        call_if(call, OF_DATA, set);
+        call_conditional_write(call, ETAG_OF_DATA, set_node_data);
     }
 }
 
 static void delete_node(struct call *call, int32_t version)
 {
-    call_ask(call, corral_delete(call->client, call->path, version,
+    call_fail_on_error(call, corral_delete(call->client, call->path, version,
                                  call_on_done, call));
 }
 
 void api_node_delete(struct call *call)
 {
-    call_if(call, OF_DATA, delete_node);
+    call_conditional_write(call, ETAG_OF_DATA, delete_node);
 }
 
 void api_sync_post(struct call *call)
 {
-    call_ask(call, corral_sync(call->client, call->path, call_on_done, call));
+    call_fail_on_error(call, corral_sync(call->client, call->path, call_on_done, call));
 }

@@ -14,7 +14,7 @@ enum {
 
 /* Reserves one of the slots for concurrent diffs and plans. If none is free,
  * replies with 503 and returns false. */
-static bool begin_comparing(struct call *call)
+static bool reserve_compare_slot(struct call *call)
 {
     struct gateway *gateway = call->session->gateway;
 
@@ -28,24 +28,24 @@ static bool begin_comparing(struct call *call)
     return true;
 }
 
-static void end_comparing(const struct call *call)
+static void release_compare_slot(const struct call *call)
 {
     call->session->gateway->comparing_count--;
 }
 
 /* Releases the slot and replies with an error if code shows that the diff or
  * plan could not be started. */
-static void check_begun(struct call *call, int code)
+static void fail_if_not_started(struct call *call, int code)
 {
     if (code != CORRAL_OK) {
-        end_comparing(call);
+        release_compare_slot(call);
         call_fail(call, code, call->path);
     }
 }
 
-static bool is_gone(void *arg)
+static bool is_client_disconnected(void *arg)
 {
-    return http_is_gone(((struct call *)arg)->request);
+    return http_is_disconnected(((struct call *)arg)->request);
 }
 
 static bool wants_values(const struct call *call)
@@ -53,14 +53,14 @@ static bool wants_values(const struct call *call)
     return http_query(call->request, "nodata") == NULL;
 }
 
-/* Like call_moment(), but rejects the request if the parameter is missing. */
-static bool take_moment(struct call *call, const char *name,
+/* Like call_parse_point_in_time(), but rejects the request if the parameter is missing. */
+static bool parse_required_time(struct call *call, const char *name,
                         struct moment *moment)
 {
     struct buf why = {0};
 
     if (http_query(call->request, name) != NULL) {
-        return call_moment(call, name, moment);
+        return call_parse_point_in_time(call, name, moment);
     }
     buf_printf(&why, "the parameter %s is missing", name);
     call_refuse_input(call, "BAD_ARGUMENTS", &why);
@@ -70,7 +70,7 @@ static bool take_moment(struct call *call, const char *name,
 /* Parses a required query parameter as a zxid. If it is missing or invalid,
  * replies with 400 and returns false. what describes the parameter in the error
  * message. */
-static bool take_zxid(struct call *call, const char *name, const char *what,
+static bool parse_required_zxid(struct call *call, const char *name, const char *what,
                       struct moment *moment)
 {
     const char *text = http_query(call->request, name);
@@ -92,10 +92,10 @@ static void on_diff(void *arg, struct corral_diff *diff)
     struct call *call = arg;
     const struct corral_page outcome = diff_as_page(diff);
 
-    end_comparing(call);
+    release_compare_slot(call);
     if (call_check_page(call, &outcome)) {
-        json_diff(call_begin(call, call->path), diff, wants_values(call));
-        call_answer(call, 200);
+        json_diff(call_begin_reply(call, call->path), diff, wants_values(call));
+        call_reply(call, 200);
     }
     corral_diff_free(diff);
 }
@@ -104,31 +104,31 @@ void api_diff_get(struct call *call)
 {
     struct moment from = {CORRAL_AT_NOW, 0}, to = {CORRAL_AT_NOW, 0};
 
-    if (call_moment(call, "to", &to) && take_moment(call, "at", &from) &&
-        begin_comparing(call)) {
+    if (call_parse_point_in_time(call, "to", &to) && parse_required_time(call, "at", &from) &&
+        reserve_compare_slot(call)) {
         const struct corral_diff_options options = {.from_moment = from.kind,
                                                     .from_at = from.at,
                                                     .to_moment = to.kind,
                                                     .to_at = to.at,
-                                                    .depth = call_depth(call),
+                                                    .depth = call_recursion_depth(call),
                                                     .bytes_max = BYTES_MAX,
-                                                    .cancelled = is_gone};
+                                                    .cancelled = is_client_disconnected};
 
-        check_begun(call, corral_compare(call->client, call->path, &options,
+        fail_if_not_started(call, corral_compare(call->client, call->path, &options,
                                          on_diff, call));
     }
 }
 
 /* ---- Plans ---- */
 
-static bool applies(const struct call *call)
+static bool is_apply_request(const struct call *call)
 {
     return http_method(call->request) == HTTP_POST;
 }
 
 /* Returns true if the servers rejected the plan because its znodes have changed
  * since it was made. */
-static bool is_outdated(const struct corral_plan *plan)
+static bool is_plan_outdated(const struct corral_plan *plan)
 {
     return plan->applied == 0 &&
            (plan->code == CORRAL_BAD_VERSION || plan->code == CORRAL_NO_NODE ||
@@ -139,21 +139,21 @@ static bool is_outdated(const struct corral_plan *plan)
 
 /* Replies with the plan and frees it. For GET, a plan that cannot be applied is
  * still a successful response. */
-static void answer_plan(void *arg, struct corral_plan *plan)
+static void reply_with_plan(void *arg, struct corral_plan *plan)
 {
     struct call *call = arg;
     const struct corral_page outcome = plan_as_page(plan);
 
-    end_comparing(call);
+    release_compare_slot(call);
     if (plan->steps_count > 0 || call_check_page(call, &outcome)) {
-        struct json *json = call_begin(call, call->path);
+        struct json *json = call_begin_reply(call, call->path);
 
         json_plan(json, plan, wants_values(call));
-        if (plan->code == CORRAL_OK || !applies(call)) {
-            call_answer(call, 200);
+        if (plan->code == CORRAL_OK || !is_apply_request(call)) {
+            call_reply(call, 200);
         } else {
             json_page_error(json, &outcome, call->path);
-            call_answer_error(call, is_outdated(plan) ? CORRAL_BAD_VERSION
+            call_reply_error(call, is_plan_outdated(plan) ? CORRAL_BAD_VERSION
                                                       : plan->code);
         }
     }
@@ -165,15 +165,15 @@ static void on_plan(void *arg, struct corral_plan *plan)
     struct call *call = arg;
     int code;
 
-    if (!applies(call) || plan->code != CORRAL_OK || plan->changes == 0) {
-        answer_plan(call, plan);
+    if (!is_apply_request(call) || plan->code != CORRAL_OK || plan->changes == 0) {
+        reply_with_plan(call, plan);
         return;
     }
-    code = corral_plan_apply(call->client, plan, answer_plan, call);
+    code = corral_plan_apply(call->client, plan, reply_with_plan, call);
     if (code != CORRAL_OK) {
         corral_plan_free(plan);
     }
-    check_begun(call, code);
+    fail_if_not_started(call, code);
 }
 
 static void make_plan(struct call *call, enum corral_plan_kind kind,
@@ -183,12 +183,12 @@ static void make_plan(struct call *call, enum corral_plan_kind kind,
                                           .moment = moment.kind,
                                           .at = moment.at,
                                           .bytes_max = BYTES_MAX,
-                                          .cancelled = is_gone,
+                                          .cancelled = is_client_disconnected,
                                           .depth = depth};
     struct moment base = {CORRAL_AT_ZXID, 0};
 
-    if (applies(call)) {
-        if (!take_zxid(call, "base", "the base of the plan that GET shows",
+    if (is_apply_request(call)) {
+        if (!parse_required_zxid(call, "base", "the base of the plan that GET shows",
                        &base)) {
             return;
         }
@@ -200,8 +200,8 @@ static void make_plan(struct call *call, enum corral_plan_kind kind,
         }
     }
     options.base = base.at;
-    if (begin_comparing(call)) {
-        check_begun(call, corral_plan_make(call->client, call->path, &options,
+    if (reserve_compare_slot(call)) {
+        fail_if_not_started(call, corral_plan_make(call->client, call->path, &options,
                                            on_plan, call));
     }
 }
@@ -209,16 +209,16 @@ static void make_plan(struct call *call, enum corral_plan_kind kind,
 /* Parses the "at" parameter of a POST, which must be a zxid. A relative time
  * such as "10m" would resolve to a different state than it did when the plan
  * was shown. */
-static bool take_plans_zxid(struct call *call, struct moment *at)
+static bool parse_plan_zxid(struct call *call, struct moment *at)
 {
-    return take_zxid(call, "at", "the zxid of the plan that GET shows", at);
+    return parse_required_zxid(call, "at", "the zxid of the plan that GET shows", at);
 }
 
 void api_undo(struct call *call)
 {
     struct moment zxid;
 
-    if (take_zxid(call, "zxid", "the transaction to take back", &zxid)) {
+    if (parse_required_zxid(call, "zxid", "the transaction to take back", &zxid)) {
         make_plan(call, CORRAL_PLAN_UNDO, zxid, 0);
     }
 }
@@ -227,9 +227,9 @@ void api_revert(struct call *call)
 {
     struct moment at;
 
-    if (applies(call) ? take_plans_zxid(call, &at)
-                      : take_moment(call, "at", &at)) {
-        make_plan(call, CORRAL_PLAN_REVERT, at, call_depth(call));
+    if (is_apply_request(call) ? parse_plan_zxid(call, &at)
+                      : parse_required_time(call, "at", &at)) {
+        make_plan(call, CORRAL_PLAN_REVERT, at, call_recursion_depth(call));
     }
 }
 
@@ -237,8 +237,8 @@ void api_undelete(struct call *call)
 {
     struct moment at = {CORRAL_AT_NOW, 0};
 
-    if (applies(call) ? take_plans_zxid(call, &at)
-                      : call_moment(call, "at", &at)) {
+    if (is_apply_request(call) ? parse_plan_zxid(call, &at)
+                      : call_parse_point_in_time(call, "at", &at)) {
         make_plan(call, CORRAL_PLAN_UNDELETE, at, CORRAL_ALL_DEPTHS);
     }
 }

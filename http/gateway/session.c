@@ -43,21 +43,21 @@ static struct ensemble *find_ensemble(struct gateway *gateway,
     return NULL;
 }
 
-static struct api_session *find_token(struct gateway *gateway,
+static struct api_session *find_session_by_token(struct gateway *gateway,
                                       const char *token)
 {
     LIST_EACH (&gateway->sessions, at, after) {
         struct api_session *session = LIST_ENTRY(at, struct api_session, link);
 
         if (session->token[0] != '\0' &&
-            guard_same_token(session->token, token)) {
+            csrf_tokens_equal(session->token, token)) {
             return session;
         }
     }
     return NULL;
 }
 
-static struct api_session *find_shared(struct gateway *gateway, const char *key)
+static struct api_session *find_shared_session(struct gateway *gateway, const char *key)
 {
     LIST_EACH (&gateway->sessions, at, after) {
         struct api_session *session = LIST_ENTRY(at, struct api_session, link);
@@ -71,11 +71,11 @@ static struct api_session *find_shared(struct gateway *gateway, const char *key)
 
 /* Builds the lookup key for a shared session from the ensemble and the client's
  * address and credentials. The caller must free the result. */
-static char *make_key(const struct ensemble *ensemble,
+static char *make_shared_session_key(const struct ensemble *ensemble,
                       const struct http_request *request)
 {
     const char *authorization = http_header(request, "Authorization");
-    const char *certificate = http_certificate(request);
+    const char *certificate = http_certificate_id(request);
     const char *login = http_header(request, LOGIN);
 
     return text_printf(
@@ -100,7 +100,7 @@ static int connect_session(void *arg)
 
 /* Closes the least recently used shared session that has no call in
  * progress. */
-static void end_idle(struct gateway *gateway)
+static void evict_idle_session(struct gateway *gateway)
 {
     struct api_session *idle = NULL;
 
@@ -117,7 +117,7 @@ static void end_idle(struct gateway *gateway)
     }
 }
 
-static void on_state(void *arg, const struct corral_event *event)
+static void on_session_state(void *arg, const struct corral_event *event)
 {
     if (event->state == CORRAL_STATE_EXPIRED ||
         event->state == CORRAL_STATE_AUTH_FAILED) {
@@ -137,7 +137,7 @@ static struct api_session *open_client(struct gateway *gateway,
     struct api_session *session;
 
     if (gateway->sessions_count >= gateway->sessions_max / 8 * 7) {
-        end_idle(gateway);
+        evict_idle_session(gateway);
     }
     if (gateway->sessions_count >= gateway->sessions_max || gateway->closing) {
         http_error(request, 503, "BUSY",
@@ -152,8 +152,8 @@ static struct api_session *open_client(struct gateway *gateway,
     session->idle_since_ms = clock_monotonic_ms();
     list_init(&session->link);
     list_init(&session->locks);
-    options.base = http_base(gateway->http);
-    options.listener = on_state;
+    options.base = http_event_base(gateway->http);
+    options.listener = on_session_state;
     options.listener_arg = session;
     options.read_only = shared;
     /* An in-process connection does not need TLS. */
@@ -168,11 +168,11 @@ static struct api_session *open_client(struct gateway *gateway,
         return NULL;
     }
     session->address = *http_client_address(request);
-    if (http_certificate(request) != NULL) {
-        session->certificate = mem_copy_text(http_certificate(request));
+    if (http_certificate_id(request) != NULL) {
+        session->certificate = mem_copy_text(http_certificate_id(request));
     }
     if (ensemble->connect != NULL) {
-        loop_connect_by(session->client, connect_session, session);
+        loop_set_connector(session->client, connect_session, session);
     }
     gateway->sessions_count++;
     list_push_back(&gateway->sessions, &session->link);
@@ -191,7 +191,7 @@ static struct api_session *open_client(struct gateway *gateway,
  * user then contains "name:password". For SASL, the credentials in options
  * point into user's storage, and user's length is set to 0. On failure, replies
  * with an error and returns false. */
-static bool read_login(struct http_request *request,
+static bool parse_credentials(struct http_request *request,
                        const struct ensemble *ensemble, struct buf *user,
                        struct corral_options *options)
 {
@@ -226,7 +226,7 @@ static bool read_login(struct http_request *request,
     return true;
 }
 
-static void keep_user(struct api_session *session, const struct buf *user,
+static void save_credentials(struct api_session *session, const struct buf *user,
                       const struct corral_options *options)
 {
     size_t len = user->len + 1;
@@ -254,12 +254,12 @@ static struct api_session *open_session(struct gateway *gateway,
     struct buf user = {0};
 
     options.timeout_ms = timeout_ms;
-    if (read_login(request, ensemble, &user, &options)) {
+    if (parse_credentials(request, ensemble, &user, &options)) {
         session =
             open_client(gateway, request, options, buf_bytes(&user), shared);
     }
     if (session != NULL) {
-        keep_user(session, &user, &options);
+        save_credentials(session, &user, &options);
     }
     if (user.data != NULL) {
         explicit_bzero(user.data, user.capacity);
@@ -281,7 +281,7 @@ struct api_session *api_session_find(struct gateway *gateway,
         return NULL;
     }
     if (token != NULL) {
-        session = find_token(gateway, token);
+        session = find_session_by_token(gateway, token);
         if (session == NULL) {
             http_error(request, 410, "SESSION_EXPIRED",
                        "the session has ended: make a new one");
@@ -295,8 +295,8 @@ struct api_session *api_session_find(struct gateway *gateway,
             return NULL;
         }
     } else {
-        key = make_key(ensemble, request);
-        session = find_shared(gateway, key);
+        key = make_shared_session_key(ensemble, request);
+        session = find_shared_session(gateway, key);
         if (session == NULL) {
             session = open_session(gateway, request, SHARED_TIMEOUT_MS, true);
         }
@@ -315,7 +315,7 @@ struct api_session *api_session_find(struct gateway *gateway,
 /* Returns true if another dedicated session may be created. Clients can keep
  * these sessions open indefinitely, so a quarter of the limit is reserved for
  * shared sessions. */
-static bool may_have_own(const struct gateway *gateway)
+static bool can_add_dedicated_session(const struct gateway *gateway)
 {
     size_t max = gateway->sessions_max, count = 0;
 
@@ -331,7 +331,7 @@ struct api_session *api_session_create(struct gateway *gateway,
     int64_t timeout_ms = TOKEN_TIMEOUT_MS;
     struct api_session *session;
 
-    if (!request_number(request, "timeout", 1000, TOKEN_TIMEOUT_MAX_MS,
+    if (!request_parse_number(request, "timeout", 1000, TOKEN_TIMEOUT_MAX_MS,
                         &timeout_ms)) {
         return NULL;
     }
@@ -339,13 +339,13 @@ struct api_session *api_session_create(struct gateway *gateway,
         http_error(request, 404, "NO_ENSEMBLE", "no ensemble of this name");
         return NULL;
     }
-    if (!may_have_own(gateway)) {
+    if (!can_add_dedicated_session(gateway)) {
         http_error(request, 503, "BUSY", "too many sessions");
         return NULL;
     }
     session = open_session(gateway, request, (int)timeout_ms, false);
     if (session != NULL) {
-        guard_make_token(session->token);
+        csrf_make_token(session->token);
         session->users++;
     }
     return session;
@@ -362,7 +362,7 @@ void api_session_release(struct api_session *session)
 
 void api_session_end(struct api_session *session)
 {
-    session->over = true;
+    session->ended = true;
     list_remove(&session->link);
     free_if_unused(session);
 }
@@ -379,7 +379,7 @@ static void close_client(struct api_session *session)
 {
     if (!session->closing) {
         session->closing = true;
-        api_locks_drop(session);
+        api_locks_destroy_all(session);
         if (session->ensemble->connect != NULL && session->gateway->stopping) {
             loop_abandon(session->client, on_closed, session);
         } else {
@@ -394,7 +394,7 @@ static void free_if_unused(struct api_session *session)
 {
     struct gateway *gateway = session->gateway;
 
-    if (!session->over || session->users > 0) {
+    if (!session->ended || session->users > 0) {
         return;
     }
     if (!session->closed) {
@@ -404,7 +404,7 @@ static void free_if_unused(struct api_session *session)
     if (session->close_call != NULL) {
         http_answer(session->close_call, 204, NULL, (struct slice){0});
     }
-    api_names_drop(session);
+    api_children_drop_cache(session);
     mem_free(session->certificate);
     buf_wipe(&session->user);
     if (session->key != NULL) {
@@ -418,7 +418,7 @@ static void free_if_unused(struct api_session *session)
     }
 }
 
-void api_session_sweep(struct gateway *gateway, int64_t now_ms)
+void api_session_expire_idle(struct gateway *gateway, int64_t now_ms)
 {
     LIST_EACH (&gateway->sessions, at, after) {
         struct api_session *session = LIST_ENTRY(at, struct api_session, link);

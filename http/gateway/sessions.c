@@ -3,9 +3,9 @@
 #include "client-lib/admin/session_list.h"
 #include "http/gateway/gateway_internal.h"
 
-static void answer_sessions(struct call *call, struct reports *reports)
+static void reply_with_sessions(struct call *call, struct reports *reports)
 {
-    int code = reports_code(reports);
+    int code = reports_overall_code(reports);
     struct session_list list;
     struct json *json;
 
@@ -14,7 +14,7 @@ static void answer_sessions(struct call *call, struct reports *reports)
         return;
     }
     session_list_make(reports, &list);
-    json = call_begin(call, NULL);
+    json = call_begin_reply(call, NULL);
     reports_json(&list.reports, json);
     json_open(json, "sessions", '[');
     for (size_t i = 0; i < list.count; i++) {
@@ -22,13 +22,13 @@ static void answer_sessions(struct call *call, struct reports *reports)
     }
     json_close(json, ']');
     session_list_finish(&list);
-    call_answer(call, 200);
+    call_reply(call, 200);
 }
 
-static void on_first_page(void *arg, const struct corral_result *result)
+static void on_admin_check(void *arg, const struct corral_result *result)
 {
     if (result->code == CORRAL_OK) {
-        api_reports_ask(arg, ZK_OP_SESSIONS, NULL, true, answer_sessions);
+        api_reports_collect(arg, ZK_OP_SESSIONS, NULL, true, reply_with_sessions);
     } else {
         call_fail(arg, result->code, NULL);
     }
@@ -39,22 +39,22 @@ void api_sessions_get(struct call *call)
     int code;
 
     if (call->session->ensemble->operator_file == NULL) {
-        api_reports_ask(call, ZK_OP_SESSIONS, NULL, false, answer_sessions);
+        api_reports_collect(call, ZK_OP_SESSIONS, NULL, false, reply_with_sessions);
         return;
     }
     /* Check the caller's permissions on this server first, because the other
      * servers see the gateway's address instead of the caller's. */
     code =
-        client_report(call->client, ZK_OP_SESSIONS, NULL, on_first_page, call);
+        client_report(call->client, ZK_OP_SESSIONS, NULL, on_admin_check, call);
     if (code != CORRAL_OK) {
         call_fail(call, code, NULL);
     }
 }
 
-static void on_ended(void *arg, const struct corral_result *result)
+static void on_session_terminated(void *arg, const struct corral_result *result)
 {
     if (result->code == CORRAL_OK) {
-        call_answer_nothing(arg);
+        call_reply_no_content(arg);
     } else {
         call_fail(arg, result->code, NULL);
     }
@@ -69,7 +69,7 @@ void api_sessions_delete(struct call *call)
         call_refuse(call, 400, "BAD_ARGUMENTS", "not a session's id (0x...)");
         return;
     }
-    code = client_end_session(call->client, id, on_ended, call);
+    code = client_end_session(call->client, id, on_session_terminated, call);
     if (code != CORRAL_OK) {
         call_fail(call, code, NULL);
     }

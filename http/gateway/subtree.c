@@ -46,35 +46,35 @@ struct subtree {
 };
 
 /* Charges the stored paths to the connection's memory limit. */
-static void hold(const struct subtree *job)
+static void account_memory(const struct subtree *job)
 {
-    http_hold(job->call->request,
+    http_set_handler_memory(job->call->request,
               job->walk.queue.capacity + job->to_delete.capacity);
 }
 
 /* Stops the traversal or deletion. The stored paths are freed immediately,
  * because outstanding replies may take a long time to arrive. */
-static void stop(struct subtree *job)
+static void stop_job(struct subtree *job)
 {
     walk_stop(&job->walk);
     buf_finish(&job->to_delete);
-    hold(job);
+    account_memory(job);
 }
 
-static void fail(struct subtree *job, int code, const char *path)
+static void fail_job(struct subtree *job, int code, const char *path)
 {
     if (job->code == CORRAL_OK) {
         job->code = code;
         job->about = mem_copy_text(path);
     }
-    stop(job);
+    stop_job(job);
 }
 
 static bool is_paused(void *arg)
 {
     const struct subtree *job = arg;
 
-    return http_waiting(job->call->request) >= HTTP_WAITING_MAX;
+    return http_unsent_bytes(job->call->request) >= HTTP_UNSENT_MAX;
 }
 
 /* ---- output -------------------------------------------------------------- */
@@ -84,14 +84,14 @@ void subtree_write_export(struct call *call, const struct export_node *node)
     int stat = http_query(call->request, "stat") != NULL ? EXPORT_STAT : 0;
 
     if (!call->streams) {
-        export_json_header(call_begin(call, NULL), call->path);
+        export_json_header(call_begin_reply(call, NULL), call->path);
         call_write_line(call);
     }
-    export_json_node(call_begin(call, NULL), node, EXPORT_ACL_LAST | stat);
+    export_json_node(call_begin_reply(call, NULL), node, EXPORT_ACL_LAST | stat);
     call_write_line(call);
 }
 
-static void add_progress(struct json *json, const struct subtree *job)
+static void add_progress_fields(struct json *json, const struct subtree *job)
 {
     json_int(json, "found", job->nodes);
     json_int(json, "deleted", job->deleted);
@@ -103,7 +103,7 @@ static void write_progress(struct subtree *job)
 
     if (now_ms - job->progress_ms >= PROGRESS_MS) {
         job->progress_ms = now_ms;
-        add_progress(call_begin(job->call, NULL), job);
+        add_progress_fields(call_begin_reply(job->call, NULL), job);
         call_write_line(job->call);
     }
 }
@@ -117,7 +117,7 @@ static void write_sums(struct subtree *job)
         struct sum *sum = MAP_ENTRY(link, struct sum, link);
 
         if (job->code == CORRAL_OK) {
-            found_json_sums(call_begin(job->call, sum->path), &sum->size);
+            found_json_sums(call_begin_reply(job->call, sum->path), &sum->size);
             call_write_line(job->call);
         }
         map_remove(&job->sums, link);
@@ -129,28 +129,28 @@ static void write_sums(struct subtree *job)
 static void write_summary(struct subtree *job)
 {
     struct call *call = job->call;
-    struct json *json = call_begin(call, job->find.sums ? call->path : NULL);
+    struct json *json = call_begin_reply(call, job->find.sums ? call->path : NULL);
 
     if (job->kind == DELETE) {
-        add_progress(json, job);
+        add_progress_fields(json, job);
         json_bool(json, "done", true);
     } else if (job->kind == FIND) {
         job->totals.found.nodes = job->nodes;
-        found_json_end(json, &job->find, &job->totals);
+        found_json_summary(json, &job->find, &job->totals);
     } else {
         json_int(json, "nodes", job->nodes);
         if (job->nodes >= job->limit) {
             json_bool(json, "limited", true);
         }
     }
-    call_end_lines(call);
+    call_end_stream(call);
 }
 
-static void finish(struct subtree *job)
+static void finish_job(struct subtree *job)
 {
     write_sums(job);
     if (job->code != CORRAL_OK) {
-        call_fail_lines(job->call, job->code, job->about);
+        call_fail_stream(job->call, job->code, job->about);
     } else {
         write_summary(job);
     }
@@ -162,7 +162,7 @@ static void finish(struct subtree *job)
 /* ---- traversal ----------------------------------------------------------- */
 
 /* Adds a znode to the total, and to the sum of the child that contains it. */
-static void add_sum(struct subtree *job, const char *path, int64_t bytes)
+static void add_to_child_total(struct subtree *job, const char *path, int64_t bytes)
 {
     const char *root = job->call->path;
     size_t begin = strcmp(root, "/") == 0 ? 0 : strlen(root), len;
@@ -194,20 +194,20 @@ static bool list_node(struct subtree *job, const struct walk_node *node)
         strcasestr(strrchr(node->path, '/') + 1, match) == NULL) {
         return false;
     }
-    (void)call_begin(job->call, node->path);
+    (void)call_begin_reply(job->call, node->path);
     call_write_line(job->call);
     return true;
 }
 
 static bool export_node(struct subtree *job, const struct walk_node *node)
 {
-    const struct export_node line = export_node_of_walk(node);
+    const struct export_node line = export_node_from_walk(node);
 
     if (export_node_is_masked(&line)) {
         char *about = text_printf(
             "%s (passwords in its ACL are hidden from you)", node->path);
 
-        fail(job, CORRAL_NO_AUTH, about);
+        fail_job(job, CORRAL_NO_AUTH, about);
         mem_free(about);
         return false;
     }
@@ -215,7 +215,7 @@ static bool export_node(struct subtree *job, const struct walk_node *node)
     return true;
 }
 
-static bool find_node(struct subtree *job, const struct walk_node *node)
+static bool report_if_matching(struct subtree *job, const struct walk_node *node)
 {
     const struct corral_result *content = node->content;
 
@@ -224,10 +224,10 @@ static bool find_node(struct subtree *job, const struct walk_node *node)
         return false;
     }
     if (job->find.sums) {
-        add_sum(job, node->path, content->stat->data_length);
+        add_to_child_total(job, node->path, content->stat->data_length);
     } else {
-        found_json(call_begin(job->call, node->path),
-                   (int32_t)found_kind_of(content->stat), content->stat);
+        found_json(call_begin_reply(job->call, node->path),
+                   (int32_t)found_kind_from_stat(content->stat), content->stat);
         call_write_line(job->call);
     }
     return true;
@@ -250,9 +250,9 @@ static void on_node(void *arg, const struct walk_node *node)
     }
     job->nodes += job->kind == LIST     ? list_node(job, node)
                   : job->kind == EXPORT ? export_node(job, node)
-                                        : find_node(job, node);
+                                        : report_if_matching(job, node);
     if (job->nodes >= job->limit) {
-        stop(job);
+        stop_job(job);
     }
 }
 
@@ -271,7 +271,7 @@ static void on_failure(void *arg, int code, const char *path, bool listing)
          * unreadable. */
         job->totals.visited++;
     } else {
-        fail(job, code, path);
+        fail_job(job, code, path);
     }
 }
 
@@ -279,15 +279,15 @@ static void on_queued(void *arg, const char *path)
 {
     struct subtree *job = arg;
 
-    hold(job);
+    account_memory(job);
     if (job->walk.queue.len + job->to_delete.len > PATHS_MAX) {
-        fail(job, CORRAL_MARSHALLING_ERROR, path);
+        fail_job(job, CORRAL_MARSHALLING_ERROR, path);
     }
 }
 
 /* ---- deletion ------------------------------------------------------------ */
 
-static void delete_more(struct subtree *job);
+static void delete_next_batch(struct subtree *job);
 
 static void on_deleted(void *arg, const struct corral_result *result)
 {
@@ -297,16 +297,16 @@ static void on_deleted(void *arg, const struct corral_result *result)
         job->deleted++;
         write_progress(job);
     } else {
-        fail(job, result->code, job->call->path);
+        fail_job(job, result->code, job->call->path);
     }
     job->deletions--;
-    delete_more(job);
+    delete_next_batch(job);
 }
 
 /* Deletes the collected paths from last to first, and finishes the call when
  * none remain. The server executes requests in order, so children are deleted
  * before their parents. */
-static void delete_more(struct subtree *job)
+static void delete_next_batch(struct subtree *job)
 {
     struct buf *paths = &job->to_delete;
 
@@ -321,11 +321,11 @@ static void delete_more(struct subtree *job)
         if (code == CORRAL_OK) {
             job->deletions++;
         } else {
-            fail(job, code, path);
+            fail_job(job, code, path);
         }
     }
     if (paths->len == 0 && job->deletions == 0) {
-        finish(job);
+        finish_job(job);
     }
 }
 
@@ -337,21 +337,21 @@ static void on_traversed(void *arg)
 
     job->deleting = job->kind == DELETE;
     if (job->deleting) {
-        delete_more(job);
+        delete_next_batch(job);
     } else {
-        finish(job);
+        finish_job(job);
     }
 }
 
-static void resume(void *arg)
+static void resume_job(void *arg)
 {
     struct subtree *job = arg;
 
-    if (http_is_gone(job->call->request)) {
-        stop(job);
+    if (http_is_disconnected(job->call->request)) {
+        stop_job(job);
     }
     if (job->deleting) {
-        delete_more(job);
+        delete_next_batch(job);
     } else {
         walk_resume(&job->walk);
     }
@@ -359,7 +359,7 @@ static void resume(void *arg)
 
 /* Starts a call. find is NULL unless kind is FIND. The strings in find must
  * live as long as the request. */
-static void begin(struct call *call, enum kind kind, int64_t limit,
+static void start_job(struct call *call, enum kind kind, int64_t limit,
                   const struct search_request *find)
 {
     struct subtree *job = MEM_NEW(struct subtree);
@@ -385,27 +385,27 @@ static void begin(struct call *call, enum kind kind, int64_t limit,
     }
     map_init(&job->sums, 0);
     walk_init(&job->walk, call->path);
-    call_on_resume(call, resume, job);
-    resume(job);
+    call_on_resume(call, resume_job, job);
+    resume_job(job);
 }
 
 void subtree_find(struct call *call, const struct search_request *asked)
 {
-    begin(call, FIND, asked->limit, asked);
+    start_job(call, FIND, asked->limit, asked);
 }
 
 void api_tree_get(struct call *call)
 {
     int64_t limit = INT64_MAX;
 
-    if (call_number(call, "limit", 1, INT64_MAX, &limit)) {
-        begin(call, LIST, limit, NULL);
+    if (call_parse_number(call, "limit", 1, INT64_MAX, &limit)) {
+        start_job(call, LIST, limit, NULL);
     }
 }
 
 void api_export_get(struct call *call)
 {
-    begin(call, EXPORT, INT64_MAX, NULL);
+    start_job(call, EXPORT, INT64_MAX, NULL);
 }
 
 void api_tree_delete(struct call *call)
@@ -413,6 +413,6 @@ void api_tree_delete(struct call *call)
     if (strcmp(call->path, "/") == 0) {
         call_refuse(call, 400, "BAD_ARGUMENTS", "/ cannot be deleted");
     } else {
-        begin(call, DELETE, INT64_MAX, NULL);
+        start_job(call, DELETE, INT64_MAX, NULL);
     }
 }

@@ -23,10 +23,10 @@ struct watch_stream {
     bool lost;
 };
 
-static void on_change(void *arg, const struct corral_event *event);
+static void on_watch_event(void *arg, const struct corral_event *event);
 
 /* Removes the watches and completes the HTTP response. */
-static void end(struct watch_stream *stream)
+static void close_stream(struct watch_stream *stream)
 {
     struct call *call = stream->call;
     const char *name;
@@ -37,7 +37,7 @@ static void end(struct watch_stream *stream)
     stream->call = NULL;
     for (size_t i = 0; (name = http_query_name(call->request, i)) != NULL;
          i++) {
-        const struct corral_watch watch = {.fn = on_change, .arg = stream};
+        const struct corral_watch watch = {.fn = on_watch_event, .arg = stream};
 
         if (strcmp(name, "path") == 0 || strcmp(name, "tree") == 0) {
             (void)corral_remove_watches(
@@ -51,7 +51,7 @@ static void end(struct watch_stream *stream)
     if (stream->code != CORRAL_OK) {
         call_fail(call, stream->code, NULL);
     } else {
-        http_end(call->request);
+        http_end_stream(call->request);
         call_free(call);
     }
 }
@@ -85,13 +85,13 @@ static void write_event(struct watch_stream *stream, const char *event,
     buf_finish(&out);
 }
 
-static void on_gone(void *arg)
+static void on_client_disconnected(void *arg)
 {
-    end(arg);
+    close_stream(arg);
     free_if_unused(arg);
 }
 
-static void on_added(void *arg, const struct corral_result *result)
+static void on_watch_added(void *arg, const struct corral_result *result)
 {
     struct watch_stream *stream = arg;
 
@@ -100,24 +100,24 @@ static void on_added(void *arg, const struct corral_result *result)
     }
     if (--stream->missing == 0 && stream->call != NULL) {
         if (stream->code == CORRAL_OK) {
-            http_begin(stream->call->request, 200, "text/event-stream");
+            http_begin_stream(stream->call->request, 200, "text/event-stream");
             stream->begun = true;
             write_event(stream, "ready", NULL, NULL);
-            http_on_gone(stream->call->request, on_gone, stream);
+            http_on_disconnect(stream->call->request, on_client_disconnected, stream);
             /* Close the stream if the HTTP client disconnected while the
              * watches were being added, or if this is a HEAD request. */
-            if (http_is_gone(stream->call->request) ||
+            if (http_is_disconnected(stream->call->request) ||
                 http_method(stream->call->request) == HTTP_HEAD) {
-                end(stream);
+                close_stream(stream);
             }
         } else {
-            end(stream);
+            close_stream(stream);
         }
     }
     free_if_unused(stream);
 }
 
-static void on_release(void *arg)
+static void on_watch_released(void *arg)
 {
     struct watch_stream *stream = arg;
 
@@ -125,22 +125,22 @@ static void on_release(void *arg)
     /* The library releases all watches when the session's client closes.
      * Complete the response if it is still open. */
     if (stream->watches == 0) {
-        end(stream);
+        close_stream(stream);
     }
     free_if_unused(stream);
 }
 
-static void add(struct watch_stream *stream, const char *path,
+static void add_watch(struct watch_stream *stream, const char *path,
                 enum corral_watch_mode mode)
 {
     /* Enable session events only on the first watch, so that each is reported
      * once. */
-    const struct corral_watch watch = {.fn = on_change,
+    const struct corral_watch watch = {.fn = on_watch_event,
                                        .arg = stream,
-                                       .release = on_release,
+                                       .release = on_watch_released,
                                        .session_events = stream->watches == 0};
     int code = corral_add_watch(stream->call->client, path, mode, &watch,
-                                on_added, stream);
+                                on_watch_added, stream);
 
     if (code == CORRAL_OK) {
         stream->missing++;
@@ -152,7 +152,7 @@ static void add(struct watch_stream *stream, const char *path,
 
 /* Sends a keep-alive comment, which prevents proxies from closing the stream
  * and detects disconnected clients. */
-static void on_beat(evutil_socket_t fd, short what, void *arg)
+static void on_keepalive_timer(evutil_socket_t fd, short what, void *arg)
 {
     struct watch_stream *stream = arg;
 
@@ -179,14 +179,14 @@ void api_watch_get(struct call *call)
                     "nothing to watch: add a path or tree parameter");
         return;
     }
-    if (!http_may_last(call->request)) {
-        call_busy(call);
+    if (!http_try_mark_long_lived(call->request)) {
+        call_reply_busy(call);
         return;
     }
     stream = MEM_NEW(struct watch_stream);
     stream->call = call;
-    stream->beat = event_new(http_base(call->session->gateway->http), -1,
-                             EV_PERSIST, on_beat, stream);
+    stream->beat = event_new(http_event_base(call->session->gateway->http), -1,
+                             EV_PERSIST, on_keepalive_timer, stream);
     if (stream->beat != NULL) {
         (void)event_add(stream->beat, &beat);
     }
@@ -195,15 +195,15 @@ void api_watch_get(struct call *call)
     for (size_t i = 0; i < count; i++) {
         name = http_query_name(call->request, i);
         if (strcmp(name, "path") == 0 || strcmp(name, "tree") == 0) {
-            add(stream, http_query_value(call->request, i),
+            add_watch(stream, http_query_value(call->request, i),
                 *name == 't' ? CORRAL_WATCH_RECURSIVE
                              : CORRAL_WATCH_PERSISTENT);
         }
     }
-    on_added(stream, &(struct corral_result){.code = CORRAL_OK});
+    on_watch_added(stream, &(struct corral_result){.code = CORRAL_OK});
 }
 
-static void write_state(struct watch_stream *stream, enum corral_state state)
+static void report_session_state(struct watch_stream *stream, enum corral_state state)
 {
     switch (state) {
         case CORRAL_STATE_CONNECTED:
@@ -223,12 +223,12 @@ static void write_state(struct watch_stream *stream, enum corral_state state)
         case CORRAL_STATE_EXPIRED:
         case CORRAL_STATE_AUTH_FAILED:
         case CORRAL_STATE_CLOSED:
-            end(stream);
+            close_stream(stream);
             break;
     }
 }
 
-static void on_change(void *arg, const struct corral_event *event)
+static void on_watch_event(void *arg, const struct corral_event *event)
 {
     static const char *const types[] = {[CORRAL_EVENT_CREATED] = "created",
                                         [CORRAL_EVENT_DELETED] = "deleted",
@@ -240,7 +240,7 @@ static void on_change(void *arg, const struct corral_event *event)
         return;
     }
     if (event->type == CORRAL_EVENT_SESSION) {
-        write_state(stream, event->state);
+        report_session_state(stream, event->state);
     } else if (event->type >= CORRAL_EVENT_CREATED &&
                event->type <= CORRAL_EVENT_CHILDREN) {
         write_event(stream, "change", types[event->type], event->path);

@@ -12,9 +12,9 @@ static void on_whoami(void *arg, const struct corral_result *result)
         call_fail(arg, result->code, NULL);
         return;
     }
-    json = call_begin(arg, NULL);
+    json = call_begin_reply(arg, NULL);
     json_acl(json, "ids", result->acl, result->acl_count, false);
-    call_answer(arg, 200);
+    call_reply(arg, 200);
 }
 
 void api_whoami_get(struct call *call)
@@ -28,7 +28,7 @@ void api_whoami_get(struct call *call)
 
 /* ---- Dedicated sessions ---- */
 
-static void answer_session(struct call *call, int status)
+static void reply_with_session(struct call *call, int status)
 {
     const struct api_session *session = call->session;
     struct json *json;
@@ -39,16 +39,16 @@ static void answer_session(struct call *call, int status)
         call_free(call);
         return;
     }
-    json = call_begin(call, NULL);
+    json = call_begin_reply(call, NULL);
     json_text(json, "session", session->token);
     json_hex(json, "id", corral_session(session->client).id);
     json_int(json, "timeout", corral_timeout_ms(session->client));
-    call_answer(call, status);
+    call_reply(call, status);
 }
 
 /* Completes POST /v1/session. The reply to the first request proves that the
  * session has been established. */
-static void on_opened(void *arg, const struct corral_result *result)
+static void on_session_opened(void *arg, const struct corral_result *result)
 {
     struct call *call = arg;
 
@@ -63,12 +63,12 @@ static void on_opened(void *arg, const struct corral_result *result)
     }
     /* Use the negotiated timeout, which may differ from the requested one. */
     call->session->idle_max_ms = corral_timeout_ms(call->client);
-    answer_session(call, 201);
+    reply_with_session(call, 201);
 }
 
 void api_session_post(struct call *call)
 {
-    int code = corral_exists(call->client, "/", NULL, on_opened, call);
+    int code = corral_exists(call->client, "/", NULL, on_session_opened, call);
 
     call->session->opening = code == CORRAL_OK;
     if (code != CORRAL_OK) {
@@ -78,14 +78,14 @@ void api_session_post(struct call *call)
 
 void api_session_get(struct call *call)
 {
-    if (call_has_own_session(call, "this call")) {
-        answer_session(call, 200);
+    if (call_require_own_session(call, "this call")) {
+        reply_with_session(call, 200);
     }
 }
 
 void api_session_delete(struct call *call)
 {
-    if (call_has_own_session(call, "this call")) {
+    if (call_require_own_session(call, "this call")) {
         call->session->close_call = call->request;
         api_session_end(call->session);
         call_free(call);

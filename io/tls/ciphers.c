@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "io/tls/tls_internal.h"
 
-static bool has(const SSL_CTX *ssl, const char *name)
+static bool has_cipher(const SSL_CTX *ssl, const char *name)
 {
     const STACK_OF(SSL_CIPHER) *ciphers = SSL_CTX_get_ciphers(ssl);
 
@@ -23,7 +23,7 @@ static bool has(const SSL_CTX *ssl, const char *name)
  * unavailable. Sets *known if OpenSSL recognizes the standard name. A known
  * suite can be unavailable because it is obsolete, disabled on this machine, or
  * only a signaling value that Java lists among its suites. */
-static const char *find(SSL_CTX *all, const char *name, bool *known)
+static const char *find_openssl_cipher_name(SSL_CTX *all, const char *name, bool *known)
 {
     const char *found = OPENSSL_cipher_name(name);
 
@@ -31,20 +31,20 @@ static const char *find(SSL_CTX *all, const char *name, bool *known)
     if (!*known) {
         found = name;
     }
-    return has(all, found) ? found : NULL;
+    return has_cipher(all, found) ? found : NULL;
 }
 
 /* Sorts the names into a TLS 1.2 list (lists[0]) and a TLS 1.3 list (lists[1]).
  * As in OpenSSL, suites that are known but unavailable are skipped, provided
  * that at least one suite remains. */
-static int split(const char *names, struct buf lists[2], struct buf *why)
+static int split_by_tls_version(const char *names, struct buf lists[2], struct buf *why)
 {
     SSL_CTX *all = SSL_CTX_new(TLS_method());
     char left_out[128] = "";
     int err = 0;
 
     if (all == NULL) {
-        errors_take(NULL, why);
+        errors_describe_and_clear(NULL, why);
         return ERR_INVALID;
     }
     (void)SSL_CTX_set_cipher_list(all, "ALL:COMPLEMENTOFALL");
@@ -59,7 +59,7 @@ static int split(const char *names, struct buf lists[2], struct buf *why)
         bool known = false;
 
         memcpy(name, names, len < sizeof(name) ? len : sizeof(name) - 1);
-        found = len > 0 ? find(all, name, &known) : NULL;
+        found = len > 0 ? find_openssl_cipher_name(all, name, &known) : NULL;
         if (found != NULL) {
             struct buf *list = &lists[strncmp(found, "TLS_", 4) == 0 ? 1 : 0];
 
@@ -84,7 +84,7 @@ static int split(const char *names, struct buf lists[2], struct buf *why)
 
 /* Sets the cipher suites, and disables a TLS version whose list is empty.
  * Returns false on an OpenSSL error. */
-static bool apply(SSL_CTX *ssl, struct buf lists[2])
+static bool set_cipher_lists(SSL_CTX *ssl, struct buf lists[2])
 {
     return (lists[0].len > 0
                 ? SSL_CTX_set_cipher_list(ssl, buf_text(&lists[0]))
@@ -97,10 +97,10 @@ static bool apply(SSL_CTX *ssl, struct buf lists[2])
 int ciphers_apply(SSL_CTX *ssl, const char *names, struct buf *why)
 {
     struct buf lists[2] = {{0}};
-    int err = split(names, lists, why);
+    int err = split_by_tls_version(names, lists, why);
 
-    if (err == 0 && lists[0].len + lists[1].len > 0 && !apply(ssl, lists)) {
-        errors_take(NULL, why);
+    if (err == 0 && lists[0].len + lists[1].len > 0 && !set_cipher_lists(ssl, lists)) {
+        errors_describe_and_clear(NULL, why);
         err = ERR_INVALID;
     }
     buf_finish(&lists[0]);
@@ -109,7 +109,7 @@ int ciphers_apply(SSL_CTX *ssl, const char *names, struct buf *why)
     return err;
 }
 
-bool ciphers_are_left(SSL_CTX *ssl)
+bool ciphers_any_usable(SSL_CTX *ssl)
 {
     SSL *trial = SSL_new(ssl);
     STACK_OF(SSL_CIPHER) *ciphers = SSL_get1_supported_ciphers(trial);
@@ -124,7 +124,7 @@ bool ciphers_are_left(SSL_CTX *ssl)
 int tls_ciphers_check(const char *ciphers, struct buf *why)
 {
     struct buf lists[2] = {{0}};
-    int err = split(ciphers, lists, why);
+    int err = split_by_tls_version(ciphers, lists, why);
 
     buf_finish(&lists[0]);
     buf_finish(&lists[1]);

@@ -17,7 +17,7 @@
 #define FILE_SIZE_MAX ((size_t)16 * 1024 * 1024)
 #define DER_SEQUENCE 0x30 /* the first byte of all supported DER files */
 
-int contents_fail(const struct tls_store *store, const char *cause,
+int contents_report_error(const struct tls_store *store, const char *cause,
                   struct buf *why)
 {
     if (store->name != NULL) {
@@ -27,24 +27,24 @@ int contents_fail(const struct tls_store *store, const char *cause,
     if (cause != NULL) {
         buf_append_text(why, cause);
     } else {
-        errors_take(store->password, why);
+        errors_describe_and_clear(store->password, why);
     }
     ERR_clear_error();
     return ERR_INVALID;
 }
 
-static int read_bytes(const struct tls_store *store, struct buf *bytes,
+static int read_store_file(const struct tls_store *store, struct buf *bytes,
                       struct buf *why)
 {
-    if (text_file_bytes(store->file, FILE_SIZE_MAX, bytes) != 0) {
-        return contents_fail(store, errno_text(errno), why);
+    if (text_file_read_raw(store->file, FILE_SIZE_MAX, bytes) != 0) {
+        return contents_report_error(store, errno_text(errno), why);
     }
     return bytes->len > FILE_SIZE_MAX
-               ? contents_fail(store, "is too long for certificates", why)
+               ? contents_report_error(store, "is too long for certificates", why)
                : 0;
 }
 
-static void begin(struct contents *contents)
+static void contents_init(struct contents *contents)
 {
     *contents = (struct contents){
         .certificates = sk_X509_new_null(),
@@ -61,7 +61,7 @@ void contents_finish(struct contents *contents)
     *contents = (struct contents){0};
 }
 
-bool contents_add(struct contents *contents, X509 *certificate, bool trusted)
+bool contents_add_certificate(struct contents *contents, X509 *certificate, bool trusted)
 {
     int place = sk_X509_num(contents->certificates);
 
@@ -78,7 +78,7 @@ bool contents_add(struct contents *contents, X509 *certificate, bool trusted)
 
 /* Replaces the key and certificates with copies that do not depend on the
  * temporary OpenSSL library context. */
-static bool copy_out(struct contents *contents)
+static bool detach_from_library_context(struct contents *contents)
 {
     uint8_t *bytes = NULL;
     int len = contents->key != NULL ? i2d_PrivateKey(contents->key, &bytes) : 0;
@@ -117,7 +117,7 @@ struct attempt {
     const char *password;
 };
 
-static bool read_plainly(struct contents *contents,
+static bool parse_in_current_context(struct contents *contents,
                          const struct attempt *attempt)
 {
     ERR_clear_error();
@@ -128,7 +128,7 @@ static bool read_plainly(struct contents *contents,
 /* Parses a file with OpenSSL's legacy provider, which is needed for the RC2 and
  * DES encryption of Java 8's keytool and OpenSSL 1.0. The provider is loaded
  * into a temporary library context, so that TLS itself cannot use it. */
-static bool read_with_old_methods(struct contents *contents,
+static bool parse_with_legacy_provider(struct contents *contents,
                                   const struct attempt *attempt)
 {
     OSSL_LIB_CTX *library = OSSL_LIB_CTX_new(), *before;
@@ -140,12 +140,12 @@ static bool read_with_old_methods(struct contents *contents,
     legacy = OSSL_PROVIDER_load(library, "legacy");
     /* This affects only the calling thread. */
     before = OSSL_LIB_CTX_set0_default(library);
-    ok = read_plainly(contents, attempt);
+    ok = parse_in_current_context(contents, attempt);
     (void)OSSL_LIB_CTX_set0_default(before);
-    ok = ok && copy_out(contents);
+    ok = ok && detach_from_library_context(contents);
     if (!ok) {
         contents_finish(contents);
-        begin(contents);
+        contents_init(contents);
     }
     if (legacy != NULL) {
         (void)OSSL_PROVIDER_unload(legacy);
@@ -157,14 +157,14 @@ static bool read_with_old_methods(struct contents *contents,
     return ok;
 }
 
-static bool read_once(struct contents *contents, const struct attempt *attempt)
+static bool parse_with_legacy_fallback(struct contents *contents, const struct attempt *attempt)
 {
-    if (read_plainly(contents, attempt)) {
+    if (parse_in_current_context(contents, attempt)) {
         return true;
     }
     contents_finish(contents);
-    begin(contents);
-    return read_with_old_methods(contents, attempt);
+    contents_init(contents);
+    return parse_with_legacy_provider(contents, attempt);
 }
 
 /* ---- unsupported formats ---- */
@@ -183,14 +183,14 @@ static bool is_jceks(struct slice bytes)
 /* Returns the file's extension if it is ".bcfks", and NULL otherwise. Bouncy
  * Castle's BCFKS format is recognized by name, because its contents resemble
  * PKCS12. */
-static const char *bouncy_name(const char *file)
+static const char *find_bcfks_extension(const char *file)
 {
     const char *dot = strrchr(file, '.');
 
     return dot != NULL && strcasecmp(dot, ".bcfks") == 0 ? dot : NULL;
 }
 
-static int fail_java(const struct tls_store *store, struct buf *why)
+static int report_java_only_format(const struct tls_store *store, struct buf *why)
 {
     const char *file = store->file;
     const char *slash = strrchr(file, '/');
@@ -205,12 +205,12 @@ static int fail_java(const struct tls_store *store, struct buf *why)
         "-importkeystore -srckeystore %s -destkeystore %.*s.p12 "
         "-deststoretype PKCS12%s",
         file, (int)stem, file,
-        bouncy_name(file) == NULL
+        find_bcfks_extension(file) == NULL
             ? ""
             : " -srcstoretype BCFKS -providerpath bc-fips.jar "
               "-providerclass "
               "org.bouncycastle.jcajce.provider.BouncyCastleFipsProvider");
-    err = contents_fail(store, buf_text(&cause), why);
+    err = contents_report_error(store, buf_text(&cause), why);
     buf_finish(&cause);
     return err;
 }
@@ -226,7 +226,7 @@ static bool is_der(struct slice bytes)
            (bytes.ptr[1] >= 0x80 || bytes.ptr[1] == bytes.len - 2);
 }
 
-static int decode(struct contents *contents, const struct tls_store *store,
+static int detect_format_and_parse(struct contents *contents, const struct tls_store *store,
                   struct slice bytes, bool keys, struct buf *why)
 {
     struct attempt attempt = {
@@ -236,9 +236,9 @@ static int decode(struct contents *contents, const struct tls_store *store,
     int err = 0;
 
     if (is_jceks(bytes)) {
-        return fail_java(store, why);
+        return report_java_only_format(store, why);
     }
-    if (jks_is(bytes)) {
+    if (jks_has_magic(bytes)) {
         attempt.read = jks_read;
     } else if (is_der(bytes)) {
         attempt.read = der_read;
@@ -246,14 +246,14 @@ static int decode(struct contents *contents, const struct tls_store *store,
         attempt.read = pem_read;
         attempt.bytes = buf_bytes(&text);
     } else {
-        err = contents_fail(store, "is neither PEM, PKCS12 nor JKS", why);
+        err = contents_report_error(store, "is neither PEM, PKCS12 nor JKS", why);
     }
-    if (err == 0 && !read_once(contents, &attempt)) {
+    if (err == 0 && !parse_with_legacy_fallback(contents, &attempt)) {
         attempt.password = store->other_password;
-        if (attempt.password == NULL || !read_once(contents, &attempt)) {
-            err = bouncy_name(store->file) != NULL
-                      ? fail_java(store, why)
-                      : contents_fail(store, NULL, why);
+        if (attempt.password == NULL || !parse_with_legacy_fallback(contents, &attempt)) {
+            err = find_bcfks_extension(store->file) != NULL
+                      ? report_java_only_format(store, why)
+                      : contents_report_error(store, NULL, why);
         }
     }
     ERR_clear_error();
@@ -265,17 +265,17 @@ int contents_read(struct contents *contents, const struct tls_store *store,
                   bool keys, struct buf *why)
 {
     struct buf bytes = {0};
-    int err = read_bytes(store, &bytes, why);
+    int err = read_store_file(store, &bytes, why);
 
-    begin(contents);
+    contents_init(contents);
     if (err == 0) {
-        err = decode(contents, store, buf_bytes(&bytes), keys, why);
+        err = detect_format_and_parse(contents, store, buf_bytes(&bytes), keys, why);
     }
     buf_wipe(&bytes);
     return err;
 }
 
-bool contents_sort(struct contents *contents)
+bool contents_put_leaf_cert_first(struct contents *contents)
 {
     int count = sk_X509_num(contents->certificates);
 

@@ -25,7 +25,7 @@ static const char *const groups[] = {"X25519", "P-256", "P-384", "P-521"};
 static const char session_id_context[] = "corral";
 
 /* Reads the private key from the separate key file into contents. */
-static int read_key(const struct tls_settings *settings,
+static int read_separate_key_file(const struct tls_settings *settings,
                     struct contents *contents, struct buf *why)
 {
     struct tls_store store = settings->own;
@@ -35,7 +35,7 @@ static int read_key(const struct tls_settings *settings,
     store.file = settings->own_key;
     err = contents_read(&apart, &store, true, why);
     if (err == 0 && apart.key == NULL) {
-        err = contents_fail(&store, "has no private key", why);
+        err = contents_report_error(&store, "has no private key", why);
     }
     EVP_PKEY_free(contents->key);
     contents->key = apart.key;
@@ -44,29 +44,29 @@ static int read_key(const struct tls_settings *settings,
     return err;
 }
 
-static int read_own(const struct tls_settings *settings,
+static int read_cert_and_key(const struct tls_settings *settings,
                     struct contents *contents, struct buf *why)
 {
     const struct tls_store *own = &settings->own;
     int err = contents_read(contents, own, settings->own_key == NULL, why);
 
     if (err == 0 && settings->own_key != NULL) {
-        err = read_key(settings, contents, why);
+        err = read_separate_key_file(settings, contents, why);
     }
     if (err != 0) {
         return err;
     }
     if (contents->key == NULL) {
-        return contents_fail(own, "has no private key", why);
+        return contents_report_error(own, "has no private key", why);
     }
-    if (!contents_sort(contents)) {
-        return contents_fail(own, "has no certificate that belongs to the key",
+    if (!contents_put_leaf_cert_first(contents)) {
+        return contents_report_error(own, "has no certificate that belongs to the key",
                              why);
     }
     return 0;
 }
 
-static int load_own(SSL_CTX *ssl, const struct tls_settings *settings,
+static int load_cert_and_key(SSL_CTX *ssl, const struct tls_settings *settings,
                     struct buf *why)
 {
     const struct tls_store *own = &settings->own;
@@ -76,13 +76,13 @@ static int load_own(SSL_CTX *ssl, const struct tls_settings *settings,
     if (own->file == NULL) {
         return 0;
     }
-    err = read_own(settings, &contents, why);
+    err = read_cert_and_key(settings, &contents, why);
     if (err == 0) {
         X509 *first = sk_X509_shift(contents.certificates);
 
         if (SSL_CTX_use_cert_and_key(ssl, first, contents.key,
                                      contents.certificates, 1) != 1) {
-            err = contents_fail(own, NULL, why);
+            err = contents_report_error(own, NULL, why);
         }
         X509_free(first);
     }
@@ -98,7 +98,7 @@ static int load_own(SSL_CTX *ssl, const struct tls_settings *settings,
     return err;
 }
 
-static int load_trust(SSL_CTX *ssl, const struct tls_settings *settings,
+static int load_trust_store(SSL_CTX *ssl, const struct tls_settings *settings,
                       struct buf *why)
 {
     X509_STORE *store = SSL_CTX_get_cert_store(ssl);
@@ -112,7 +112,7 @@ static int load_trust(SSL_CTX *ssl, const struct tls_settings *settings,
     err = contents_read(&contents, &settings->trust, false, why);
     count = sk_X509_num(contents.certificates);
     if (err == 0 && count == 0) {
-        err = contents_fail(&settings->trust, "has no certificate", why);
+        err = contents_report_error(&settings->trust, "has no certificate", why);
     }
     for (int i = contents.trusted > 0 ? count - contents.trusted : 0;
          err == 0 && i < count; i++) {
@@ -123,7 +123,7 @@ static int load_trust(SSL_CTX *ssl, const struct tls_settings *settings,
         if (X509_STORE_add_cert(store, certificate) != 1 ||
             (settings->server &&
              SSL_CTX_add_client_CA(ssl, certificate) != 1)) {
-            err = contents_fail(&settings->trust, NULL, why);
+            err = contents_report_error(&settings->trust, NULL, why);
         }
     }
     /* As in Java, treat every certificate in the trust store as a trust anchor,
@@ -133,7 +133,7 @@ static int load_trust(SSL_CTX *ssl, const struct tls_settings *settings,
     return err;
 }
 
-static int load_revoked(SSL_CTX *ssl, const struct tls_settings *settings,
+static int load_crls(SSL_CTX *ssl, const struct tls_settings *settings,
                         struct buf *why)
 {
     X509_STORE *store = SSL_CTX_get_cert_store(ssl);
@@ -146,13 +146,13 @@ static int load_revoked(SSL_CTX *ssl, const struct tls_settings *settings,
     err = contents_read(&contents, &settings->revoked, false, why);
     count = sk_X509_CRL_num(contents.revoked);
     if (err == 0 && count == 0) {
-        err = contents_fail(&settings->revoked,
+        err = contents_report_error(&settings->revoked,
                             "has no list of revoked certificates", why);
     }
     for (int i = 0; err == 0 && i < count; i++) {
         if (X509_STORE_add_crl(store, sk_X509_CRL_value(contents.revoked, i)) !=
             1) {
-            err = contents_fail(&settings->revoked, NULL, why);
+            err = contents_report_error(&settings->revoked, NULL, why);
         }
     }
     (void)X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK |
@@ -164,7 +164,7 @@ static int load_revoked(SSL_CTX *ssl, const struct tls_settings *settings,
 /* Enables the first count key exchange groups, skipping any that are
  * unavailable (X25519 may be missing in FIPS mode). Keeps OpenSSL's default
  * list if none is available. */
-static void offer_groups(SSL_CTX *ssl, size_t count)
+static void set_key_exchange_groups(SSL_CTX *ssl, size_t count)
 {
     struct buf list = {0};
 
@@ -183,7 +183,7 @@ static void offer_groups(SSL_CTX *ssl, size_t count)
 
 /* Creates an SSL_CTX without certificates. Returns NULL if this machine's
  * OpenSSL cannot provide the requested TLS versions. */
-static SSL_CTX *create(const struct tls_settings *settings)
+static SSL_CTX *create_ssl_ctx(const struct tls_settings *settings)
 {
     SSL_CTX *ssl = SSL_CTX_new(settings->server ? TLS_server_method()
                                                 : TLS_client_method());
@@ -199,7 +199,7 @@ static SSL_CTX *create(const struct tls_settings *settings)
         SSL_CTX_free(ssl);
         return NULL;
     }
-    offer_groups(ssl,
+    set_key_exchange_groups(ssl,
                  settings->server && settings->cheap ? CHEAP_GROUPS : GROUPS);
     (void)SSL_CTX_sess_set_cache_size(ssl, SESSIONS_MAX);
     /* Issue only one session ticket. Each ticket costs a sixth of a handshake,
@@ -213,7 +213,7 @@ static SSL_CTX *create(const struct tls_settings *settings)
     if (settings->peer == TLS_PEER_MUST) {
         mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
     }
-    verify_prepare(ssl, mode);
+    verify_install_callbacks(ssl, mode);
     /* Clients with certificates cannot resume sessions unless a session ID
      * context is set. */
     CHECK(SSL_CTX_set_session_id_context(
@@ -224,7 +224,7 @@ static SSL_CTX *create(const struct tls_settings *settings)
 
 /* Appends "NAME: CAUSE" to why and returns ERR_INVALID. name may be NULL. If
  * cause is NULL, OpenSSL's error is used. */
-static int fail(const char *name, const char *cause, struct buf *why)
+static int report_error(const char *name, const char *cause, struct buf *why)
 {
     if (name != NULL) {
         buf_printf(why, "%s: ", name);
@@ -232,7 +232,7 @@ static int fail(const char *name, const char *cause, struct buf *why)
     if (cause != NULL) {
         buf_append_text(why, cause);
     } else {
-        errors_take(NULL, why);
+        errors_describe_and_clear(NULL, why);
     }
     return ERR_INVALID;
 }
@@ -244,22 +244,22 @@ static int create_context(const struct tls_settings *settings,
     int err;
 
     ERR_clear_error(); /* Discard errors that other code left on this thread. */
-    ssl = create(settings);
+    ssl = create_ssl_ctx(settings);
     if (ssl == NULL) {
-        return fail(settings->own.name, NULL, why);
+        return report_error(settings->own.name, NULL, why);
     }
-    err = load_own(ssl, settings, why);
+    err = load_cert_and_key(ssl, settings, why);
     if (err == 0 && settings->peer != TLS_PEER_ANY) {
-        err = load_trust(ssl, settings, why);
+        err = load_trust_store(ssl, settings, why);
     }
     if (err == 0 && settings->peer != TLS_PEER_ANY) {
-        err = load_revoked(ssl, settings, why);
+        err = load_crls(ssl, settings, why);
     }
     if (err == 0 && settings->ciphers != NULL) {
         err = ciphers_apply(ssl, settings->ciphers, why);
     }
-    if (err == 0 && !ciphers_are_left(ssl)) {
-        err = fail(settings->ciphers != NULL ? settings->ciphers_name
+    if (err == 0 && !ciphers_any_usable(ssl)) {
+        err = report_error(settings->ciphers != NULL ? settings->ciphers_name
                                              : settings->own.name,
                    "no cipher suite is left that the versions of TLS and this "
                    "machine's OpenSSL allow",
@@ -282,9 +282,9 @@ int tls_context_create(const struct tls_settings *settings,
     int err;
 
     *context = NULL;
-    err = host_enter(settings->hosted) ? create_context(settings, context, why)
-                                       : fail(NULL, HOST_EXITING, why);
-    host_leave(settings->hosted);
+    err = host_enter_openssl(settings->hosted) ? create_context(settings, context, why)
+                                       : report_error(NULL, HOST_EXITING, why);
+    host_leave_openssl(settings->hosted);
     return err;
 }
 
@@ -329,10 +329,10 @@ int tls_context_days_left(const struct tls_context *context)
 void tls_context_destroy(struct tls_context *context)
 {
     if (context != NULL) {
-        if (host_enter(context->hosted)) {
+        if (host_enter_openssl(context->hosted)) {
             SSL_CTX_free(context->ssl);
         }
-        host_leave(context->hosted);
+        host_leave_openssl(context->hosted);
         mem_free(context);
     }
 }

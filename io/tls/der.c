@@ -11,7 +11,7 @@
 /* The OID of the Oracle attribute that marks a certificate as trusted. */
 #define TRUSTED_KEY_USAGE "2.16.840.1.113894.746875.1.1"
 
-int password_give(char *to, int size, int writing, void *arg)
+int pem_password_callback(char *to, int size, int writing, void *arg)
 {
     const char *password = arg;
     size_t len = password != NULL ? strlen(password) : 0;
@@ -29,7 +29,7 @@ int password_give(char *to, int size, int writing, void *arg)
 
 /* ---- PKCS12 ---- */
 
-static bool take_key(struct contents *contents, const PKCS8_PRIV_KEY_INFO *info)
+static bool add_private_key(struct contents *contents, const PKCS8_PRIV_KEY_INFO *info)
 {
     if (contents->key == NULL && info != NULL) {
         contents->key = EVP_PKCS82PKEY(info);
@@ -37,11 +37,11 @@ static bool take_key(struct contents *contents, const PKCS8_PRIV_KEY_INFO *info)
     return contents->key != NULL;
 }
 
-static bool take_hidden_key(struct contents *contents,
+static bool add_encrypted_key(struct contents *contents,
                             const PKCS12_SAFEBAG *bag, const char *password)
 {
     PKCS8_PRIV_KEY_INFO *info = PKCS12_decrypt_skey(bag, password, -1);
-    bool ok = take_key(contents, info);
+    bool ok = add_private_key(contents, info);
 
     PKCS8_PRIV_KEY_INFO_free(info);
     return ok;
@@ -50,7 +50,7 @@ static bool take_hidden_key(struct contents *contents,
 /* Returns true if Java has marked the certificate as trusted. Java does not
  * trust the other certificates in the file, because the server's own chain may
  * end at a public CA that issues certificates to anyone. */
-static bool is_marked(const PKCS12_SAFEBAG *bag)
+static bool is_marked_trusted(const PKCS12_SAFEBAG *bag)
 {
     const STACK_OF(X509_ATTRIBUTE) *all = PKCS12_SAFEBAG_get0_attrs(bag);
     char name[sizeof(TRUSTED_KEY_USAGE) + 1];
@@ -67,15 +67,15 @@ static bool is_marked(const PKCS12_SAFEBAG *bag)
     return false;
 }
 
-static bool take_certificate(struct contents *contents,
+static bool add_certificate_bag(struct contents *contents,
                              const PKCS12_SAFEBAG *bag)
 {
     return PKCS12_SAFEBAG_get_bag_nid(bag) == NID_x509Certificate &&
-           contents_add(contents, PKCS12_SAFEBAG_get1_cert(bag),
-                        is_marked(bag));
+           contents_add_certificate(contents, PKCS12_SAFEBAG_get1_cert(bag),
+                        is_marked_trusted(bag));
 }
 
-static bool take_list(struct contents *contents, const PKCS12_SAFEBAG *bag)
+static bool add_crl_bag(struct contents *contents, const PKCS12_SAFEBAG *bag)
 {
     X509_CRL *list = PKCS12_SAFEBAG_get_bag_nid(bag) == NID_x509Crl
                          ? PKCS12_SAFEBAG_get1_crl(bag)
@@ -86,7 +86,7 @@ static bool take_list(struct contents *contents, const PKCS12_SAFEBAG *bag)
 
 /* Adds the contents of PKCS12 bags. Only the first private key is used, and
  * other kinds of secrets are skipped. */
-static bool take_bags(struct contents *contents,
+static bool add_pkcs12_bags(struct contents *contents,
                       const STACK_OF(PKCS12_SAFEBAG) * bags,
                       const char *password, bool keys)
 {
@@ -98,13 +98,13 @@ static bool take_bags(struct contents *contents,
         bool key_wanted = keys && contents->key == NULL;
 
         if (kind == NID_keyBag && key_wanted) {
-            ok = take_key(contents, PKCS12_SAFEBAG_get0_p8inf(bag));
+            ok = add_private_key(contents, PKCS12_SAFEBAG_get0_p8inf(bag));
         } else if (kind == NID_pkcs8ShroudedKeyBag && key_wanted) {
-            ok = take_hidden_key(contents, bag, password);
+            ok = add_encrypted_key(contents, bag, password);
         } else if (kind == NID_certBag) {
-            ok = take_certificate(contents, bag);
+            ok = add_certificate_bag(contents, bag);
         } else if (kind == NID_crlBag) {
-            ok = take_list(contents, bag);
+            ok = add_crl_bag(contents, bag);
         }
     }
     return ok;
@@ -134,7 +134,7 @@ static bool check_password(PKCS12 *store, const char **password)
     return false;
 }
 
-static bool take_pkcs12(struct contents *contents, PKCS12 *store,
+static bool parse_pkcs12(struct contents *contents, PKCS12 *store,
                         const char *password, bool keys)
 {
     bool ok = check_password(store, &password);
@@ -148,7 +148,7 @@ static bool take_pkcs12(struct contents *contents, PKCS12 *store,
                 ? PKCS12_unpack_p7encdata(part, password, -1)
                 : PKCS12_unpack_p7data(part);
 
-        ok = take_bags(contents, bags, password, keys);
+        ok = add_pkcs12_bags(contents, bags, password, keys);
         sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
     }
     sk_PKCS7_pop_free(parts, PKCS7_free);
@@ -157,7 +157,7 @@ static bool take_pkcs12(struct contents *contents, PKCS12 *store,
 
 /* ---- other DER formats ---- */
 
-void der_take_pkcs7(struct contents *contents, const PKCS7 *bag)
+void der_add_pkcs7_contents(struct contents *contents, const PKCS7 *bag)
 {
     const PKCS7_SIGNED *all = PKCS7_type_is_signed(bag) ? bag->d.sign : NULL;
 
@@ -177,7 +177,7 @@ void der_take_pkcs7(struct contents *contents, const PKCS7 *bag)
 
 /* Parses a certificate, a CRL or a PKCS7 bundle. Returns false if the bytes are
  * none of these. */
-static bool take_one(struct contents *contents, struct slice bytes)
+static bool parse_cert_crl_or_pkcs7(struct contents *contents, struct slice bytes)
 {
     const uint8_t *at = bytes.ptr;
     X509 *certificate = d2i_X509(NULL, &at, (long)bytes.len);
@@ -195,13 +195,13 @@ static bool take_one(struct contents *contents, struct slice bytes)
     at = bytes.ptr;
     bag = d2i_PKCS7(NULL, &at, (long)bytes.len);
     if (bag != NULL) {
-        der_take_pkcs7(contents, bag);
+        der_add_pkcs7_contents(contents, bag);
     }
     PKCS7_free(bag);
     return bag != NULL;
 }
 
-bool der_take_key(struct contents *contents, struct slice bytes,
+bool der_parse_private_key(struct contents *contents, struct slice bytes,
                   const char *password)
 {
     const uint8_t *at = bytes.ptr;
@@ -210,7 +210,7 @@ bool der_take_key(struct contents *contents, struct slice bytes,
     CHECK(in != NULL);
     contents->key = d2i_AutoPrivateKey(NULL, &at, (long)bytes.len);
     if (contents->key == NULL) {
-        contents->key = d2i_PKCS8PrivateKey_bio(in, NULL, password_give,
+        contents->key = d2i_PKCS8PrivateKey_bio(in, NULL, pem_password_callback,
                                                 (void *)(uintptr_t)password);
     }
     BIO_free(in);
@@ -225,12 +225,12 @@ bool der_read(struct contents *contents, struct slice bytes,
     bool ok;
 
     if (store != NULL) {
-        ok = take_pkcs12(contents, store, password, keys);
+        ok = parse_pkcs12(contents, store, password, keys);
         PKCS12_free(store);
         return ok;
     }
-    ok = take_one(contents, bytes) ||
-         (keys && der_take_key(contents, bytes, password));
+    ok = parse_cert_crl_or_pkcs7(contents, bytes) ||
+         (keys && der_parse_private_key(contents, bytes, password));
     if (ok) {
         /* Discard the errors from the formats that did not match. */
         ERR_clear_error();

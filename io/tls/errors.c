@@ -19,7 +19,7 @@ static const struct {
     {ERR_LIB_PEM, PEM_R_BAD_END_LINE, "a certificate or key in it has no end"},
     {ERR_LIB_PEM, PEM_R_BAD_BASE64_DECODE,
      "a certificate or key in it is damaged"},
-    {ERR_LIB_USER, ERROR_NOT_WHOLE, "is damaged, or not the whole file"},
+    {ERR_LIB_USER, ERROR_CORRUPT_STORE, "is damaged, or not the whole file"},
     {ERR_LIB_USER, ERROR_KEY_PASSWORD,
      "its key has another password than the store; give it the same with: "
      "keytool -keypasswd"},
@@ -56,7 +56,7 @@ static const struct {
      "the other end has no version of TLS in common with us"},
 };
 
-static bool is_about_password(int library, int reason)
+static bool is_password_error(int library, int reason)
 {
     return (library == ERR_LIB_PKCS12 &&
             (reason == PKCS12_R_MAC_VERIFY_FAILURE ||
@@ -66,7 +66,7 @@ static bool is_about_password(int library, int reason)
 }
 
 /* Returns a replacement message for an error, or NULL to use OpenSSL's text. */
-static const char *find(unsigned long error, const char *password)
+static const char *find_replacement_message(unsigned long error, const char *password)
 {
     int library = ERR_GET_LIB(error), reason = ERR_GET_REASON(error);
 
@@ -75,7 +75,7 @@ static const char *find(unsigned long error, const char *password)
             return known[i].text;
         }
     }
-    if (!is_about_password(library, reason)) {
+    if (!is_password_error(library, reason)) {
         return NULL;
     }
     return password == NULL ? "needs a password" : "the password is wrong";
@@ -85,7 +85,7 @@ static const char *find(unsigned long error, const char *password)
  * highest weight is reported. */
 enum weight { NOTHING, OTHER_LIBRARY, COMMON, SPECIFIC, KNOWN };
 
-static enum weight weigh(unsigned long error)
+static enum weight error_weight(unsigned long error)
 {
     int reason = ERR_GET_REASON(error);
 
@@ -95,7 +95,7 @@ static enum weight weigh(unsigned long error)
     return (reason & ~ERR_RFLAG_COMMON) < ERR_LIB_USER ? OTHER_LIBRARY : COMMON;
 }
 
-void errors_take(const char *password, struct buf *out)
+void errors_describe_and_clear(const char *password, struct buf *out)
 {
     enum weight best = NOTHING;
     struct buf text = {0};
@@ -104,8 +104,8 @@ void errors_take(const char *password, struct buf *out)
     int flags;
 
     while ((error = ERR_get_error_all(NULL, NULL, NULL, &data, &flags)) != 0) {
-        const char *words = find(error, password);
-        enum weight weight = words != NULL ? KNOWN : weigh(error);
+        const char *words = find_replacement_message(error, password);
+        enum weight weight = words != NULL ? KNOWN : error_weight(error);
 
         if (weight <= best) {
             continue;

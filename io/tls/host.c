@@ -32,7 +32,7 @@ static void unlock(void)
 
 /* Waits until the other threads have left OpenSSL. The calling thread can hold
  * the read lock itself if it calls exit() or fork() in a signal handler. */
-static void exclude_users(void)
+static void block_openssl_threads(void)
 {
     if (reading) {
         unlock();
@@ -47,7 +47,7 @@ static void restore_read_lock(void)
     }
 }
 
-static void admit_users(void)
+static void unblock_openssl_threads(void)
 {
     unlock();
     restore_read_lock();
@@ -55,7 +55,7 @@ static void admit_users(void)
 
 /* Reinitializes the lock after fork(). The child has a new thread ID, so it
  * cannot release the inherited write lock. */
-static void admit_users_in_child(void)
+static void reset_lock_in_child(void)
 {
     init_lock();
     restore_read_lock();
@@ -63,42 +63,42 @@ static void admit_users_in_child(void)
 
 static void on_openssl_cleanup(void)
 {
-    exclude_users();
+    block_openssl_threads();
     shut_down = true;
-    admit_users();
+    unblock_openssl_threads();
 }
 
 /* Disables OpenSSL's cleanup at exit. That has no effect if the program has
  * already initialized OpenSSL, so the cleanup must also be detected. */
-static void init(void)
+static void install_fork_and_exit_hooks(void)
 {
     init_lock();
-    CHECK(pthread_atfork(exclude_users, admit_users, admit_users_in_child) ==
+    CHECK(pthread_atfork(block_openssl_threads, unblock_openssl_threads, reset_lock_in_child) ==
           0);
-    exclude_users();
+    block_openssl_threads();
     if (OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) == 1) {
         (void)OPENSSL_atexit(on_openssl_cleanup);
     } else {
         shut_down = true;
     }
-    admit_users();
+    unblock_openssl_threads();
 }
 
-bool host_enter(bool hosted)
+bool host_enter_openssl(bool hosted)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
     if (!hosted) {
         return true;
     }
-    (void)pthread_once(&once, init);
+    (void)pthread_once(&once, install_fork_and_exit_hooks);
     (void)pthread_rwlock_rdlock(&lock);
     reading = true;
     used = true;
     return !shut_down;
 }
 
-void host_leave(bool hosted)
+void host_leave_openssl(bool hosted)
 {
     int error = errno;
 
@@ -114,9 +114,9 @@ void host_leave(bool hosted)
 void tls_thread_finish(void)
 {
     if (used) {
-        if (host_enter(true)) {
+        if (host_enter_openssl(true)) {
             OPENSSL_thread_stop();
         }
-        host_leave(true);
+        host_leave_openssl(true);
     }
 }

@@ -20,7 +20,7 @@ struct tls_id_rule {
 
 /* Returns an error message if the regular expression uses Java syntax that
  * POSIX would silently interpret differently, and NULL otherwise. */
-static const char *java_only(const char *expression)
+static const char *find_java_only_syntax(const char *expression)
 {
     for (const char *c = expression; *c != '\0'; c++) {
         if (strncmp(c, "(?", 2) == 0) {
@@ -40,7 +40,7 @@ static const char *java_only(const char *expression)
     return NULL;
 }
 
-static int compile(regex_t *compiled, const char *expression, size_t group,
+static int compile_regex(regex_t *compiled, const char *expression, size_t group,
                    struct buf *why)
 {
     const char *reason;
@@ -48,7 +48,7 @@ static int compile(regex_t *compiled, const char *expression, size_t group,
     int error;
 
     expression = expression != NULL ? expression : ".*";
-    reason = java_only(expression);
+    reason = find_java_only_syntax(expression);
     if (reason == NULL) {
         error = regcomp(compiled, expression, REG_EXTENDED);
         if (error == 0 && compiled->re_nsub >= group) {
@@ -74,11 +74,11 @@ int tls_id_rule_create(enum tls_id_type type, const char *match,
 
     *rule = NULL;
     CHECK(group < MATCHES_MAX);
-    if (compile(&made->match, match, 0, why) != 0) {
+    if (compile_regex(&made->match, match, 0, why) != 0) {
         mem_free(made);
         return ERR_INVALID;
     }
-    if (compile(&made->extract, extract, group, why) != 0) {
+    if (compile_regex(&made->extract, extract, group, why) != 0) {
         regfree(&made->match);
         mem_free(made);
         return ERR_INVALID;
@@ -99,8 +99,8 @@ void tls_id_rule_destroy(struct tls_id_rule *rule)
 }
 
 /* Returns the text of an alternative name, or NULL if the name has a different
- * type or contains a NUL or UTF8_NEVER byte. */
-static const char *text_of(const GENERAL_NAME *name, enum tls_id_type type)
+ * type or contains a NUL or UTF8_INVALID_BYTE byte. */
+static const char *alt_name_text(const GENERAL_NAME *name, enum tls_id_type type)
 {
     int found;
     const ASN1_STRING *value = GENERAL_NAME_get0_value(name, &found);
@@ -111,7 +111,7 @@ static const char *text_of(const GENERAL_NAME *name, enum tls_id_type type)
     }
     text = (const char *)ASN1_STRING_get0_data(value);
     return strlen(text) == (size_t)ASN1_STRING_length(value) &&
-                   strstr(text, UTF8_NEVER) == NULL
+                   strstr(text, UTF8_INVALID_BYTE) == NULL
                ? text
                : NULL;
 }
@@ -135,13 +135,13 @@ static bool extract(const char *name, const struct tls_id_rule *rule,
 
 /* Extracts the ID from the alternative name that matches the rule. Returns
  * false unless exactly one name matches and yields an ID. */
-static bool find_in_names(const GENERAL_NAMES *names,
+static bool find_id_in_alt_names(const GENERAL_NAMES *names,
                           const struct tls_id_rule *rule, struct buf *id)
 {
     const char *fitting = NULL;
 
     for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
-        const char *text = text_of(sk_GENERAL_NAME_value(names, i), rule->type);
+        const char *text = alt_name_text(sk_GENERAL_NAME_value(names, i), rule->type);
 
         if (text != NULL && regexec(&rule->match, text, 0, NULL, 0) == 0) {
             if (fitting != NULL) {
@@ -161,13 +161,13 @@ static void print_subject(const X509_NAME *name, struct buf *id)
     name_print(name, NAME_EXACT, id);
     name_print(name, NAME_BEFORE_JAVA_25, &other);
     if (!slice_equal(buf_bytes(&other), slice_after(buf_bytes(id), before))) {
-        buf_append_text(id, UTF8_NEVER);
+        buf_append_text(id, UTF8_INVALID_BYTE);
         buf_append(id, buf_bytes(&other));
     }
     buf_finish(&other);
 }
 
-void id_find(const X509 *certificate, const struct tls_id_rule *rule,
+void id_from_certificate(const X509 *certificate, const struct tls_id_rule *rule,
              struct buf *id)
 {
     GENERAL_NAMES *names;
@@ -175,7 +175,7 @@ void id_find(const X509 *certificate, const struct tls_id_rule *rule,
 
     if (rule != NULL && rule->type != TLS_SUBJECT) {
         names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
-        found = find_in_names(names, rule, id);
+        found = find_id_in_alt_names(names, rule, id);
         GENERAL_NAMES_free(names);
         if (found) {
             return;

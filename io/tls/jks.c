@@ -18,17 +18,17 @@
 
 /* The unread part of the file. ptr is NULL after an attempt to read past the
  * end. */
-struct rest {
+struct jks_reader {
     const uint8_t *ptr;
     size_t len;
 };
 
-static struct slice take(struct rest *rest, size_t len)
+static struct slice read_bytes(struct jks_reader *rest, size_t len)
 {
     struct slice taken = {rest->ptr, len};
 
     if (rest->ptr == NULL || len > rest->len) {
-        *rest = (struct rest){0};
+        *rest = (struct jks_reader){0};
         return (struct slice){0};
     }
     rest->ptr += len;
@@ -36,23 +36,23 @@ static struct slice take(struct rest *rest, size_t len)
     return taken;
 }
 
-static uint32_t take32(struct rest *rest)
+static uint32_t read_u32(struct jks_reader *rest)
 {
-    struct slice bytes = take(rest, 4);
+    struct slice bytes = read_bytes(rest, 4);
 
     return bytes.ptr != NULL ? bytes_load32(bytes.ptr) : 0;
 }
 
-static void skip_text(struct rest *rest)
+static void skip_string(struct jks_reader *rest)
 {
-    struct slice len = take(rest, 2);
+    struct slice len = read_bytes(rest, 2);
 
-    (void)take(rest, len.ptr != NULL ? bytes_load16(len.ptr) : 0);
+    (void)read_bytes(rest, len.ptr != NULL ? bytes_load16(len.ptr) : 0);
 }
 
 /* Computes the SHA-1 digest of the UTF-16 password followed by first and
  * second, as JKS requires. */
-static void hash(const char *password, struct slice first, struct slice second,
+static void hash_with_password(const char *password, struct slice first, struct slice second,
                  uint8_t digest[SHA_DIGEST_LENGTH])
 {
     EVP_MD_CTX *context = EVP_MD_CTX_new();
@@ -83,13 +83,13 @@ static bool check_password(struct slice entries, struct slice expected,
     if (password == NULL) {
         return true;
     }
-    hash(password, SLICE_LITERAL("Mighty Aphrodite"), entries, digest);
+    hash_with_password(password, SLICE_LITERAL("Mighty Aphrodite"), entries, digest);
     return memcmp(digest, expected.ptr, sizeof(digest)) == 0;
 }
 
 /* Decrypts a private key. bytes contains a salt, the key XORed with a chain of
  * digests, and a digest of the key. */
-static bool decrypt(struct slice bytes, const char *password, struct buf *key)
+static bool decrypt_private_key(struct slice bytes, const char *password, struct buf *key)
 {
     uint8_t digest[SHA_DIGEST_LENGTH];
     size_t len = bytes.len - 2 * sizeof(digest);
@@ -101,19 +101,19 @@ static bool decrypt(struct slice bytes, const char *password, struct buf *key)
     buf_append(key, slice_make(bytes.ptr + sizeof(digest), len));
     for (size_t i = 0; i < len; i++) {
         if (i % sizeof(digest) == 0) {
-            hash(password, slice_make(digest, sizeof(digest)),
+            hash_with_password(password, slice_make(digest, sizeof(digest)),
                  (struct slice){0}, digest);
         }
         key->data[i] ^= digest[i % sizeof(digest)];
     }
-    hash(password, buf_bytes(key), (struct slice){0}, digest);
+    hash_with_password(password, buf_bytes(key), (struct slice){0}, digest);
     return memcmp(digest, bytes.ptr + bytes.len - sizeof(digest),
                   sizeof(digest)) == 0;
 }
 
 /* Decrypts and stores the private key. The caller must have verified the
  * store's password already. */
-static bool take_key(struct contents *contents, struct slice bytes,
+static bool parse_private_key(struct contents *contents, struct slice bytes,
                      const char *password)
 {
     const uint8_t *at = bytes.ptr;
@@ -128,10 +128,10 @@ static bool take_key(struct contents *contents, struct slice bytes,
     X509_SIG_get0(hidden, NULL, &text);
     if (password == NULL) {
         ERR_raise(ERR_LIB_PKCS12, PKCS12_R_MAC_VERIFY_FAILURE);
-    } else if (decrypt(slice_make(ASN1_STRING_get0_data(text),
+    } else if (decrypt_private_key(slice_make(ASN1_STRING_get0_data(text),
                                   (size_t)ASN1_STRING_length(text)),
                        password, &key)) {
-        ok = der_take_key(contents, buf_bytes(&key), NULL);
+        ok = der_parse_private_key(contents, buf_bytes(&key), NULL);
     } else {
         ERR_raise(ERR_LIB_USER, ERROR_KEY_PASSWORD);
     }
@@ -140,39 +140,39 @@ static bool take_key(struct contents *contents, struct slice bytes,
     return ok;
 }
 
-static bool take_certificate(struct contents *contents, struct rest *rest,
+static bool parse_certificate(struct contents *contents, struct jks_reader *rest,
                              uint32_t version, bool trusted)
 {
     const uint8_t *at;
     struct slice bytes;
 
     if (version > 1) {
-        skip_text(rest); /* Skip the certificate type, "X.509". */
+        skip_string(rest); /* Skip the certificate type, "X.509". */
     }
-    bytes = take(rest, take32(rest));
+    bytes = read_bytes(rest, read_u32(rest));
     at = bytes.ptr;
     return at != NULL &&
-           contents_add(contents, d2i_X509(NULL, &at, (long)bytes.len),
+           contents_add_certificate(contents, d2i_X509(NULL, &at, (long)bytes.len),
                         trusted);
 }
 
 /* Parses one key store entry. Stores the encrypted private key in *key, unless
  * an earlier entry had a key. */
-static bool take_entry(struct contents *contents, struct rest *rest,
+static bool parse_entry(struct contents *contents, struct jks_reader *rest,
                        uint32_t version, struct slice *key)
 {
-    uint32_t tag = take32(rest), count = 1;
+    uint32_t tag = read_u32(rest), count = 1;
 
-    skip_text(rest); /* Skip the entry's alias. */
-    (void)take(rest, DATE_SIZE);
+    skip_string(rest); /* Skip the entry's alias. */
+    (void)read_bytes(rest, DATE_SIZE);
     if (tag == TAG_KEY) {
-        struct slice bytes = take(rest, take32(rest));
+        struct slice bytes = read_bytes(rest, read_u32(rest));
 
         *key = key->ptr != NULL ? *key : bytes;
-        count = take32(rest);
+        count = read_u32(rest);
     }
     for (uint32_t i = 0; i < count; i++) {
-        if (!take_certificate(contents, rest, version,
+        if (!parse_certificate(contents, rest, version,
                               tag == TAG_CERTIFICATE)) {
             return false;
         }
@@ -180,7 +180,7 @@ static bool take_entry(struct contents *contents, struct rest *rest,
     return tag == TAG_KEY || tag == TAG_CERTIFICATE;
 }
 
-bool jks_is(struct slice bytes)
+bool jks_has_magic(struct slice bytes)
 {
     return bytes.len >= 4 && bytes_load32(bytes.ptr) == MAGIC;
 }
@@ -188,20 +188,20 @@ bool jks_is(struct slice bytes)
 bool jks_read(struct contents *contents, struct slice bytes,
               const char *password, bool keys)
 {
-    struct rest rest = {bytes.ptr, bytes.len};
+    struct jks_reader rest = {bytes.ptr, bytes.len};
     struct slice key = {0}, expected;
     uint32_t version, count;
     bool whole = true;
 
-    (void)take32(&rest);
-    version = take32(&rest);
-    count = take32(&rest);
+    (void)read_u32(&rest);
+    version = read_u32(&rest);
+    count = read_u32(&rest);
     for (uint32_t i = 0; whole && i < count; i++) {
-        whole = take_entry(contents, &rest, version, &key);
+        whole = parse_entry(contents, &rest, version, &key);
     }
-    expected = take(&rest, SHA_DIGEST_LENGTH);
+    expected = read_bytes(&rest, SHA_DIGEST_LENGTH);
     if (!whole || expected.ptr == NULL) {
-        ERR_raise(ERR_LIB_USER, ERROR_NOT_WHOLE);
+        ERR_raise(ERR_LIB_USER, ERROR_CORRUPT_STORE);
         return false;
     }
     bytes.len = (size_t)(expected.ptr - bytes.ptr);
@@ -209,5 +209,5 @@ bool jks_read(struct contents *contents, struct slice bytes,
         ERR_raise(ERR_LIB_PKCS12, PKCS12_R_MAC_VERIFY_FAILURE);
         return false;
     }
-    return !keys || key.ptr == NULL || take_key(contents, key, password);
+    return !keys || key.ptr == NULL || parse_private_key(contents, key, password);
 }

@@ -25,44 +25,44 @@ static const struct {
 
 /* Returns the byte at index i, or 0 (which is not a continuation byte) if i is
  * out of range. */
-static uint8_t at(struct slice text, size_t i)
+static uint8_t byte_at(struct slice text, size_t i)
 {
     return i < text.len ? text.ptr[i] : 0;
 }
 
-static bool goes_on(uint8_t c)
+static bool is_continuation_byte(uint8_t c)
 {
     return (c & 0xc0) == 0x80;
 }
 
 /* Returns the number of bytes that Java consumes for the invalid UTF-8 sequence
  * at the start of text. */
-static size_t broken_len(struct slice text)
+static size_t invalid_sequence_length(struct slice text)
 {
-    uint8_t first = text.ptr[0], second = at(text, 1);
+    uint8_t first = text.ptr[0], second = byte_at(text, 1);
 
-    if (first < 0xe0 || first > 0xf4 || !goes_on(second) ||
+    if (first < 0xe0 || first > 0xf4 || !is_continuation_byte(second) ||
         (first == 0xe0 && second < 0xa0) || (first == 0xf0 && second < 0x90) ||
         (first == 0xf4 && second >= 0x90)) {
         return 1;
     }
     /* An encoded UTF-16 surrogate counts as a single invalid character. */
-    if (first == 0xed && second >= 0xa0 && goes_on(at(text, 2))) {
+    if (first == 0xed && second >= 0xa0 && is_continuation_byte(byte_at(text, 2))) {
         return 3;
     }
-    return first >= 0xf0 && goes_on(at(text, 2)) ? 3 : 2;
+    return first >= 0xf0 && is_continuation_byte(byte_at(text, 2)) ? 3 : 2;
 }
 
 /* Removes the first character from text and returns it. Returns U+FFFD for an
  * invalid sequence. */
-static struct slice take_character(struct slice *text)
+static struct slice next_character(struct slice *text)
 {
     uint32_t character;
     size_t len = utf8_decode(*text, &character);
     struct slice taken = slice_make(text->ptr, len);
 
     if (len == 0) {
-        len = broken_len(*text);
+        len = invalid_sequence_length(*text);
         taken = SLICE_LITERAL("\xef\xbf\xbd");
     }
     *text = slice_after(*text, len);
@@ -76,7 +76,7 @@ static bool is_blank(uint8_t c)
     return c == ' ' || c == '\r';
 }
 
-static void append_text(struct buf *out, struct slice text)
+static void append_escaped_text(struct buf *out, struct slice text)
 {
     const uint8_t *first = text.ptr, *last = text.ptr + text.len;
 
@@ -88,7 +88,7 @@ static void append_text(struct buf *out, struct slice text)
     }
     while (text.len > 0) {
         const uint8_t *here = text.ptr;
-        struct slice character = take_character(&text);
+        struct slice character = next_character(&text);
         uint8_t c = character.ptr[0];
 
         if (c == 0) {
@@ -103,7 +103,7 @@ static void append_text(struct buf *out, struct slice text)
 }
 
 /* Appends "#" followed by the value's DER encoding in hexadecimal. */
-static void append_bytes(struct buf *out, const ASN1_STRING *value)
+static void append_der_as_hex(struct buf *out, const ASN1_STRING *value)
 {
     ASN1_TYPE *any = ASN1_TYPE_new();
     uint8_t *bytes = NULL;
@@ -120,7 +120,7 @@ static void append_bytes(struct buf *out, const ASN1_STRING *value)
     ASN1_TYPE_free(any);
 }
 
-static const char *keyword(const ASN1_OBJECT *type)
+static const char *attribute_keyword(const ASN1_OBJECT *type)
 {
     int nid = OBJ_obj2nid(type);
 
@@ -133,14 +133,14 @@ static const char *keyword(const ASN1_OBJECT *type)
 }
 
 /* Returns true for the ASN.1 string types that Java prints as text. */
-static bool is_text(int type)
+static bool is_string_type(int type)
 {
     return type == V_ASN1_UTF8STRING || type == V_ASN1_PRINTABLESTRING ||
            type == V_ASN1_IA5STRING || type == V_ASN1_T61STRING ||
            type == V_ASN1_BMPSTRING;
 }
 
-static void append_number(struct buf *out, const ASN1_OBJECT *type)
+static void append_oid(struct buf *out, const ASN1_OBJECT *type)
 {
     int len = OBJ_obj2txt(NULL, 0, type, 1);
 
@@ -163,14 +163,14 @@ static void append_value(struct buf *out, const ASN1_STRING *value,
     int len;
 
     if (form == NAME_BEFORE_JAVA_25 && !utf8_is_text(bytes)) {
-        append_text(out, bytes);
+        append_escaped_text(out, bytes);
         return;
     }
     len = ASN1_STRING_to_UTF8(&text, value);
     if (len < 0) {
-        append_bytes(out, value);
+        append_der_as_hex(out, value);
     } else {
-        append_text(out, slice_make(text, (size_t)len));
+        append_escaped_text(out, slice_make(text, (size_t)len));
     }
     OPENSSL_free(text);
 }
@@ -180,18 +180,18 @@ static void append_entry(struct buf *out, const X509_NAME_ENTRY *entry,
 {
     const ASN1_OBJECT *type = X509_NAME_ENTRY_get_object(entry);
     const ASN1_STRING *value = X509_NAME_ENTRY_get_data(entry);
-    const char *name = keyword(type);
+    const char *name = attribute_keyword(type);
 
     if (name == NULL) {
-        append_number(out, type);
+        append_oid(out, type);
     } else {
         buf_append_text(out, name);
     }
     buf_append_text(out, "=");
-    if (name != NULL && is_text(ASN1_STRING_type(value))) {
+    if (name != NULL && is_string_type(ASN1_STRING_type(value))) {
         append_value(out, value, form);
     } else {
-        append_bytes(out, value);
+        append_der_as_hex(out, value);
     }
 }
 

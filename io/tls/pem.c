@@ -23,8 +23,8 @@ struct block {
 
 /* Splits text at the first occurrence of mark. Returns false if mark does not
  * occur. */
-static bool split(struct slice text, const char *mark, struct slice *before,
-                  struct slice *behind)
+static bool split_at_marker(struct slice text, const char *mark, struct slice *before,
+                  struct slice *after)
 {
     size_t len = strlen(mark);
     const uint8_t *at =
@@ -34,11 +34,11 @@ static bool split(struct slice text, const char *mark, struct slice *before,
         return false;
     }
     *before = slice_make(text.ptr, (size_t)(at - text.ptr));
-    *behind = slice_after(text, before->len + len);
+    *after = slice_after(text, before->len + len);
     return true;
 }
 
-static struct slice without_dashes(struct slice text)
+static struct slice trim_dashes(struct slice text)
 {
     while (text.len > 0 && text.ptr[0] == '-') {
         text = slice_after(text, 1);
@@ -67,18 +67,18 @@ static bool is_comment(struct slice text)
 /* Finds the next PEM block and advances text past it. Returns false if there is
  * no further block or if the next block is unterminated, in which case text
  * still contains its BEGIN marker. */
-static bool take_block(struct slice *text, struct block *block)
+static bool next_pem_block(struct slice *text, struct block *block)
 {
-    struct slice before, inside, rest, behind, other;
+    struct slice before, inside, rest, after, other;
 
-    while (split(*text, "-BEGIN ", &before, &inside)) {
-        block->before = slice_trim(without_dashes(last_line(before)));
-        if (split(inside, "-", &block->label, &rest) &&
-            split(rest, "-END ", &block->body, &behind) &&
-            !split(block->body, "-BEGIN ", &rest, &other)) {
+    while (split_at_marker(*text, "-BEGIN ", &before, &inside)) {
+        block->before = slice_trim(trim_dashes(last_line(before)));
+        if (split_at_marker(inside, "-", &block->label, &rest) &&
+            split_at_marker(rest, "-END ", &block->body, &after) &&
+            !split_at_marker(block->body, "-BEGIN ", &rest, &other)) {
             block->label = slice_trim(block->label);
-            block->body = slice_trim(without_dashes(block->body));
-            *text = behind;
+            block->body = slice_trim(trim_dashes(block->body));
+            *text = after;
             return true;
         }
         if (!is_comment(block->before)) {
@@ -91,7 +91,7 @@ static bool take_block(struct slice *text, struct block *block)
 
 /* Appends the base64 characters of a line, wrapped at LINE_SIZE columns. Skips
  * the escapes \n and \r, which occur in text that was copied from JSON. */
-static void print_base64(struct slice line, size_t *column, struct buf *out)
+static void append_wrapped_base64(struct slice line, size_t *column, struct buf *out)
 {
     for (size_t i = 0; i < line.len; i++) {
         if (line.ptr[i] == '\\' && i + 1 < line.len &&
@@ -109,7 +109,7 @@ static void print_base64(struct slice line, size_t *column, struct buf *out)
 }
 
 /* Appends the block in the canonical form that OpenSSL accepts. */
-static void print_block(const struct block *block, const char *label,
+static void append_canonical_block(const struct block *block, const char *label,
                         struct buf *out)
 {
     struct slice rest = block->body, line;
@@ -119,7 +119,7 @@ static void print_block(const struct block *block, const char *label,
     bool headers = false;
 
     buf_printf(out, "-----BEGIN %s-----\n", label);
-    while (text_take_line(&rest, &line)) {
+    while (text_next_line(&rest, &line)) {
         line = slice_trim(line);
         if (line.len > 0 && memchr(line.ptr, ':', line.len) != NULL) {
             buf_append(out, line);
@@ -128,7 +128,7 @@ static void print_block(const struct block *block, const char *label,
         } else if (line.len > 0) {
             buf_append_text(out, headers ? "\n" : "");
             headers = false;
-            print_base64(line, &column, out);
+            append_wrapped_base64(line, &column, out);
         }
     }
     buf_printf(out, "\n-----END %s-----\n", label);
@@ -136,27 +136,27 @@ static void print_block(const struct block *block, const char *label,
 
 /* ---- block contents ---- */
 
-static bool take_certificate(struct contents *contents, BIO *in)
+static bool parse_certificate(struct contents *contents, BIO *in)
 {
-    X509 *certificate = PEM_read_bio_X509_AUX(in, NULL, password_give, NULL);
+    X509 *certificate = PEM_read_bio_X509_AUX(in, NULL, pem_password_callback, NULL);
 
     return certificate != NULL &&
            sk_X509_push(contents->certificates, certificate) > 0;
 }
 
-static bool take_list(struct contents *contents, BIO *in)
+static bool parse_crl(struct contents *contents, BIO *in)
 {
-    X509_CRL *list = PEM_read_bio_X509_CRL(in, NULL, password_give, NULL);
+    X509_CRL *list = PEM_read_bio_X509_CRL(in, NULL, pem_password_callback, NULL);
 
     return list != NULL && sk_X509_CRL_push(contents->revoked, list) > 0;
 }
 
-static bool take_pkcs7(struct contents *contents, BIO *in)
+static bool parse_pkcs7(struct contents *contents, BIO *in)
 {
-    PKCS7 *bag = PEM_read_bio_PKCS7(in, NULL, password_give, NULL);
+    PKCS7 *bag = PEM_read_bio_PKCS7(in, NULL, pem_password_callback, NULL);
 
     if (bag != NULL) {
-        der_take_pkcs7(contents, bag);
+        der_add_pkcs7_contents(contents, bag);
     }
     PKCS7_free(bag);
     return bag != NULL;
@@ -166,16 +166,16 @@ static const struct {
     const char *label, *plain; /* plain is the label that OpenSSL expects */
     bool (*take)(struct contents *contents, BIO *in);
 } kinds[] = {
-    {"CERTIFICATE", "CERTIFICATE", take_certificate},
-    {"X509 CERTIFICATE", "CERTIFICATE", take_certificate},
-    {"TRUSTED CERTIFICATE", "TRUSTED CERTIFICATE", take_certificate},
-    {"X509 CRL", "X509 CRL", take_list},
-    {"PKCS7", "PKCS7", take_pkcs7},
-    {"PKCS #7 SIGNED DATA", "PKCS7", take_pkcs7},
-    {"CMS", "PKCS7", take_pkcs7},
+    {"CERTIFICATE", "CERTIFICATE", parse_certificate},
+    {"X509 CERTIFICATE", "CERTIFICATE", parse_certificate},
+    {"TRUSTED CERTIFICATE", "TRUSTED CERTIFICATE", parse_certificate},
+    {"X509 CRL", "X509 CRL", parse_crl},
+    {"PKCS7", "PKCS7", parse_pkcs7},
+    {"PKCS #7 SIGNED DATA", "PKCS7", parse_pkcs7},
+    {"CMS", "PKCS7", parse_pkcs7},
 };
 
-static bool take_key(struct contents *contents, const struct block *block,
+static bool parse_private_key(struct contents *contents, const struct block *block,
                      const char *password)
 {
     struct buf plain = {0};
@@ -186,14 +186,14 @@ static bool take_key(struct contents *contents, const struct block *block,
 
     (void)snprintf(label, sizeof(label), "%.*s", (int)block->label.len,
                    (const char *)block->label.ptr);
-    print_block(block, label, &plain);
+    append_canonical_block(block, label, &plain);
     in = BIO_new_mem_buf(plain.data, (int)plain.len);
     CHECK(in != NULL);
     /* Avoid PEM_read_bio_PrivateKey(), which leaks memory when it is used with
      * a non-default library context. */
     if (PEM_bytes_read_bio(&der, &len, NULL, PEM_STRING_EVP_PKEY, in,
-                           password_give, (void *)(uintptr_t)password) == 1) {
-        (void)der_take_key(contents, slice_make(der, (size_t)len), password);
+                           pem_password_callback, (void *)(uintptr_t)password) == 1) {
+        (void)der_parse_private_key(contents, slice_make(der, (size_t)len), password);
         OPENSSL_clear_free(der, (size_t)len);
     }
     if (contents->key == NULL && password != NULL &&
@@ -209,7 +209,7 @@ static bool take_key(struct contents *contents, const struct block *block,
 
 /* Parses a block that contains a certificate, a CRL or a PKCS7 bundle. Other
  * blocks, such as key parameters, are skipped. */
-static bool take_other(struct contents *contents, const struct block *block)
+static bool parse_non_key_block(struct contents *contents, const struct block *block)
 {
     struct buf plain = {0};
     bool ok = true;
@@ -218,7 +218,7 @@ static bool take_other(struct contents *contents, const struct block *block)
         if (slice_equal_text(block->label, kinds[i].label)) {
             BIO *in;
 
-            print_block(block, kinds[i].plain, &plain);
+            append_canonical_block(block, kinds[i].plain, &plain);
             in = BIO_new_mem_buf(plain.data, (int)plain.len);
             CHECK(in != NULL);
             ok = kinds[i].take(contents, in);
@@ -232,21 +232,21 @@ static bool take_other(struct contents *contents, const struct block *block)
 bool pem_read(struct contents *contents, struct slice text,
               const char *password, bool keys)
 {
-    struct slice before, behind;
+    struct slice before, after;
     struct block block;
     bool ok = true;
 
-    while (ok && take_block(&text, &block)) {
+    while (ok && next_pem_block(&text, &block)) {
         if (is_comment(block.before) && is_comment(block.body)) {
             continue;
         }
         if (!slice_ends_with(block.label, SLICE_LITERAL("PRIVATE KEY"))) {
-            ok = take_other(contents, &block);
+            ok = parse_non_key_block(contents, &block);
         } else if (keys && contents->key == NULL) {
-            ok = take_key(contents, &block, password);
+            ok = parse_private_key(contents, &block, password);
         }
     }
-    if (ok && split(text, "-BEGIN ", &before, &behind)) {
+    if (ok && split_at_marker(text, "-BEGIN ", &before, &after)) {
         ERR_raise(ERR_LIB_PEM, PEM_R_BAD_END_LINE);
         ok = false;
     }

@@ -40,7 +40,7 @@ static pthread_once_t method_once = PTHREAD_ONCE_INIT;
 /* Clears the thread's error queue, which SSL_get_error() consults. Checks the
  * queue first, because clearing even an empty queue takes as long as decrypting
  * a small record. */
-static void forget_errors(void)
+static void clear_openssl_errors(void)
 {
     if (ERR_peek_error() != 0) {
         ERR_clear_error();
@@ -82,7 +82,7 @@ static long bio_control(BIO *bio, int command, long number, void *arg)
            (command == BIO_CTRL_EOF && stream->ended);
 }
 
-static void make_method(void)
+static void create_bio_method(void)
 {
     method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK,
                           "corral socket");
@@ -94,7 +94,7 @@ static void make_method(void)
 
 /* Parses host as an IP address. Returns the length of the address in bytes, or
  * 0 if host is a name. */
-static size_t read_address(const char *host, uint8_t address[16])
+static size_t parse_ip_address(const char *host, uint8_t address[16])
 {
     return inet_pton(AF_INET, host, address) == 1    ? 4
            : inet_pton(AF_INET6, host, address) == 1 ? 16
@@ -104,7 +104,7 @@ static size_t read_address(const char *host, uint8_t address[16])
 /* Returns the host name without a trailing dot, as it appears in certificates
  * (RFC 6066, section 3). Returns "." for an empty name, so that it matches
  * nothing; OpenSSL would treat an empty name as matching any host. */
-static const char *plain_name(const char *host, char name[NAME_SIZE])
+static const char *strip_trailing_dot(const char *host, char name[NAME_SIZE])
 {
     size_t len = strlen(host);
 
@@ -119,18 +119,18 @@ static const char *plain_name(const char *host, char name[NAME_SIZE])
     return name;
 }
 
-static void expect_host(SSL *ssl, const char *host)
+static void set_expected_host(SSL *ssl, const char *host)
 {
     char name[NAME_SIZE];
     uint8_t address[16];
-    size_t len = read_address(host, address);
+    size_t len = parse_ip_address(host, address);
 
     if (len > 0) {
         CHECK(X509_VERIFY_PARAM_set1_ip(SSL_get0_param(ssl), address, len) ==
               1);
         return;
     }
-    host = plain_name(host, name);
+    host = strip_trailing_dot(host, name);
     CHECK(SSL_set1_host(ssl, host) == 1);
     /* The OpenSSL macro does not accept a const string. */
     (void)SSL_set_tlsext_host_name(ssl, (char *)(uintptr_t)host);
@@ -141,7 +141,7 @@ static void create_ssl(struct tls_stream *stream,
 {
     BIO *bio;
 
-    CHECK(pthread_once(&method_once, make_method) == 0);
+    CHECK(pthread_once(&method_once, create_bio_method) == 0);
     bio = BIO_new(method);
     stream->ssl = SSL_new(context->ssl);
     if (stream->ssl == NULL && OPENSSL_init_crypto(0, NULL) != 1) {
@@ -153,7 +153,7 @@ static void create_ssl(struct tls_stream *stream,
     BIO_set_init(bio, 1);
     SSL_set_bio(stream->ssl, bio, bio);
     if (host != NULL) {
-        expect_host(stream->ssl, host);
+        set_expected_host(stream->ssl, host);
     }
     if (context->server) {
         SSL_set_accept_state(stream->ssl);
@@ -169,35 +169,35 @@ struct tls_stream *tls_stream_create(const struct tls_context *context, int fd,
 
     stream->fd = fd;
     stream->hosted = context->hosted;
-    if (host_enter(stream->hosted)) {
+    if (host_enter_openssl(stream->hosted)) {
         create_ssl(stream, context, host);
     }
-    host_leave(stream->hosted);
+    host_leave_openssl(stream->hosted);
     return stream;
 }
 
 /* Sets the stream's error message. If text is NULL, OpenSSL's error is used. */
-static void set_reason(struct tls_stream *stream, const char *text)
+static void set_error_message(struct tls_stream *stream, const char *text)
 {
     buf_clear(&stream->reason);
     if (text != NULL) {
         buf_append_text(&stream->reason, text);
     } else {
-        errors_take(NULL, &stream->reason);
+        errors_describe_and_clear(NULL, &stream->reason);
     }
     buf_append(&stream->reason, slice_make("", 1));
 }
 
-/* Calls host_enter(), and returns false with errno set if the stream can no
+/* Calls host_enter_openssl(), and returns false with errno set if the stream can no
  * longer be used. After OpenSSL's cleanup, an established stream still has the
  * ciphers that it needs, so an atexit() handler can close its session. */
-static bool enter(struct tls_stream *stream)
+static bool enter_openssl(struct tls_stream *stream)
 {
-    if ((host_enter(stream->hosted) && stream->ssl != NULL) ||
+    if ((host_enter_openssl(stream->hosted) && stream->ssl != NULL) ||
         stream->established) {
         return true;
     }
-    set_reason(stream, HOST_EXITING);
+    set_error_message(stream, HOST_EXITING);
     errno = EPROTO;
     return false;
 }
@@ -219,7 +219,7 @@ int tls_flush(struct tls_stream *stream)
         if (sent < 0) {
             if (errno != EAGAIN) {
                 stream->error = errno;
-                set_reason(stream, errno_text(errno));
+                set_error_message(stream, errno_text(errno));
                 errno = stream->error;
             }
             return -1;
@@ -236,15 +236,15 @@ void tls_stream_destroy(struct tls_stream *stream)
     if (stream == NULL) {
         return;
     }
-    if (host_enter(stream->hosted) && stream->ssl != NULL) {
+    if (host_enter_openssl(stream->hosted) && stream->ssl != NULL) {
         if (stream->reason.len == 0 && SSL_is_init_finished(stream->ssl)) {
             (void)SSL_shutdown(stream->ssl);
             (void)tls_flush(stream);
         }
-        forget_errors();
+        clear_openssl_errors();
         SSL_free(stream->ssl);
     }
-    host_leave(stream->hosted);
+    host_leave_openssl(stream->hosted);
     buf_finish(&stream->out);
     buf_finish(&stream->reason);
     mem_free(stream);
@@ -252,7 +252,7 @@ void tls_stream_destroy(struct tls_stream *stream)
 
 /* Translates the result of a failed OpenSSL call. Returns 0 at the end of the
  * stream, and otherwise -1 with errno set. */
-static int outcome(struct tls_stream *stream, int returned)
+static int translate_ssl_error(struct tls_stream *stream, int returned)
 {
     int error = SSL_get_error(stream->ssl, returned);
 
@@ -264,40 +264,40 @@ static int outcome(struct tls_stream *stream, int returned)
         return 0;
     }
     if (stream->error != 0) {
-        set_reason(stream, errno_text(stream->error));
+        set_error_message(stream, errno_text(stream->error));
         errno = stream->error;
         return -1;
     }
     if (ERR_peek_error() == 0) {
-        set_reason(stream, "the other end broke off");
+        set_error_message(stream, "the other end broke off");
     } else if (ERR_GET_REASON(ERR_peek_last_error()) ==
                SSL_R_CERTIFICATE_VERIFY_FAILED) {
         long why = SSL_get_verify_result(stream->ssl);
 
-        set_reason(stream, why == X509_V_ERR_CERT_HAS_EXPIRED
+        set_error_message(stream, why == X509_V_ERR_CERT_HAS_EXPIRED
                                ? "the other end's certificate has expired"
                                : X509_verify_cert_error_string(why));
     } else {
-        set_reason(stream, NULL);
+        set_error_message(stream, NULL);
     }
-    forget_errors();
+    clear_openssl_errors();
     errno = EPROTO;
     return -1;
 }
 
-static int handshake(struct tls_stream *stream)
+static int continue_handshake(struct tls_stream *stream)
 {
     int done, result = 0;
 
     if (SSL_is_init_finished(stream->ssl)) {
         return 0;
     }
-    forget_errors();
+    clear_openssl_errors();
     done = SSL_do_handshake(stream->ssl);
     if (done != 1) {
-        result = outcome(stream, done);
+        result = translate_ssl_error(stream, done);
         if (result == 0) {
-            set_reason(stream, SSL_is_server(stream->ssl)
+            set_error_message(stream, SSL_is_server(stream->ssl)
                                    ? "the other end closed the connection"
                                    : "the other end closed the connection: "
                                      "perhaps its port is not for TLS");
@@ -310,24 +310,24 @@ static int handshake(struct tls_stream *stream)
 
 int tls_handshake(struct tls_stream *stream)
 {
-    int result = enter(stream) ? handshake(stream) : ERR_CLOSED;
+    int result = enter_openssl(stream) ? continue_handshake(stream) : ERR_CLOSED;
 
-    host_leave(stream->hosted);
+    host_leave_openssl(stream->hosted);
     return result;
 }
 
-static ssize_t decrypt(struct tls_stream *stream, void *bytes, size_t size)
+static ssize_t decrypt_records(struct tls_stream *stream, void *bytes, size_t size)
 {
     size_t got = 0;
 
-    forget_errors();
+    clear_openssl_errors();
     do {
         size_t part = 0;
         int ok =
             SSL_read_ex(stream->ssl, (uint8_t *)bytes + got, size - got, &part);
 
         if (ok != 1) {
-            int result = got > 0 ? 0 : outcome(stream, ok);
+            int result = got > 0 ? 0 : translate_ssl_error(stream, ok);
             int error = errno;
 
             /* Send any handshake messages or alert that the read produced. */
@@ -342,9 +342,9 @@ static ssize_t decrypt(struct tls_stream *stream, void *bytes, size_t size)
 
 ssize_t tls_recv(struct tls_stream *stream, void *bytes, size_t size)
 {
-    ssize_t got = enter(stream) ? decrypt(stream, bytes, size) : -1;
+    ssize_t got = enter_openssl(stream) ? decrypt_records(stream, bytes, size) : -1;
 
-    host_leave(stream->hosted);
+    host_leave_openssl(stream->hosted);
     stream->established |= got > 0;
     return got;
 }
@@ -357,14 +357,14 @@ static ssize_t encrypt_records(struct tls_stream *stream, const void *bytes,
     if (stream->out.len >= OUTPUT_MAX && tls_flush(stream) < 0) {
         return -1;
     }
-    forget_errors();
+    clear_openssl_errors();
     while (taken < size && stream->out.len < OUTPUT_MAX) {
         size_t part = 0, left = size - taken;
         int ok = SSL_write_ex(stream->ssl, (const uint8_t *)bytes + taken,
                               min_size(left, OUTPUT_MAX), &part);
 
         if (ok != 1) {
-            int result = taken > 0 ? 0 : outcome(stream, ok);
+            int result = taken > 0 ? 0 : translate_ssl_error(stream, ok);
             int error = errno;
 
             (void)tls_flush(stream);
@@ -378,9 +378,9 @@ static ssize_t encrypt_records(struct tls_stream *stream, const void *bytes,
 
 ssize_t tls_encrypt(struct tls_stream *stream, const void *bytes, size_t size)
 {
-    ssize_t taken = enter(stream) ? encrypt_records(stream, bytes, size) : -1;
+    ssize_t taken = enter_openssl(stream) ? encrypt_records(stream, bytes, size) : -1;
 
-    host_leave(stream->hosted);
+    host_leave_openssl(stream->hosted);
     return taken;
 }
 
@@ -404,7 +404,7 @@ bool tls_has_input(const struct tls_stream *stream)
            SSL_has_pending(stream->ssl) == 1;
 }
 
-size_t tls_memory(const struct tls_stream *stream)
+size_t tls_output_buffer_size(const struct tls_stream *stream)
 {
     return stream->out.capacity;
 }
@@ -413,13 +413,13 @@ bool tls_peer_matches(const struct tls_stream *stream, const char *host)
 {
     X509 *certificate = SSL_get0_peer_certificate(stream->ssl);
     uint8_t address[16];
-    size_t len = read_address(host, address);
+    size_t len = parse_ip_address(host, address);
     char name[NAME_SIZE];
 
     if (certificate == NULL) {
         return false;
     }
-    host = plain_name(host, name);
+    host = strip_trailing_dot(host, name);
     return len > 0
                ? X509_check_ip(certificate, address, len, 0) == 1
                : X509_check_host(certificate, host, strlen(host), 0, NULL) == 1;
@@ -432,13 +432,13 @@ bool tls_peer_id(const struct tls_stream *stream,
     size_t before = id->len;
 
     if (certificate != NULL) {
-        id_find(certificate, rule, id);
+        id_from_certificate(certificate, rule, id);
     }
     /* Reject an empty subject, because it does not identify a client. */
     return id->len > before;
 }
 
-void tls_binding(struct tls_stream *stream, uint8_t binding[TLS_BINDING_SIZE])
+void tls_channel_binding(struct tls_stream *stream, uint8_t binding[TLS_BINDING_SIZE])
 {
     static const char label[] = "EXPORTER-Channel-Binding";
 
@@ -447,7 +447,7 @@ void tls_binding(struct tls_stream *stream, uint8_t binding[TLS_BINDING_SIZE])
                                      1) == 1);
 }
 
-const char *tls_reason(const struct tls_stream *stream)
+const char *tls_error_message(const struct tls_stream *stream)
 {
     return stream->reason.len > 0 ? (const char *)stream->reason.data
                                   : "closed";

@@ -18,14 +18,14 @@ struct tls_context {
 #define HOST_EXITING "OpenSSL has been shut down because the process is exiting"
 
 /* Enclose all use of OpenSSL in these two calls, which do nothing unless hosted
- * is true. The calls must not be nested. host_enter() returns false if OpenSSL
- * has been shut down; host_leave() is required in that case, too. */
-bool host_enter(bool hosted);
-void host_leave(bool hosted);
+ * is true. The calls must not be nested. host_enter_openssl() returns false if OpenSSL
+ * has been shut down; host_leave_openssl() is required in that case, too. */
+bool host_enter_openssl(bool hosted);
+void host_leave_openssl(bool hosted);
 
 /* The certificates, private key and CRLs that were read from a file. */
 struct contents {
-    /* If there is a private key, contents_sort() moves its certificate to the
+    /* If there is a private key, contents_put_leaf_cert_first() moves its certificate to the
      * front. */
     STACK_OF(X509) * certificates;
     /* The number of certificates at the end of the stack that a Java key store
@@ -44,25 +44,25 @@ int contents_read(struct contents *contents, const struct tls_store *store,
 void contents_finish(struct contents *contents);
 /* Adds a certificate and takes ownership of it. Returns false if certificate is
  * NULL. */
-bool contents_add(struct contents *contents, X509 *certificate, bool trusted);
+bool contents_add_certificate(struct contents *contents, X509 *certificate, bool trusted);
 /* Moves the certificate that matches the private key to the front. Returns
  * false if there is no such certificate. */
-bool contents_sort(struct contents *contents);
+bool contents_put_leaf_cert_first(struct contents *contents);
 /* Appends "NAME: FILE: CAUSE" to why and returns ERR_INVALID. If cause is NULL,
  * OpenSSL's error is used. */
-int contents_fail(const struct tls_store *store, const char *cause,
+int contents_report_error(const struct tls_store *store, const char *cause,
                   struct buf *why);
 
 /* Supplies the password in arg to OpenSSL. Fails if arg is NULL, so that
  * OpenSSL does not prompt on the terminal for an encrypted key. */
-int password_give(char *to, int size, int writing, void *arg);
+int pem_password_callback(char *to, int size, int writing, void *arg);
 /* Parses a DER private key. Returns false if the bytes are not a key or the
  * password is wrong. */
-bool der_take_key(struct contents *contents, struct slice bytes,
+bool der_parse_private_key(struct contents *contents, struct slice bytes,
                   const char *password);
 /* Adds the certificates and CRLs of a PKCS7 bundle, a format in which CAs
  * deliver certificates. */
-void der_take_pkcs7(struct contents *contents, const PKCS7 *bag);
+void der_add_pkcs7_contents(struct contents *contents, const PKCS7 *bag);
 /* These functions parse a PEM, DER or JKS file into contents. On failure, they
  * return false and leave the reason in OpenSSL's error queue. */
 bool pem_read(struct contents *contents, struct slice text,
@@ -71,10 +71,10 @@ bool der_read(struct contents *contents, struct slice bytes,
               const char *password, bool keys);
 bool jks_read(struct contents *contents, struct slice bytes,
               const char *password, bool keys);
-bool jks_is(struct slice bytes);
+bool jks_has_magic(struct slice bytes);
 
 /* Appends the ID that the rule derives from a certificate. */
-void id_find(const X509 *certificate, const struct tls_id_rule *rule,
+void id_from_certificate(const X509 *certificate, const struct tls_id_rule *rule,
              struct buf *id);
 /* Selects which Java version name_print() imitates. From Java 25 on,
  * X500Principal.getName() decodes each string type correctly. Earlier versions
@@ -86,17 +86,17 @@ void name_print(const X509_NAME *name, enum name_form form, struct buf *out);
 
 /* Corral's own reason codes in OpenSSL's error queue, under ERR_LIB_USER. */
 enum {
-    ERROR_NOT_WHOLE = 1,
+    ERROR_CORRUPT_STORE = 1,
     ERROR_KEY_PASSWORD /* the key's password differs from the store's */
 };
 /* Appends a message that summarizes this thread's OpenSSL error queue, and
  * clears the queue. password is the password of the file being read, or
  * NULL. */
-void errors_take(const char *password, struct buf *out);
+void errors_describe_and_clear(const char *password, struct buf *out);
 
 /* Installs the callbacks for certificate verification and session tickets. mode
  * is a combination of SSL_VERIFY_* flags. */
-void verify_prepare(SSL_CTX *ssl, int mode);
+void verify_install_callbacks(SSL_CTX *ssl, int mode);
 
 /* Enables a comma-separated list of cipher suites, given by their Java (IANA)
  * or OpenSSL names. If a suite is unknown, returns ERR_INVALID and names it in
@@ -104,6 +104,6 @@ void verify_prepare(SSL_CTX *ssl, int mode);
 int ciphers_apply(SSL_CTX *ssl, const char *names, struct buf *why);
 /* Returns true if the enabled TLS versions and the machine's configuration
  * allow at least one cipher suite. */
-bool ciphers_are_left(SSL_CTX *ssl);
+bool ciphers_any_usable(SSL_CTX *ssl);
 
 #endif

@@ -13,7 +13,7 @@
 /* Returns true for errors that concern a CRL. These are ignored for the trust
  * anchor, which is not itself checked (RFC 5280, section 6.1, and as in Java).
  * OpenSSL would otherwise require a CRL from the anchor's issuer. */
-static bool is_about_lists(int error)
+static bool is_crl_error(int error)
 {
     return error == X509_V_ERR_UNABLE_TO_GET_CRL ||
            error == X509_V_ERR_UNABLE_TO_GET_CRL_ISSUER ||
@@ -26,7 +26,7 @@ static bool is_about_lists(int error)
            error == X509_V_ERR_DIFFERENT_CRL_SCOPE;
 }
 
-static bool is_about_authority(int error)
+static bool is_expiry_or_revocation_error(int error)
 {
     return error == X509_V_ERR_CERT_NOT_YET_VALID ||
            error == X509_V_ERR_CERT_HAS_EXPIRED ||
@@ -45,7 +45,7 @@ static int on_verify_error(int ok, X509_STORE_CTX *store)
     int last = sk_X509_num(X509_STORE_CTX_get0_chain(store)) - 1;
 
     if (ok == 1 || depth != last ||
-        !(is_about_lists(error) || (depth > 0 && is_about_authority(error)))) {
+        !(is_crl_error(error) || (depth > 0 && is_expiry_or_revocation_error(error)))) {
         return ok;
     }
     X509_STORE_CTX_set_error(store, X509_V_OK);
@@ -57,7 +57,7 @@ static int on_verify_error(int ok, X509_STORE_CTX *store)
 /* Returns the number of seconds until the earliest expiry in the chain, limited
  * to most. The trust anchor is ignored unless it is the peer's own
  * certificate. */
-static long seconds_left(STACK_OF(X509) * chain, long most)
+static long seconds_until_chain_expiry(STACK_OF(X509) * chain, long most)
 {
     int count = sk_X509_num(chain);
 
@@ -79,7 +79,7 @@ static long seconds_left(STACK_OF(X509) * chain, long most)
  * exchange groups also restricts the curves of certificates. Changing the list
  * is safe here, because the key exchange group has already been chosen and the
  * CA has approved the curve. */
-static void allow_curve(SSL *ssl, const X509 *certificate)
+static void allow_certificate_curve(SSL *ssl, const X509 *certificate)
 {
     char name[64];
     size_t len;
@@ -91,7 +91,7 @@ static void allow_curve(SSL *ssl, const X509 *certificate)
     }
 }
 
-static int verify(X509_STORE_CTX *store, void *arg)
+static int verify_certificate_chain(X509_STORE_CTX *store, void *arg)
 {
     SSL *ssl =
         X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
@@ -103,8 +103,8 @@ static int verify(X509_STORE_CTX *store, void *arg)
         SSL_SESSION *session = SSL_get_session(ssl);
 
         (void)SSL_SESSION_set_timeout(
-            session, seconds_left(chain, SSL_SESSION_get_timeout(session)));
-        allow_curve(ssl, sk_X509_value(chain, 0));
+            session, seconds_until_chain_expiry(chain, SSL_SESSION_get_timeout(session)));
+        allow_certificate_curve(ssl, sk_X509_value(chain, 0));
     }
     return ok;
 }
@@ -112,7 +112,7 @@ static int verify(X509_STORE_CTX *store, void *arg)
 /* Stores the original session's expiry time in a ticket. In TLS 1.3, each
  * resumption issues a new ticket with a fresh lifetime, so a session could
  * otherwise be extended indefinitely. */
-static int mark_ticket(SSL *ssl, void *arg)
+static int store_expiry_in_ticket(SSL *ssl, void *arg)
 {
     SSL_SESSION *session = SSL_get_session(ssl);
     int64_t end_s = (int64_t)time(NULL) + SSL_SESSION_get_timeout(session);
@@ -122,7 +122,7 @@ static int mark_ticket(SSL *ssl, void *arg)
            SSL_SESSION_set1_ticket_appdata(session, &end_s, sizeof(end_s)) == 1;
 }
 
-static SSL_TICKET_RETURN take_ticket(SSL *ssl, SSL_SESSION *session,
+static SSL_TICKET_RETURN check_ticket_expiry(SSL *ssl, SSL_SESSION *session,
                                      const unsigned char *key, size_t key_len,
                                      SSL_TICKET_STATUS status, void *arg)
 {
@@ -148,10 +148,10 @@ static SSL_TICKET_RETURN take_ticket(SSL *ssl, SSL_SESSION *session,
                                         : SSL_TICKET_RETURN_USE_RENEW;
 }
 
-void verify_prepare(SSL_CTX *ssl, int mode)
+void verify_install_callbacks(SSL_CTX *ssl, int mode)
 {
     SSL_CTX_set_verify(ssl, mode, on_verify_error);
-    SSL_CTX_set_cert_verify_callback(ssl, verify, NULL);
-    CHECK(SSL_CTX_set_session_ticket_cb(ssl, mark_ticket, take_ticket, NULL) ==
+    SSL_CTX_set_cert_verify_callback(ssl, verify_certificate_chain, NULL);
+    CHECK(SSL_CTX_set_session_ticket_cb(ssl, store_expiry_in_ticket, check_ticket_expiry, NULL) ==
           1);
 }

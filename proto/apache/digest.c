@@ -8,12 +8,12 @@
 
 enum { STAT_SIZE = 60 };
 
-static uLong add(uLong crc, struct slice bytes)
+static uLong crc32_update(uLong crc, struct slice bytes)
 {
     return bytes.len == 0 ? crc : crc32_z(crc, bytes.ptr, bytes.len);
 }
 
-uint64_t apache_digest_of(const struct znode_record *node)
+uint64_t apache_znode_digest(const struct znode_record *node)
 {
     uint8_t stat[STAT_SIZE];
     struct jute_writer writer = {stat};
@@ -33,8 +33,8 @@ uint64_t apache_digest_of(const struct znode_record *node)
     jute_write_long(&writer, (int64_t)node->ephemeral_owner);
     /* ZooKeeper hashes the root's path as an empty string. */
     if (node->path.len > 1) {
-        crc = add(crc, node->path);
+        crc = crc32_update(crc, node->path);
     }
-    crc = add(crc, node->data);
-    return add(crc, slice_make(stat, sizeof(stat)));
+    crc = crc32_update(crc, node->data);
+    return crc32_update(crc, slice_make(stat, sizeof(stat)));
 }

@@ -9,6 +9,6 @@
 /* The only digest version that this module can compute. */
 #define APACHE_DIGEST_VERSION 2
 
-uint64_t apache_digest_of(const struct znode_record *node);
+uint64_t apache_znode_digest(const struct znode_record *node);
 
 #endif

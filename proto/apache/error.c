@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 
-int apache_fail(struct apache_error *error, uint64_t offset, const char *format,
+int apache_set_error(struct apache_error *error, uint64_t offset, const char *format,
                 ...)
 {
     va_list args;

@@ -20,19 +20,19 @@ enum {
     TXN_SIZE_MIN = 32 /* The size of a TxnHeader. */
 };
 
-enum phase {
+enum log_parse_phase {
     PHASE_HEADER,
     PHASE_RECORDS,
     /* No valid record starts here, so only zero padding should follow. */
     PHASE_PADDING,
     /* Nonzero bytes follow the last valid record: a torn write or
      * corruption. */
-    PHASE_BROKEN,
+    PHASE_INVALID_TAIL,
     PHASE_END,
 };
 
 struct apache_log {
-    enum phase phase;
+    enum log_parse_phase phase;
     struct buf input;
     size_t at;
     uint64_t offset; /* File offset of the first byte in `input`. */
@@ -72,14 +72,14 @@ void apache_log_feed_end(struct apache_log *log)
     log->ended = true;
 }
 
-enum apache_log_end apache_log_ended(const struct apache_log *log,
+enum apache_log_end apache_log_end_status(const struct apache_log *log,
                                      uint64_t *offset)
 {
     *offset = log->end;
-    return log->torn ? APACHE_LOG_TORN : APACHE_LOG_WHOLE;
+    return log->torn ? APACHE_LOG_TORN : APACHE_LOG_COMPLETE;
 }
 
-static struct slice left_of(const struct apache_log *log)
+static struct slice unread_bytes(const struct apache_log *log)
 {
     return slice_after(buf_bytes(&log->input), log->at);
 }
@@ -88,7 +88,7 @@ static struct slice left_of(const struct apache_log *log)
  * created the file without writing to it yet. */
 static int read_header(struct apache_log *log, struct apache_error *error)
 {
-    struct slice bytes = left_of(log);
+    struct slice bytes = unread_bytes(log);
     struct jute_reader reader;
     int32_t version;
 
@@ -101,11 +101,11 @@ static int read_header(struct apache_log *log, struct apache_error *error)
     }
     jute_reader_init(&reader, bytes);
     if (jute_read_int(&reader) != MAGIC) {
-        return apache_fail(error, 0, "the file is no log");
+        return apache_set_error(error, 0, "the file is no log");
     }
     version = jute_read_int(&reader);
     if (version != VERSION) {
-        return apache_fail(error, 4, "the log has the unknown version %d",
+        return apache_set_error(error, 4, "the log has the unknown version %d",
                            version);
     }
     log->at += HEADER_SIZE;
@@ -115,7 +115,7 @@ static int read_header(struct apache_log *log, struct apache_error *error)
 
 /* Returns true if the bytes start with a complete record whose checksum is
  * correct. */
-static bool is_record(struct slice bytes)
+static bool starts_with_valid_record(struct slice bytes)
 {
     struct jute_reader reader;
     uint64_t sum;
@@ -131,7 +131,7 @@ static bool is_record(struct slice bytes)
 
 static int read_record(struct apache_log *log, struct apache_log_record *record)
 {
-    struct slice bytes = left_of(log);
+    struct slice bytes = unread_bytes(log);
     struct jute_reader reader;
     uint32_t len;
 
@@ -145,7 +145,7 @@ static int read_record(struct apache_log *log, struct apache_log_record *record)
         if (bytes.len - HEAD_SIZE <= len && !log->ended) {
             return ERR_NOT_FOUND;
         }
-        if (is_record(bytes)) {
+        if (starts_with_valid_record(bytes)) {
             *record = (struct apache_log_record){
                 .offset = log->offset + log->at,
                 .bytes = slice_make(bytes.ptr + HEAD_SIZE, len),
@@ -161,9 +161,9 @@ static int read_record(struct apache_log *log, struct apache_log_record *record)
 
 /* Skips the zero padding after the last record, so that it need not be
  * buffered. */
-static int read_padding(struct apache_log *log)
+static int skip_padding(struct apache_log *log)
 {
-    struct slice bytes = left_of(log);
+    struct slice bytes = unread_bytes(log);
     size_t zeros = 0;
 
     while (zeros < bytes.len && bytes.ptr[zeros] == 0) {
@@ -173,7 +173,7 @@ static int read_padding(struct apache_log *log)
      * header. */
     log->at += zeros > HEAD_SIZE ? zeros - HEAD_SIZE : 0;
     if (zeros < bytes.len) {
-        log->phase = PHASE_BROKEN;
+        log->phase = PHASE_INVALID_TAIL;
         return 0;
     }
     if (log->ended) {
@@ -184,16 +184,16 @@ static int read_padding(struct apache_log *log)
 
 /* Decides whether invalid data is a torn write or corruption, once all input is
  * available. It is corruption if a valid record occurs anywhere after it. */
-static int judge_broken(struct apache_log *log, struct apache_error *error)
+static int classify_invalid_tail(struct apache_log *log, struct apache_error *error)
 {
-    struct slice bytes = left_of(log);
+    struct slice bytes = unread_bytes(log);
 
     if (!log->ended) {
         return ERR_NOT_FOUND;
     }
     for (size_t i = 0; i + HEAD_SIZE < bytes.len; i++) {
-        if (is_record(slice_after(bytes, i))) {
-            return apache_fail(error, log->end,
+        if (starts_with_valid_record(slice_after(bytes, i))) {
+            return apache_set_error(error, log->end,
                                "a transaction is damaged, and whole ones "
                                "follow it at %" PRIu64,
                                log->offset + log->at + i);
@@ -219,10 +219,10 @@ int apache_log_next(struct apache_log *log, struct apache_log_record *record,
         }
     }
     if (err == 0 && log->phase == PHASE_PADDING) {
-        err = read_padding(log);
+        err = skip_padding(log);
     }
-    if (err == 0 && log->phase == PHASE_BROKEN) {
-        err = judge_broken(log, error);
+    if (err == 0 && log->phase == PHASE_INVALID_TAIL) {
+        err = classify_invalid_tail(log, error);
     }
     return err != 0 ? err : ERR_NOT_FOUND;
 }

@@ -15,7 +15,7 @@ struct apache_log;
 
 enum apache_log_end {
     /* Only zero padding, if anything, follows the last record. */
-    APACHE_LOG_WHOLE,
+    APACHE_LOG_COMPLETE,
     APACHE_LOG_TORN,
 };
 
@@ -41,7 +41,7 @@ int apache_log_next(struct apache_log *log, struct apache_log_record *record,
                     struct apache_error *error);
 /* Reports whether a completely parsed log ended in a torn write. Sets *offset
  * to the end of the last valid record. */
-enum apache_log_end apache_log_ended(const struct apache_log *log,
+enum apache_log_end apache_log_end_status(const struct apache_log *log,
                                      uint64_t *offset);
 
 #endif

@@ -14,75 +14,75 @@
 
 /* A read cursor over a packet that may not have been received completely. The
  * first error is kept in `err`. */
-struct partial {
+struct packet_cursor {
     struct slice left;
     int err;
 };
 
-static uint32_t take_number(struct partial *partial)
+static uint32_t read_uint32(struct packet_cursor *cursor)
 {
     uint32_t number;
 
-    if (partial->err != 0 || partial->left.len < 4) {
-        partial->err = partial->err != 0 ? partial->err : ERR_NOT_FOUND;
+    if (cursor->err != 0 || cursor->left.len < 4) {
+        cursor->err = cursor->err != 0 ? cursor->err : ERR_NOT_FOUND;
         return 0;
     }
-    number = bytes_load32(partial->left.ptr);
-    partial->left = slice_after(partial->left, 4);
+    number = bytes_load32(cursor->left.ptr);
+    cursor->left = slice_after(cursor->left, 4);
     return number;
 }
 
-static struct slice take_bytes(struct partial *partial, size_t max)
+static struct slice read_byte_string(struct packet_cursor *cursor, size_t max)
 {
-    int32_t len = (int32_t)take_number(partial);
+    int32_t len = (int32_t)read_uint32(cursor);
     struct slice bytes = {NULL, 0};
 
-    if (partial->err != 0 || len == JUTE_NULL) {
+    if (cursor->err != 0 || len == JUTE_NULL) {
         return bytes;
     }
     if (len < 0) {
-        partial->err = ERR_MALFORMED;
+        cursor->err = ERR_MALFORMED;
     } else if ((size_t)len > max) {
-        partial->err = ERR_TOO_BIG;
-    } else if (partial->left.len < (size_t)len) {
-        partial->err = ERR_NOT_FOUND;
+        cursor->err = ERR_TOO_BIG;
+    } else if (cursor->left.len < (size_t)len) {
+        cursor->err = ERR_NOT_FOUND;
     } else {
-        bytes = slice_make(partial->left.ptr, (size_t)len);
-        partial->left = slice_after(partial->left, (size_t)len);
+        bytes = slice_make(cursor->left.ptr, (size_t)len);
+        cursor->left = slice_after(cursor->left, (size_t)len);
     }
     return bytes;
 }
 
-static void skip_ids(struct partial *partial, size_t max)
+static void skip_auth_ids(struct packet_cursor *cursor, size_t max)
 {
-    int32_t count = (int32_t)take_number(partial);
+    int32_t count = (int32_t)read_uint32(cursor);
 
     if (count > IDS_MAX || count < JUTE_NULL) {
-        partial->err = ERR_MALFORMED;
+        cursor->err = ERR_MALFORMED;
     }
-    for (int32_t i = 0; i < count && partial->err == 0; i++) {
-        (void)take_bytes(partial, max);
-        (void)take_bytes(partial, max);
+    for (int32_t i = 0; i < count && cursor->err == 0; i++) {
+        (void)read_byte_string(cursor, max);
+        (void)read_byte_string(cursor, max);
     }
 }
 
 int quorum_packet_decode(struct slice *bytes, size_t data_max,
                          struct quorum_packet *packet)
 {
-    struct partial partial = {.left = *bytes};
+    struct packet_cursor cursor = {.left = *bytes};
 
     if (bytes->len < HEAD_SIZE) {
         return ERR_NOT_FOUND;
     }
     packet->type = (int32_t)bytes_load32(bytes->ptr);
     packet->zxid = bytes_load64(bytes->ptr + 4);
-    partial.left = slice_after(partial.left, HEAD_SIZE);
-    packet->data = take_bytes(&partial, data_max);
-    skip_ids(&partial, data_max);
-    if (partial.err == 0) {
-        *bytes = partial.left;
+    cursor.left = slice_after(cursor.left, HEAD_SIZE);
+    packet->data = read_byte_string(&cursor, data_max);
+    skip_auth_ids(&cursor, data_max);
+    if (cursor.err == 0) {
+        *bytes = cursor.left;
     }
-    return partial.err;
+    return cursor.err;
 }
 
 void quorum_packet_encode(const struct quorum_packet *packet, struct buf *out)
@@ -111,7 +111,7 @@ void quorum_auth_encode(enum quorum_auth status, struct slice token,
 int quorum_auth_decode(struct slice *bytes, int32_t *status,
                        struct slice *token)
 {
-    struct partial partial = {.left = *bytes};
+    struct packet_cursor cursor = {.left = *bytes};
 
     if (bytes->len < 8) {
         return ERR_NOT_FOUND;
@@ -119,16 +119,16 @@ int quorum_auth_decode(struct slice *bytes, int32_t *status,
     if (bytes_load64(bytes->ptr) != AUTH_MAGIC) {
         return ERR_MALFORMED;
     }
-    partial.left = slice_after(partial.left, 8);
-    *status = (int32_t)take_number(&partial);
-    *token = take_bytes(&partial, TOKEN_MAX);
-    if (partial.err == 0) {
-        *bytes = partial.left;
+    cursor.left = slice_after(cursor.left, 8);
+    *status = (int32_t)read_uint32(&cursor);
+    *token = read_byte_string(&cursor, TOKEN_MAX);
+    if (cursor.err == 0) {
+        *bytes = cursor.left;
     }
-    return partial.err;
+    return cursor.err;
 }
 
-void quorum_learner_info(uint64_t server_id, struct buf *out)
+void quorum_learner_info_encode(uint64_t server_id, struct buf *out)
 {
     struct jute_writer writer = {buf_extend(out, 20)};
 

@@ -50,7 +50,7 @@ void quorum_packet_encode(const struct quorum_packet *packet, struct buf *out);
  * leader alternately send messages that consist of a status and a token. */
 enum quorum_auth {
     QUORUM_AUTH_FAILED = -1,
-    QUORUM_AUTH_GOES_ON = 0,
+    QUORUM_AUTH_IN_PROGRESS = 0,
     QUORUM_AUTH_DONE = 1,
 };
 void quorum_auth_encode(enum quorum_auth status, struct slice token,
@@ -62,6 +62,6 @@ int quorum_auth_decode(struct slice *bytes, int32_t *status,
 
 /* Appends the data of an OBSERVER_INFO packet for a server that has no dynamic
  * configuration. */
-void quorum_learner_info(uint64_t server_id, struct buf *out);
+void quorum_learner_info_encode(uint64_t server_id, struct buf *out);
 
 #endif

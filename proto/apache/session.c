@@ -12,13 +12,13 @@ void apache_session_password(uint64_t session_id, uint8_t password[16])
     uint64_t state = (session_id ^ SECRET ^ MULTIPLIER) & MASK;
 
     for (int i = 0; i < 16; i += 4) {
-        uint32_t drawn;
+        uint32_t value;
 
         state = (state * MULTIPLIER + INCREMENT) & MASK;
-        drawn = (uint32_t)(state >> 16);
+        value = (uint32_t)(state >> 16);
         /* Java's nextBytes() emits the least significant byte first. */
         for (int j = 0; j < 4; j++) {
-            password[i + j] = (uint8_t)(drawn >> (8 * j));
+            password[i + j] = (uint8_t)(value >> (8 * j));
         }
     }
 }

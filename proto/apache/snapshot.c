@@ -30,7 +30,7 @@ enum {
     ACL_CHUNK = 4096,
 };
 
-enum phase {
+enum snapshot_parse_phase {
     PHASE_HEADER,
     PHASE_SESSIONS_COUNT,
     PHASE_SESSIONS,
@@ -42,7 +42,7 @@ enum phase {
     PHASE_END,
 };
 
-struct acl_entry {
+struct acl_by_id {
     struct map_link link; /* Entry in the ACL map, keyed by ACL ID. */
     const struct zk_acl *acl;
     size_t count;
@@ -50,7 +50,7 @@ struct acl_entry {
 
 struct apache_snapshot {
     enum apache_snapshot_form form;
-    enum phase phase;
+    enum snapshot_parse_phase phase;
     struct buf input;
     size_t at; /* Number of bytes of `input` that have been consumed. */
     /* Offset of the first byte in `input` from the start of the snapshot. */
@@ -112,32 +112,32 @@ void apache_snapshot_feed_end(struct apache_snapshot *s)
     s->ended = true;
 }
 
-struct slice apache_snapshot_left(const struct apache_snapshot *s)
+struct slice apache_snapshot_unconsumed(const struct apache_snapshot *s)
 {
     return slice_after(buf_bytes(&s->input), s->at);
 }
 
 /* Reports incomplete input. Returns ERR_NOT_FOUND if more input may arrive, or
  * ERR_MALFORMED if the input has ended. */
-static int wants_more(const struct apache_snapshot *s,
+static int report_incomplete_input(const struct apache_snapshot *s,
                       struct apache_error *error)
 {
     if (!s->ended) {
         return ERR_NOT_FOUND;
     }
-    return apache_fail(error, s->offset + s->input.len,
+    return apache_set_error(error, s->offset + s->input.len,
                        "the snapshot ends too early");
 }
 
-static int damaged(const struct apache_snapshot *s, const char *what,
+static int report_corruption(const struct apache_snapshot *s, const char *what,
                    struct apache_error *error)
 {
-    return apache_fail(error, s->offset + s->at, "%s", what);
+    return apache_set_error(error, s->offset + s->at, "%s", what);
 }
 
 /* Consumes len bytes of input, adds them to the checksum of a snapshot file,
  * and returns a reader for them. */
-static struct jute_reader take(struct apache_snapshot *s, size_t len)
+static struct jute_reader consume_bytes(struct apache_snapshot *s, size_t len)
 {
     struct jute_reader reader;
 
@@ -156,36 +156,36 @@ static int read_header(struct apache_snapshot *s, struct apache_error *error)
     int32_t magic;
     int32_t version;
 
-    if (apache_snapshot_left(s).len < HEADER_SIZE) {
-        return wants_more(s, error);
+    if (apache_snapshot_unconsumed(s).len < HEADER_SIZE) {
+        return report_incomplete_input(s, error);
     }
-    reader = take(s, HEADER_SIZE);
+    reader = consume_bytes(s, HEADER_SIZE);
     magic = jute_read_int(&reader);
     version = jute_read_int(&reader);
     if (magic != MAGIC) {
-        return apache_fail(error, 0, "the file is no snapshot");
+        return apache_set_error(error, 0, "the file is no snapshot");
     }
     if (version != VERSION) {
-        return apache_fail(error, 4, "the snapshot has the unknown version %d",
+        return apache_set_error(error, 4, "the snapshot has the unknown version %d",
                            version);
     }
     s->phase = PHASE_SESSIONS_COUNT;
     return 0;
 }
 
-static int read_count(struct apache_snapshot *s, enum phase next,
+static int read_count(struct apache_snapshot *s, enum snapshot_parse_phase next,
                       struct apache_error *error)
 {
     struct jute_reader reader;
 
-    if (apache_snapshot_left(s).len < 4) {
-        return wants_more(s, error);
+    if (apache_snapshot_unconsumed(s).len < 4) {
+        return report_incomplete_input(s, error);
     }
-    reader = take(s, 4);
+    reader = consume_bytes(s, 4);
     s->left = jute_read_int(&reader);
     if (s->left < 0) {
         s->at -= 4;
-        return damaged(s, "a count is below 0", error);
+        return report_corruption(s, "a count is below 0", error);
     }
     s->phase = next;
     return 0;
@@ -197,10 +197,10 @@ static int read_session(struct apache_snapshot *s, struct apache_item *item,
     struct session_record *session = &item->session;
     struct jute_reader reader;
 
-    if (apache_snapshot_left(s).len < SESSION_SIZE) {
-        return wants_more(s, error);
+    if (apache_snapshot_unconsumed(s).len < SESSION_SIZE) {
+        return report_incomplete_input(s, error);
     }
-    reader = take(s, SESSION_SIZE);
+    reader = consume_bytes(s, SESSION_SIZE);
     *item = (struct apache_item){.type = APACHE_ITEM_SESSION};
     session->id = (uint64_t)jute_read_long(&reader);
     session->timeout_ms = jute_read_int(&reader);
@@ -215,22 +215,22 @@ static int read_session(struct apache_snapshot *s, struct apache_item *item,
 static int skip_bytes(const struct apache_snapshot *s, size_t *at,
                       struct apache_error *error)
 {
-    struct slice bytes = apache_snapshot_left(s);
+    struct slice bytes = apache_snapshot_unconsumed(s);
     struct jute_reader reader;
     int32_t len;
 
     if (*at + 4 > bytes.len) {
-        return wants_more(s, error);
+        return report_incomplete_input(s, error);
     }
     jute_reader_init(&reader, slice_after(bytes, *at));
     len = jute_read_int(&reader);
     if (len < JUTE_NULL || len > LENGTH_MAX) {
-        return apache_fail(error, s->offset + s->at + *at,
+        return apache_set_error(error, s->offset + s->at + *at,
                            "a string or data have the impossible length %d",
                            len);
     }
     *at += 4 + (len > 0 ? (size_t)len : 0);
-    return *at > bytes.len ? wants_more(s, error) : 0;
+    return *at > bytes.len ? report_incomplete_input(s, error) : 0;
 }
 
 /* Computes the size of the next ACL table entry, which consists of a 64-bit ID
@@ -238,13 +238,13 @@ static int skip_bytes(const struct apache_snapshot *s, size_t *at,
 static int measure_acl(const struct apache_snapshot *s, size_t *size,
                        struct apache_error *error)
 {
-    struct slice bytes = apache_snapshot_left(s);
+    struct slice bytes = apache_snapshot_unconsumed(s);
     struct jute_reader reader;
     int32_t count;
 
     *size = 12;
     if (bytes.len < *size) {
-        return wants_more(s, error);
+        return report_incomplete_input(s, error);
     }
     jute_reader_init(&reader, slice_after(bytes, 8));
     count = jute_read_int(&reader);
@@ -258,7 +258,7 @@ static int measure_acl(const struct apache_snapshot *s, size_t *size,
             return err;
         }
         if (*size > ACL_SIZE_MAX) {
-            return damaged(s, "an ACL is impossibly long", error);
+            return report_corruption(s, "an ACL is impossibly long", error);
         }
     }
     return 0;
@@ -267,7 +267,7 @@ static int measure_acl(const struct apache_snapshot *s, size_t *size,
 static int read_acl(struct apache_snapshot *s, struct apache_error *error)
 {
     struct jute_reader reader;
-    struct acl_entry *entry;
+    struct acl_by_id *entry;
     uint64_t id;
     size_t size;
     int err = measure_acl(s, &size, error);
@@ -275,33 +275,33 @@ static int read_acl(struct apache_snapshot *s, struct apache_error *error)
     if (err != 0) {
         return err;
     }
-    reader = take(s, size);
+    reader = consume_bytes(s, size);
     reader.left = arena_copy(s->acl_arena, reader.left);
     id = (uint64_t)jute_read_long(&reader);
     if (map_find_number(&s->acls, id) != NULL) {
         s->at -= size;
-        return damaged(s, "an ACL occurs twice", error);
+        return report_corruption(s, "an ACL occurs twice", error);
     }
-    entry = ARENA_NEW(s->acl_arena, struct acl_entry, 1);
-    *entry = (struct acl_entry){0};
+    entry = ARENA_NEW(s->acl_arena, struct acl_by_id, 1);
+    *entry = (struct acl_by_id){0};
     apache_read_acl(&reader, s->acl_arena, &entry->acl, &entry->count);
     if (reader.err != 0 || reader.left.len > 0) {
         s->at -= size;
-        return damaged(s, "an ACL does not parse", error);
+        return report_corruption(s, "an ACL does not parse", error);
     }
     map_add_number(&s->acls, &entry->link, id);
     s->left--;
     return 0;
 }
 
-static void set_acl(const struct apache_snapshot *s, int64_t id,
+static void resolve_acl_id(const struct apache_snapshot *s, int64_t id,
                     struct znode_record *node)
 {
     struct map_link *link = map_find_number(&s->acls, (uint64_t)id);
 
     node->acl_count = 1;
     if (link != NULL) {
-        const struct acl_entry *entry = MAP_ENTRY(link, struct acl_entry, link);
+        const struct acl_by_id *entry = MAP_ENTRY(link, struct acl_by_id, link);
 
         node->acl = entry->acl;
         node->acl_count = entry->count;
@@ -318,7 +318,7 @@ static bool is_known_owner(uint64_t owner)
            ((owner >> 40 & 0xffff) == 0 && (owner & ZK_TTL_MS_MAX) != 0);
 }
 
-static void get_stat(struct jute_reader *reader, struct znode_record *node)
+static void read_stat(struct jute_reader *reader, struct znode_record *node)
 {
     node->czxid = (zxid_t)jute_read_long(reader);
     node->mzxid = (zxid_t)jute_read_long(reader);
@@ -346,7 +346,7 @@ static int read_node(struct apache_snapshot *s, struct apache_item *item,
         return err;
     }
     if (path_size == 5 && s->input.data[s->at + 4] == '/') {
-        (void)take(s, path_size);
+        (void)consume_bytes(s, path_size);
         s->phase =
             s->form == APACHE_SNAPSHOT_FILE ? PHASE_TRAILER : PHASE_SIGNATURE;
         return 0;
@@ -354,24 +354,24 @@ static int read_node(struct apache_snapshot *s, struct apache_item *item,
     size = path_size;
     err = skip_bytes(s, &size, error);
     size += 8 + STAT_SIZE;
-    if (err == 0 && size > apache_snapshot_left(s).len) {
-        err = wants_more(s, error);
+    if (err == 0 && size > apache_snapshot_unconsumed(s).len) {
+        err = report_incomplete_input(s, error);
     }
     if (err != 0) {
         return err;
     }
-    reader = take(s, size);
+    reader = consume_bytes(s, size);
     *item = (struct apache_item){.type = APACHE_ITEM_NODE};
     node->path = jute_read_bytes(&reader);
     node->data = jute_read_bytes(&reader);
-    set_acl(s, jute_read_long(&reader), node);
-    get_stat(&reader, node);
+    resolve_acl_id(s, jute_read_long(&reader), node);
+    read_stat(&reader, node);
     if (node->path.len == 0) {
         node->path = SLICE_LITERAL("/");
     }
     if (!path_is_valid(node->path) || !is_known_owner(node->ephemeral_owner)) {
         s->at -= size;
-        return damaged(s, "a node has an invalid path or owner", error);
+        return report_corruption(s, "a node has an invalid path or owner", error);
     }
     return 0;
 }
@@ -379,9 +379,9 @@ static int read_node(struct apache_snapshot *s, struct apache_item *item,
 /* Checks whether the next len bytes are followed by a valid seal, whose
  * checksum covers all preceding input. If so, consumes those bytes and the
  * seal, and returns true. */
-static bool take_sealed(struct apache_snapshot *s, size_t len)
+static bool consume_checksummed_block(struct apache_snapshot *s, size_t len)
 {
-    struct slice bytes = apache_snapshot_left(s);
+    struct slice bytes = apache_snapshot_unconsumed(s);
     struct jute_reader reader;
     uLong adler;
 
@@ -394,7 +394,7 @@ static bool take_sealed(struct apache_snapshot *s, size_t len)
         !slice_equal_text(jute_read_bytes(&reader), "/")) {
         return false;
     }
-    (void)take(s, len + SEAL_SIZE);
+    (void)consume_bytes(s, len + SEAL_SIZE);
     return true;
 }
 
@@ -406,26 +406,26 @@ static int read_trailer(struct apache_snapshot *s, struct apache_item *item,
 {
     enum { DIGEST_SIZE = 20, ZXID_SIZE = 8 };
     struct jute_reader reader;
-    struct slice bytes = apache_snapshot_left(s);
+    struct slice bytes = apache_snapshot_unconsumed(s);
 
     if (!s->ended) {
         return bytes.len <= TRAILER_MAX
                    ? ERR_NOT_FOUND
-                   : damaged(s, "bytes follow the end of the snapshot", error);
+                   : report_corruption(s, "bytes follow the end of the snapshot", error);
     }
     *item = (struct apache_item){.type = APACHE_ITEM_END};
-    if (!take_sealed(s, 0)) {
-        return damaged(s, "the snapshot fails its checksum", error);
+    if (!consume_checksummed_block(s, 0)) {
+        return report_corruption(s, "the snapshot fails its checksum", error);
     }
-    jute_reader_init(&reader, apache_snapshot_left(s));
-    if (take_sealed(s, DIGEST_SIZE)) {
+    jute_reader_init(&reader, apache_snapshot_unconsumed(s));
+    if (consume_checksummed_block(s, DIGEST_SIZE)) {
         item->end.digest_zxid = (zxid_t)jute_read_long(&reader);
         item->end.digest_version = jute_read_int(&reader);
         item->end.digest = (uint64_t)jute_read_long(&reader);
     }
-    (void)take_sealed(s, ZXID_SIZE);
-    if (apache_snapshot_left(s).len > 0) {
-        return damaged(s, "the bytes behind the snapshot fail their checksum",
+    (void)consume_checksummed_block(s, ZXID_SIZE);
+    if (apache_snapshot_unconsumed(s).len > 0) {
+        return report_corruption(s, "the bytes behind the snapshot fail their checksum",
                        error);
     }
     s->phase = PHASE_END;
@@ -442,10 +442,10 @@ static int read_signature(struct apache_snapshot *s, struct apache_item *item,
     if (err != 0) {
         return err;
     }
-    reader = take(s, size);
+    reader = consume_bytes(s, size);
     if (!slice_equal(jute_read_bytes(&reader), SIGNATURE)) {
         s->at -= size;
-        return damaged(s, "the leader's copy does not end as it should", error);
+        return report_corruption(s, "the leader's copy does not end as it should", error);
     }
     *item = (struct apache_item){.type = APACHE_ITEM_END};
     s->phase = PHASE_END;

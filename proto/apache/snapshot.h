@@ -72,7 +72,7 @@ int apache_snapshot_next(struct apache_snapshot *snapshot,
 /* Returns a borrowed view of the input that has not been consumed. After the
  * end of an APACHE_SNAPSHOT_SYNC stream, these bytes belong to the leader's
  * next packet. */
-struct slice apache_snapshot_left(const struct apache_snapshot *snapshot);
+struct slice apache_snapshot_unconsumed(const struct apache_snapshot *snapshot);
 
 /* ---- The writer (snapshot_write.c) produces a snapshot file for ZooKeeper 3.4
  * and later. Its functions append to `out`, which the caller may flush and
@@ -84,7 +84,7 @@ struct apache_writer *apache_writer_create(void);
 void apache_writer_destroy(struct apache_writer *writer);
 /* Registers an ACL, ignoring duplicates. The ACL of every znode must be
  * registered before apache_writer_begin() is called. */
-void apache_writer_acl(struct apache_writer *writer, const struct zk_acl *acl,
+void apache_writer_add_acl(struct apache_writer *writer, const struct zk_acl *acl,
                        size_t count);
 /* Writes the file header, the sessions and the registered ACLs. Call this
  * exactly once. */
@@ -93,7 +93,7 @@ void apache_writer_begin(struct apache_writer *writer,
                          size_t sessions_count, struct buf *out);
 /* Writes a znode. The root must be written first, and parents before their
  * children. */
-void apache_writer_node(struct apache_writer *writer,
+void apache_writer_add_znode(struct apache_writer *writer,
                         const struct znode_record *node, struct buf *out);
 void apache_writer_end(struct apache_writer *writer, struct buf *out);
 

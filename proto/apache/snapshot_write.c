@@ -10,7 +10,7 @@
 
 enum { ARENA_CHUNK = 4096 };
 
-struct acl_entry {
+struct acl_id_entry {
     struct map_link link; /* Entry in the ACL map, keyed by the encoded ACL. */
     int64_t id;
 };
@@ -45,7 +45,7 @@ void apache_writer_destroy(struct apache_writer *writer)
 
 /* Returns true for the ACL that grants everything to world:anyone, for which
  * ZooKeeper reserves the ID -1. */
-static bool is_open(const struct zk_acl *acl, size_t count)
+static bool is_open_acl(const struct zk_acl *acl, size_t count)
 {
     return count == 1 && acl->perms == ZK_PERM_ALL &&
            slice_equal(acl->id.scheme, apache_open_acl->id.scheme) &&
@@ -63,7 +63,7 @@ static void put_bytes(struct buf *out, struct slice bytes)
     buf_append(out, bytes);
 }
 
-static struct slice acl_key(struct apache_writer *writer,
+static struct slice encode_acl_key(struct apache_writer *writer,
                             const struct zk_acl *acl, size_t count)
 {
     buf_clear(&writer->key);
@@ -76,19 +76,19 @@ static struct slice acl_key(struct apache_writer *writer,
     return buf_bytes(&writer->key);
 }
 
-void apache_writer_acl(struct apache_writer *writer, const struct zk_acl *acl,
+void apache_writer_add_acl(struct apache_writer *writer, const struct zk_acl *acl,
                        size_t count)
 {
-    struct acl_entry *entry;
+    struct acl_id_entry *entry;
     struct slice key;
 
-    if (is_open(acl, count)) {
+    if (is_open_acl(acl, count)) {
         return;
     }
-    key = acl_key(writer, acl, count);
+    key = encode_acl_key(writer, acl, count);
     if (map_find_bytes(&writer->acls, key) == NULL) {
-        entry = ARENA_NEW(writer->arena, struct acl_entry, 1);
-        *entry = (struct acl_entry){.id = (int64_t)map_count(&writer->acls)};
+        entry = ARENA_NEW(writer->arena, struct acl_id_entry, 1);
+        *entry = (struct acl_id_entry){.id = (int64_t)map_count(&writer->acls)};
         entry->id++; /* ZooKeeper's ACL IDs start at 1. */
         map_add_bytes(&writer->acls, &entry->link,
                       arena_copy(writer->arena, key));
@@ -101,7 +101,7 @@ static void put_long(struct buf *out, int64_t value)
 }
 
 /* Adds the bytes of `out` from offset `from` onwards to the checksum. */
-static void add_sum(struct apache_writer *writer, const struct buf *out,
+static void update_checksum(struct apache_writer *writer, const struct buf *out,
                     size_t from)
 {
     writer->adler = adler32_z(writer->adler, out->data + from, out->len - from);
@@ -124,26 +124,26 @@ void apache_writer_begin(struct apache_writer *writer,
     put_int(out, (int32_t)map_count(&writer->acls));
     for (struct map_link *link = map_first(&writer->acls); link != NULL;
          link = map_next(&writer->acls, link)) {
-        put_long(out, MAP_ENTRY(link, struct acl_entry, link)->id);
+        put_long(out, MAP_ENTRY(link, struct acl_id_entry, link)->id);
         buf_append(out, link->key.bytes);
     }
-    add_sum(writer, out, from);
+    update_checksum(writer, out, from);
 }
 
-static int64_t acl_id(struct apache_writer *writer, const struct zk_acl *acl,
+static int64_t lookup_acl_id(struct apache_writer *writer, const struct zk_acl *acl,
                       size_t count)
 {
     struct map_link *link;
 
-    if (is_open(acl, count)) {
+    if (is_open_acl(acl, count)) {
         return -1;
     }
-    link = map_find_bytes(&writer->acls, acl_key(writer, acl, count));
+    link = map_find_bytes(&writer->acls, encode_acl_key(writer, acl, count));
     CHECK(link != NULL);
-    return MAP_ENTRY(link, struct acl_entry, link)->id;
+    return MAP_ENTRY(link, struct acl_id_entry, link)->id;
 }
 
-void apache_writer_node(struct apache_writer *writer,
+void apache_writer_add_znode(struct apache_writer *writer,
                         const struct znode_record *node, struct buf *out)
 {
     size_t from = out->len;
@@ -151,7 +151,7 @@ void apache_writer_node(struct apache_writer *writer,
 
     put_bytes(out, root ? SLICE_LITERAL("") : node->path);
     put_bytes(out, node->data);
-    put_long(out, acl_id(writer, node->acl, node->acl_count));
+    put_long(out, lookup_acl_id(writer, node->acl, node->acl_count));
     put_long(out, (int64_t)node->czxid);
     put_long(out, (int64_t)node->mzxid);
     put_long(out, node->ctime_ms);
@@ -161,7 +161,7 @@ void apache_writer_node(struct apache_writer *writer,
     put_int(out, node->aversion);
     put_long(out, (int64_t)node->ephemeral_owner);
     put_long(out, (int64_t)node->pzxid);
-    add_sum(writer, out, from);
+    update_checksum(writer, out, from);
 }
 
 void apache_writer_end(struct apache_writer *writer, struct buf *out)
@@ -169,7 +169,7 @@ void apache_writer_end(struct apache_writer *writer, struct buf *out)
     size_t from = out->len;
 
     put_bytes(out, SLICE_LITERAL("/"));
-    add_sum(writer, out, from);
+    update_checksum(writer, out, from);
     put_long(out, (int64_t)writer->adler);
     put_bytes(out, SLICE_LITERAL("/"));
 }

@@ -14,30 +14,30 @@ enum {
     PATH_SIZE_MIN = 4,
 };
 
-struct decoding {
+struct txn_decoder {
     struct jute_reader reader;
     struct arena *arena;
     struct apache_error *error;
     int32_t type;
 };
 
-static int fail(struct decoding *d, const char *what)
+static int report_invalid_txn(struct txn_decoder *d, const char *what)
 {
     const struct client_op *op = client_op_find(d->type);
 
-    return apache_fail(d->error, 0, "a transaction (%s) %s",
+    return apache_set_error(d->error, 0, "a transaction (%s) %s",
                        op != NULL ? op->name : "of unknown type", what);
 }
 
-static int check_path(struct decoding *d, struct slice path)
+static int check_path(struct txn_decoder *d, struct slice path)
 {
     if (d->reader.err != 0) {
-        return fail(d, "ends too early");
+        return report_invalid_txn(d, "ends too early");
     }
-    return path_is_valid(path) ? 0 : fail(d, "has an invalid path");
+    return path_is_valid(path) ? 0 : report_invalid_txn(d, "has an invalid path");
 }
 
-static int decode_create(struct decoding *d, uint64_t session_id,
+static int decode_create(struct txn_decoder *d, uint64_t session_id,
                          struct txn *txn)
 {
     struct jute_reader *reader = &d->reader;
@@ -52,7 +52,7 @@ static int decode_create(struct decoding *d, uint64_t session_id,
     if (plain && jute_read_bool(reader)) {
         txn->create.ephemeral_owner = session_id;
         if (zk_owner_kind(session_id) != ZK_NODE_EPHEMERAL) {
-            return fail(d, "has an ephemeral node of no session");
+            return report_invalid_txn(d, "has an ephemeral node of no session");
         }
     }
     if (d->type != ZK_OP_CREATE || reader->left.len > 0 || reader->err != 0) {
@@ -63,7 +63,7 @@ static int decode_create(struct decoding *d, uint64_t session_id,
     } else if (d->type == ZK_OP_CREATE_TTL) {
         ttl_ms = jute_read_long(reader);
         if (reader->err == 0 && (ttl_ms <= 0 || ttl_ms > ZK_TTL_MS_MAX)) {
-            return fail(d, "has an impossible TTL");
+            return report_invalid_txn(d, "has an impossible TTL");
         }
         txn->create.ephemeral_owner =
             reader->err == 0 ? zk_owner_from_ttl(ttl_ms) : 0;
@@ -71,7 +71,7 @@ static int decode_create(struct decoding *d, uint64_t session_id,
     return check_path(d, txn->create.path);
 }
 
-static int decode_set_data(struct decoding *d, struct txn *txn)
+static int decode_set_data(struct txn_decoder *d, struct txn *txn)
 {
     txn->op = ZK_OP_SET_DATA;
     txn->request_op = ZK_OP_SET_DATA;
@@ -81,7 +81,7 @@ static int decode_set_data(struct decoding *d, struct txn *txn)
     return check_path(d, txn->set_data.path);
 }
 
-static int decode_set_acl(struct decoding *d, struct txn *txn)
+static int decode_set_acl(struct txn_decoder *d, struct txn *txn)
 {
     txn->op = ZK_OP_SET_ACL;
     txn->request_op = ZK_OP_SET_ACL;
@@ -92,7 +92,7 @@ static int decode_set_acl(struct decoding *d, struct txn *txn)
     return check_path(d, txn->set_acl.path);
 }
 
-static void change_nothing(struct txn *txn)
+static void make_noop_txn(struct txn *txn)
 {
     txn->op = ZK_OP_MULTI;
     txn->request_op = ZK_OP_MULTI;
@@ -101,7 +101,7 @@ static void change_nothing(struct txn *txn)
 }
 
 /* Decodes an operation that can appear either on its own or within a multi. */
-static int decode_op(struct decoding *d, uint64_t session_id, struct txn *txn)
+static int decode_op(struct txn_decoder *d, uint64_t session_id, struct txn *txn)
 {
     switch (d->type) {
         case ZK_OP_CREATE:
@@ -130,46 +130,46 @@ static int decode_op(struct decoding *d, uint64_t session_id, struct txn *txn)
             return check_path(d, txn->check.path);
         case ZK_OP_ERROR:
             (void)jute_read_int(&d->reader); /* Skip the error code. */
-            change_nothing(txn);
+            make_noop_txn(txn);
             return 0;
         default: /* The type comes from the input, so it may have any value. */
-            return apache_fail(
+            return apache_set_error(
                 d->error, 0, "a transaction has the unknown type %d", d->type);
     }
 }
 
 /* Decodes a multi. ZooKeeper logs a failed multi with an error in place of each
  * operation that was not performed, and such a multi becomes a no-op. */
-static int decode_multi(struct decoding *d, struct txn *txn)
+static int decode_multi(struct txn_decoder *d, struct txn *txn)
 {
     int32_t count = jute_read_count(&d->reader, PART_SIZE_MIN);
     struct txn *ops;
     bool refused = false;
 
     if (count < 0) {
-        return fail(d, "has no parts");
+        return report_invalid_txn(d, "has no parts");
     }
     ops = ARENA_NEW(d->arena, struct txn, (size_t)count);
     for (int32_t i = 0; i < count; i++) {
-        struct decoding part = {.arena = d->arena, .error = d->error};
+        struct txn_decoder part = {.arena = d->arena, .error = d->error};
         int err;
 
         part.type = jute_read_int(&d->reader);
         jute_reader_init(&part.reader, jute_read_bytes(&d->reader));
         ops[i] = (struct txn){0};
         if (d->reader.err != 0) {
-            return fail(d, "ends too early");
+            return report_invalid_txn(d, "ends too early");
         }
         err = decode_op(&part, txn->session_id, &ops[i]);
         if (err != 0) {
             return err;
         }
         if (part.reader.err != 0 || part.reader.left.len > 0) {
-            return fail(&part, "does not parse as part of a multi");
+            return report_invalid_txn(&part, "does not parse as part of a multi");
         }
         refused |= part.type == ZK_OP_ERROR;
     }
-    change_nothing(txn);
+    make_noop_txn(txn);
     if (!refused) {
         txn->multi.ops = ops;
         txn->multi.count = (size_t)count;
@@ -177,7 +177,7 @@ static int decode_multi(struct decoding *d, struct txn *txn)
     return 0;
 }
 
-static void decode_create_session(struct decoding *d, struct txn *txn)
+static void decode_create_session(struct txn_decoder *d, struct txn *txn)
 {
     txn->op = ZK_OP_CREATE_SESSION;
     txn->request_op = ZK_OP_CREATE_SESSION;
@@ -189,7 +189,7 @@ static void decode_create_session(struct decoding *d, struct txn *txn)
  * absent before ZooKeeper 3.6 or if the feature is disabled. In that case, the
  * header is followed by nothing or by a digest, neither of which parses as a
  * list of paths. */
-static void decode_close_session(struct decoding *d, struct apache_txn *txn)
+static void decode_close_session(struct txn_decoder *d, struct apache_txn *txn)
 {
     struct jute_reader reader = d->reader;
     int32_t count = jute_read_count(&reader, PATH_SIZE_MIN);
@@ -214,16 +214,16 @@ static void decode_close_session(struct decoding *d, struct apache_txn *txn)
     }
 }
 
-static int decode_digest(struct decoding *d, struct apache_txn *txn)
+static int decode_digest(struct txn_decoder *d, struct apache_txn *txn)
 {
     if (d->reader.err != 0) {
-        return fail(d, "ends too early");
+        return report_invalid_txn(d, "ends too early");
     }
     if (d->reader.left.len == 0) {
         return 0;
     }
     if (d->reader.left.len != DIGEST_SIZE) {
-        return fail(d, "has bytes behind its end");
+        return report_invalid_txn(d, "has bytes behind its end");
     }
     txn->digest_version = jute_read_int(&d->reader);
     txn->digest = (uint64_t)jute_read_long(&d->reader);
@@ -233,7 +233,7 @@ static int decode_digest(struct decoding *d, struct apache_txn *txn)
 int apache_txn_decode(struct slice bytes, struct arena *arena,
                       struct apache_txn *txn, struct apache_error *error)
 {
-    struct decoding d = {.arena = arena, .error = error};
+    struct txn_decoder d = {.arena = arena, .error = error};
     int err = 0;
 
     *txn = (struct apache_txn){0};
@@ -244,7 +244,7 @@ int apache_txn_decode(struct slice bytes, struct arena *arena,
     txn->txn.time_ms = jute_read_long(&d.reader);
     d.type = jute_read_int(&d.reader);
     if (d.reader.err != 0) {
-        return apache_fail(error, 0, "a transaction of %zu bytes has no header",
+        return apache_set_error(error, 0, "a transaction of %zu bytes has no header",
                            bytes.len);
     }
     switch (d.type) {

@@ -20,51 +20,51 @@ static bool is_upgrading(const struct conn *conn)
 
 /* Returns true if a request on an open session can be served now. A session
  * that was already open waits for a leader even in read-only mode. */
-static bool is_served(const struct replica *r, const struct conn *conn,
+static bool can_serve_request(const struct replica *r, const struct conn *conn,
                       const struct client_frame *frame)
 {
     bool reads = frame->op != NULL && frame->op->kind == ZK_OP_READ;
 
-    return (r->service.serving || (reads && reads_after_removal(r))) &&
+    return (r->service.serving || (reads && may_read_after_removal(r))) &&
            !is_upgrading(conn);
 }
 
 /* Processes a frame according to the state of its connection, or reports that
  * the frame must wait. */
-static enum frame_outcome take(struct replica *r, struct conn *conn,
+static enum frame_outcome process_frame(struct replica *r, struct conn *conn,
                                const struct client_frame *frame)
 {
     switch (conn->state) {
         case CONN_NEW:
             return r->service.serving || r->service.read_only
-                       ? handshake_take(r, conn, frame)
+                       ? handshake_handle_connect(r, conn, frame)
                        : FRAME_DEFERRED;
         case CONN_HANDSHAKE:
             return FRAME_DEFERRED;
         case CONN_OPEN:
-            if (!is_served(r, conn, frame)) {
+            if (!can_serve_request(r, conn, frame)) {
                 return FRAME_DEFERRED;
             }
-            return conn->identity == r->identities.alone &&
+            return conn->identity == r->identities.sole_identity &&
                            conn->identity != NULL
-                       ? client_take(r, conn, frame)
-                       : turn_take(r, conn, frame);
+                       ? client_dispatch_request(r, conn, frame)
+                       : fair_queue_process_frame(r, conn, frame);
         case CONN_READ_ONLY:
-            return client_take(r, conn, frame);
+            return client_dispatch_request(r, conn, frame);
         case CONN_CLOSING:
-        case CONN_GONE:
+        case CONN_DISCONNECTED:
             break;
     }
-    return FRAME_TAKEN;
+    return FRAME_HANDLED;
 }
 
 /* Appends a frame to the connection's inbox. Also stops reading from the
  * connection, unless its frames are delayed only by fair queuing and the inbox
  * is still small. */
-static void hold_frame(struct replica *r, struct conn *conn,
+static void defer_frame(struct replica *r, struct conn *conn,
                        const struct client_frame *frame, enum frame_outcome why)
 {
-    if (conn->state == CONN_GONE) {
+    if (conn->state == CONN_DISCONNECTED) {
         return;
     }
     if (conn->inbox_bytes > INBOX_BYTES_MAX) {
@@ -74,14 +74,14 @@ static void hold_frame(struct replica *r, struct conn *conn,
         conn_pause(r, conn, PAUSE_INBOX);
     }
     inbox_add(r, conn, frame);
-    if (why == FRAME_OUT_OF_TURN) {
-        turn_wait(r, conn);
+    if (why == FRAME_THROTTLED) {
+        fair_queue_enqueue_conn(r, conn);
     }
 }
 
 /* Returns true if this server has been without a leader for the whole session
  * timeout, so that the session may already have expired. */
-static bool held_too_long(const struct replica *r, const struct conn *conn)
+static bool session_may_have_expired(const struct replica *r, const struct conn *conn)
 {
     return r->service.leaderless_since_ms != 0 &&
            r->now_ms - r->service.leaderless_since_ms >=
@@ -108,17 +108,17 @@ void admit_frame(struct replica *r, const struct replica_input *input)
     conn_touch(r, conn);
     if (conn->state == CONN_OPEN && frame.has_header &&
         frame.header.type == ZK_OP_PING && !conn->guarded) {
-        if (!held_too_long(r, conn)) {
-            client_ping(r, conn);
+        if (!session_may_have_expired(r, conn)) {
+            client_reply_to_ping(r, conn);
         }
         return;
     }
     output = conn->output;
-    outcome = frames_wait(r) || !list_empty(&conn->inbox)
+    outcome = frames_must_wait(r) || !list_empty(&conn->inbox)
                   ? FRAME_DEFERRED
-                  : take(r, conn, &frame);
-    if (outcome != FRAME_TAKEN) {
-        hold_frame(r, conn, &frame, outcome);
+                  : process_frame(r, conn, &frame);
+    if (outcome != FRAME_HANDLED) {
+        defer_frame(r, conn, &frame, outcome);
     }
     if (--r->activity->until_sample == 0) {
         activity_sample(r, conn, &frame, conn->output - output);
@@ -133,18 +133,18 @@ void admit_last_frames(struct replica *r, struct conn *conn)
     /* Stop at the first frame that cannot be processed, because later frames
      * must not overtake it. */
     while (taken && conn->state == CONN_OPEN && !list_empty(&conn->inbox) &&
-           !frames_wait(r) && conn->output < r->config.output_mark &&
+           !frames_must_wait(r) && conn->output < r->config.output_mark &&
            budget_spent(&r->budget) < end) {
         struct held_frame *held =
             LIST_ENTRY(conn->inbox.next, struct held_frame, link);
 
         list_remove(&held->link);
-        (void)identity_active(r, conn);
+        (void)identity_mark_active(r, conn);
         /* Queued reads are discarded with the connection, so they must not
          * delay its writes. */
-        conn_forget_long_reads(r, conn);
-        taken = is_served(r, conn, &held->frame) &&
-                client_take(r, conn, &held->frame) == FRAME_TAKEN;
+        conn_clear_long_reads(r, conn);
+        taken = can_serve_request(r, conn, &held->frame) &&
+                client_dispatch_request(r, conn, &held->frame) == FRAME_HANDLED;
         inbox_free(r, conn, held);
     }
 }
@@ -152,36 +152,36 @@ void admit_last_frames(struct replica *r, struct conn *conn)
 /* Processes frames from the connection's inbox until one must wait, the budget
  * is exhausted or the client has too much unread output. Returns false if the
  * next frame is waiting for the leader to accept writes. */
-static bool take_inbox(struct replica *r, struct conn *conn)
+static bool process_inbox(struct replica *r, struct conn *conn)
 {
-    while (conn->state != CONN_GONE && !list_empty(&conn->inbox) &&
-           !frames_wait(r) && !budget_exhausted(&r->budget) &&
+    while (conn->state != CONN_DISCONNECTED && !list_empty(&conn->inbox) &&
+           !frames_must_wait(r) && !budget_exhausted(&r->budget) &&
            conn->output < r->config.output_mark) {
         struct held_frame *held =
             LIST_ENTRY(conn->inbox.next, struct held_frame, link);
         enum frame_outcome outcome;
 
         list_remove(&held->link);
-        outcome = take(r, conn, &held->frame);
-        if (outcome == FRAME_OUT_OF_TURN) {
+        outcome = process_frame(r, conn, &held->frame);
+        if (outcome == FRAME_THROTTLED) {
             list_push_front(&conn->inbox, &held->link);
-            turn_wait(r, conn);
+            fair_queue_enqueue_conn(r, conn);
             if (conn->inbox_bytes <= INBOX_BYTES_MAX / 2) {
                 conn_resume(r, conn, PAUSE_INBOX);
             }
             return true;
         }
-        if (outcome == FRAME_DEFERRED && conn->state != CONN_GONE) {
+        if (outcome == FRAME_DEFERRED && conn->state != CONN_DISCONNECTED) {
             list_push_front(&conn->inbox, &held->link);
             return conn->state == CONN_HANDSHAKE || is_upgrading(conn) ||
-                   conn->sasl == SASL_CHECKING || conn->asks_history ||
+                   conn->sasl == SASL_CHECKING || conn->history_in_flight ||
                    held->frame.header.type == ZK_OP_HISTORY ||
-                   to_leader_possible(r);
+                   to_leader_can_send(r);
         }
         budget_charge(&r->budget, COST_FRAME);
         inbox_free(r, conn, held);
     }
-    if (conn->state != CONN_GONE && list_empty(&conn->inbox)) {
+    if (conn->state != CONN_DISCONNECTED && list_empty(&conn->inbox)) {
         list_remove(&conn->in_inboxes);
         conn_resume(r, conn, PAUSE_INBOX);
     }
@@ -190,11 +190,11 @@ static bool take_inbox(struct replica *r, struct conn *conn)
 
 /* Processes the connection's inbox. If frames remain, queues the connection in
  * the list that matches what its next frame is waiting for. */
-static void take_conn(struct replica *r, struct conn *conn)
+static void process_and_requeue_conn(struct replica *r, struct conn *conn)
 {
     list_remove(&conn->in_inboxes);
     list_push_back(&r->conns.inboxes, &conn->in_inboxes);
-    if (!take_inbox(r, conn)) {
+    if (!process_inbox(r, conn)) {
         list_remove(&conn->in_inboxes);
         list_push_back(&r->conns.writers, &conn->in_inboxes);
     }
@@ -202,33 +202,33 @@ static void take_conn(struct replica *r, struct conn *conn)
 
 /* Serves the fair queues of one kind in round-robin order until the budget is
  * exhausted. */
-static void take_turns(struct replica *r, enum turn_kind kind)
+static void serve_fair_queues(struct replica *r, enum queue_kind kind)
 {
-    while (!budget_exhausted(&r->budget) && turn_begin(r, kind)) {
+    while (!budget_exhausted(&r->budget) && fair_queue_begin_turn(r, kind)) {
         struct conn *conn;
 
-        while (!budget_exhausted(&r->budget) && (conn = turn_next(r)) != NULL) {
-            take_conn(r, conn);
+        while (!budget_exhausted(&r->budget) && (conn = fair_queue_next_conn(r)) != NULL) {
+            process_and_requeue_conn(r, conn);
         }
-        turn_end(r);
+        fair_queue_end_turn(r);
     }
 }
 
 /* Serves the connections that are waiting to write. Stops as soon as no more
  * writes can be proposed, because many connections may be waiting for little
  * capacity. A connection that has written moves to the back of the list. */
-static void take_writers(struct replica *r)
+static void serve_waiting_writers(struct replica *r)
 {
     while (!list_empty(&r->conns.writers) && !budget_exhausted(&r->budget) &&
-           !frames_wait(r) && to_leader_possible(r)) {
+           !frames_must_wait(r) && to_leader_can_send(r)) {
         struct conn *conn =
             LIST_ENTRY(r->conns.writers.next, struct conn, in_inboxes);
 
-        take_conn(r, conn);
+        process_and_requeue_conn(r, conn);
     }
 }
 
-static void take_inboxes(struct replica *r)
+static void serve_waiting_inboxes(struct replica *r)
 {
     struct list todo;
 
@@ -241,7 +241,7 @@ static void take_inboxes(struct replica *r)
     list_push_back(&r->conns.inboxes, &todo);
     list_remove(&r->conns.inboxes);
     while (!list_empty(&todo) && !budget_exhausted(&r->budget)) {
-        take_conn(r, LIST_ENTRY(todo.next, struct conn, in_inboxes));
+        process_and_requeue_conn(r, LIST_ENTRY(todo.next, struct conn, in_inboxes));
     }
     /* Put the connections that were not served back at the front of the
      * list. */
@@ -256,28 +256,28 @@ static void take_inboxes(struct replica *r)
 void admit_inboxes(struct replica *r)
 {
     r->conns.inboxes_wake = false;
-    if (!inboxes_hold(r) || frames_wait(r)) {
+    if (!any_inbox_has_frames(r) || frames_must_wait(r)) {
         return;
     }
-    take_writers(r);
-    take_inboxes(r);
-    take_turns(r, TURN_WRITES);
+    serve_waiting_writers(r);
+    serve_waiting_inboxes(r);
+    serve_fair_queues(r, QUEUE_WRITES);
     /* The budget may have run out in the middle of an inbox, so schedule
      * another pass. */
-    if (budget_exhausted(&r->budget) && inboxes_hold(r)) {
+    if (budget_exhausted(&r->budget) && any_inbox_has_frames(r)) {
         r->conns.inboxes_wake = true;
     }
 }
 
 /* Queued reads run outside the scheduler, so that they do not wait for a long
  * series of transactions or jobs. */
-void admit_turns(struct replica *r)
+void admit_queued_reads(struct replica *r)
 {
     uint64_t left = budget_left(&r->budget);
 
-    take_turns(r, TURN_READS);
+    serve_fair_queues(r, QUEUE_READS);
     if (budget_exhausted(&r->budget) ||
-        !list_empty(&r->turns.lanes[TURN_WRITES])) {
+        !list_empty(&r->fair_queue.queues[QUEUE_WRITES])) {
         r->conns.inboxes_wake = true;
     }
     budget_grant(&r->budget, left);

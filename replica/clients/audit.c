@@ -16,13 +16,13 @@
  * of every operation in a multi. */
 #define DIGEST_NAMES_MAX ((size_t)512)
 
-static void put(struct buf *line, const char *key, struct slice text)
+static void append_field(struct buf *line, const char *key, struct slice text)
 {
     buf_printf(line, "\t%s=", key);
     text_append_escaped(line, text);
 }
 
-static void put_users(struct buf *line, const struct auth_list *auth)
+static void append_user_names(struct buf *line, const struct auth_list *auth)
 {
     size_t room = DIGEST_NAMES_MAX, shown = 0;
     bool cut = false;
@@ -43,7 +43,7 @@ static void put_users(struct buf *line, const struct auth_list *auth)
     buf_append_text(line, cut ? ",..." : "");
 }
 
-struct blob *audit_keep(struct replica *r, const struct conn *conn,
+struct blob *audit_save_request(struct replica *r, const struct conn *conn,
                         struct slice frame)
 {
     struct buf *who = &r->scratch;
@@ -53,10 +53,10 @@ struct blob *audit_keep(struct replica *r, const struct conn *conn,
     buf_clear(who);
     buf_printf(who,
                "session=0x%llx\tuser=", (unsigned long long)conn->session_id);
-    put_users(who, &conn->auth);
+    append_user_names(who, &conn->auth);
     for (size_t i = 0; i < conn->auth.count; i++) {
         if (slice_equal_text(conn->auth.items[i].scheme, "ip")) {
-            put(who, "ip", conn->auth.items[i].id);
+            append_field(who, "ip", conn->auth.items[i].id);
         }
     }
     kept = blob_create(LENGTH_SIZE + who->len + frame.len, &bytes);
@@ -66,7 +66,7 @@ struct blob *audit_keep(struct replica *r, const struct conn *conn,
     return kept;
 }
 
-static const char *create_mode(int32_t flags)
+static const char *create_mode_name(int32_t flags)
 {
     static const char *const modes[] = {
         [ZK_PERSISTENT] = "persistent",
@@ -84,7 +84,7 @@ static const char *create_mode(int32_t flags)
 
 /* Returns the path that was created, including the suffix of a sequential
  * znode. Returns the requested path if the create did not succeed. */
-static struct slice created(const struct client_request *request,
+static struct slice created_path(const struct client_request *request,
                             const struct client_reply *reply)
 {
     if (reply == NULL || reply->code != ZK_OK) {
@@ -96,7 +96,7 @@ static struct slice created(const struct client_request *request,
 
 /* Appends the acl field to the audit line. Password hashes are masked, as they
  * are by getACL. */
-static void put_acl(struct replica *r, const struct zk_set_acl_request *set)
+static void append_acl_field(struct replica *r, const struct zk_set_acl_request *set)
 {
     static const struct {
         enum zk_perm perm;
@@ -135,7 +135,7 @@ static void emit_line(struct replica *r, const char *result)
 
 /* Writes the audit line for one operation. reply is NULL if the outcome is
  * unknown. */
-static void write_op(struct replica *r, struct slice who,
+static void audit_operation(struct replica *r, struct slice who,
                      const struct client_request *request,
                      const struct client_reply *reply)
 {
@@ -149,22 +149,22 @@ static void write_op(struct replica *r, struct slice who,
         case ZK_OP_CREATE_CONTAINER:
         case ZK_OP_CREATE_TTL:
             buf_append_text(line, "\toperation=create");
-            put(line, "znode", created(request, reply));
+            append_field(line, "znode", created_path(request, reply));
             buf_printf(line, "\tznode_type=%s",
-                       create_mode(request->create.flags));
+                       create_mode_name(request->create.flags));
             break;
         case ZK_OP_DELETE:
             buf_append_text(line, "\toperation=delete");
-            put(line, "znode", request->path_version.path);
+            append_field(line, "znode", request->path_version.path);
             break;
         case ZK_OP_SET_DATA:
             buf_append_text(line, "\toperation=setData");
-            put(line, "znode", request->set_data.path);
+            append_field(line, "znode", request->set_data.path);
             break;
         case ZK_OP_SET_ACL:
             buf_append_text(line, "\toperation=setAcl");
-            put(line, "znode", request->set_acl.path);
-            put_acl(r, &request->set_acl);
+            append_field(line, "znode", request->set_acl.path);
+            append_acl_field(r, &request->set_acl);
             break;
         case ZK_OP_MULTI:
             buf_append_text(line, "\toperation=multiOperation");
@@ -175,7 +175,7 @@ static void write_op(struct replica *r, struct slice who,
             break;
         case ZK_OP_HISTORY:
             buf_append_text(line, "\toperation=forget");
-            put(line, "znode", request->history.path);
+            append_field(line, "znode", request->history.path);
             break;
         case ZK_OP_RESTORE:
             buf_append_text(line, "\toperation=restore");
@@ -195,25 +195,25 @@ static void write_op(struct replica *r, struct slice who,
 
 /* Writes a line for each operation of a successful multi. A failed multi gets a
  * single line, because it changed nothing. */
-static void write_multi(struct replica *r, struct slice who,
+static void audit_multi_operations(struct replica *r, struct slice who,
                         const struct client_request *request,
                         const struct client_reply *reply)
 {
     const struct client_reply *parts = reply->multi.parts;
 
     if (reply->multi.count > 0 && parts[0].op == ZK_OP_ERROR) {
-        write_op(r, who, request,
+        audit_operation(r, who, request,
                  &(struct client_reply){.code = ZK_RUNTIME_INCONSISTENCY});
         return;
     }
     for (size_t i = 0; i < reply->multi.count; i++) {
-        write_op(r, who, &request->multi.ops[i], &parts[i]);
+        audit_operation(r, who, &request->multi.ops[i], &parts[i]);
     }
 }
 
 /* Returns the session, user and address fields of a request saved by
- * audit_keep(). */
-static struct slice kept_client(const struct blob *kept)
+ * audit_save_request(). */
+static struct slice saved_client_fields(const struct blob *kept)
 {
     struct slice bytes = blob_bytes(kept);
 
@@ -224,12 +224,12 @@ bool audit_decode(const struct blob *kept, struct arena *arena,
                   struct client_request *request)
 {
     struct slice frame =
-        slice_after(blob_bytes(kept), LENGTH_SIZE + kept_client(kept).len);
+        slice_after(blob_bytes(kept), LENGTH_SIZE + saved_client_fields(kept).len);
 
     return client_request_decode(frame, arena, request) == 0;
 }
 
-void audit_answer(struct replica *r, const struct blob *kept,
+void audit_log_reply(struct replica *r, const struct blob *kept,
                   const struct client_reply *reply)
 {
     struct client_request request;
@@ -238,19 +238,19 @@ void audit_answer(struct replica *r, const struct blob *kept,
         return; /* Not expected, because the request was decoded on arrival. */
     }
     if (request.op == ZK_OP_MULTI && reply != NULL && reply->code == ZK_OK) {
-        write_multi(r, kept_client(kept), &request, reply);
+        audit_multi_operations(r, saved_client_fields(kept), &request, reply);
     } else {
-        write_op(r, kept_client(kept), &request, reply);
+        audit_operation(r, saved_client_fields(kept), &request, reply);
     }
 }
 
-bool audit_multi_slice(struct replica *r, struct audit_multi *multi)
+bool audit_multi_continue(struct replica *r, struct audit_multi *multi)
 {
     while (multi->kept != NULL && multi->written < multi->reply.multi.count) {
         if (budget_exhausted(&r->budget)) {
             return false;
         }
-        write_op(r, kept_client(multi->kept),
+        audit_operation(r, saved_client_fields(multi->kept),
                  &multi->request.multi.ops[multi->written],
                  &multi->reply.multi.parts[multi->written]);
         budget_charge(&r->budget, COST_AUDIT_LINE);
@@ -265,9 +265,9 @@ void audit_ephemeral(struct replica *r, uint64_t session_id, struct slice path)
 
     buf_clear(line);
     buf_printf(line, "session=0x%llx", (unsigned long long)session_id);
-    put(line, "user", r->config.audit_user);
+    append_field(line, "user", r->config.audit_user);
     buf_append_text(line,
                     "\toperation=ephemeralZNodeDeletionOnSessionCloseOrExpire");
-    put(line, "znode", path);
+    append_field(line, "znode", path);
     emit_line(r, "success");
 }

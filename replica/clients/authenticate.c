@@ -15,7 +15,7 @@
 /* Returns true if the client has authenticated with one of the required
  * schemes, or if none is required. The operator password is always accepted, so
  * that an operator can repair a broken SASL configuration. */
-static bool has_proved(const struct replica *r, const struct conn *conn)
+static bool has_required_auth(const struct replica *r, const struct conn *conn)
 {
     if (slice_is_absent(r->config.schemes_required)) {
         return true;
@@ -23,7 +23,7 @@ static bool has_proved(const struct replica *r, const struct conn *conn)
     for (size_t i = 0; i < conn->auth.count; i++) {
         const struct zk_auth *auth = &conn->auth.items[i];
 
-        if (auth_names_have(r->config.schemes_required, auth->scheme) ||
+        if (auth_name_list_contains(r->config.schemes_required, auth->scheme) ||
             (slice_equal(auth->scheme, SLICE_LITERAL("digest")) &&
              auth_is_operator(&r->policy, auth->id))) {
             return true;
@@ -51,7 +51,7 @@ static void refuse_unauthenticated(struct replica *r, struct conn *conn,
                                    const struct client_frame *frame)
 {
     struct client_reply reply = {.xid = frame->header.xid,
-                                 .op = refused_op(frame),
+                                 .op = error_reply_opcode(frame),
                                  .code = ZK_SESSION_CLOSED_REQUIRE_SASL};
     size_t size = client_reply_size(&reply);
     uint8_t *packet = packet_alloc(r, size);
@@ -60,14 +60,14 @@ static void refuse_unauthenticated(struct replica *r, struct conn *conn,
     packet_send(r, conn, slice_make(packet, size));
 }
 
-bool auth_admits(struct replica *r, struct conn *conn,
+bool auth_check_frame(struct replica *r, struct conn *conn,
                  const struct client_frame *frame, enum frame_outcome *taken)
 {
     if (conn->sasl == SASL_CHECKING) {
         *taken = FRAME_DEFERRED;
         return false;
     }
-    if (has_proved(r, conn)) {
+    if (has_required_auth(r, conn)) {
         conn->guarded = false;
         return true;
     }
@@ -78,15 +78,15 @@ bool auth_admits(struct replica *r, struct conn *conn,
     refuse_unauthenticated(r, conn, frame);
     r->counts.auth_failed++;
     conn_close(r, conn, "no authentication of a scheme that is required");
-    *taken = FRAME_TAKEN;
+    *taken = FRAME_HANDLED;
     return false;
 }
 
 /* Updates the connection's identity and memory accounting after its credentials
  * have changed. */
-static void count_ids(struct replica *r, struct conn *conn)
+static void account_credentials(struct replica *r, struct conn *conn)
 {
-    identity_changed(r, conn);
+    identity_invalidate(r, conn);
     r->conns.held -= conn->auth_bytes;
     conn->auth_bytes = auth_list_bytes(&conn->auth);
     r->conns.held += conn->auth_bytes;
@@ -94,7 +94,7 @@ static void count_ids(struct replica *r, struct conn *conn)
 
 /* Sends a reply with zxid 0 in its header, because clients record any positive
  * zxid as seen. */
-static void send_unstamped(struct replica *r, struct conn *conn,
+static void send_reply_without_zxid(struct replica *r, struct conn *conn,
                            const struct client_reply *reply)
 {
     size_t size = client_reply_size(reply);
@@ -104,14 +104,14 @@ static void send_unstamped(struct replica *r, struct conn *conn,
     packet_send(r, conn, slice_make(packet, size));
 }
 
-void auth_take(struct replica *r, struct conn *conn,
+void auth_handle_auth_request(struct replica *r, struct conn *conn,
                const struct client_request *request)
 {
     struct client_reply reply = {.xid = request->xid, .op = ZK_OP_AUTH};
 
-    reply.code = auth_packet(&conn->auth, &request->auth, &r->policy);
-    count_ids(r, conn);
-    send_unstamped(r, conn, &reply);
+    reply.code = auth_handle_packet(&conn->auth, &request->auth, &r->policy);
+    account_credentials(r, conn);
+    send_reply_without_zxid(r, conn, &reply);
     if (reply.code != ZK_OK) {
         r->counts.auth_failed++;
         conn_close(r, conn, "authentication failed");
@@ -121,7 +121,7 @@ void auth_take(struct replica *r, struct conn *conn,
 static void send_token(struct replica *r, struct conn *conn, int32_t xid,
                        struct slice token)
 {
-    send_unstamped(
+    send_reply_without_zxid(
         r, conn,
         &(struct client_reply){.xid = xid, .op = ZK_OP_SASL, .token = {token}});
 }
@@ -129,10 +129,10 @@ static void send_token(struct replica *r, struct conn *conn, int32_t xid,
 /* Handles a failed SASL exchange, normally by closing the connection. With
  * allowSaslFailedClients, the client continues unauthenticated and may
  * retry. */
-static void sasl_failed(struct replica *r, struct conn *conn, int32_t xid)
+static void handle_sasl_failure(struct replica *r, struct conn *conn, int32_t xid)
 {
     bool required =
-        auth_names_have(r->config.schemes_required, SLICE_LITERAL("sasl"));
+        auth_name_list_contains(r->config.schemes_required, SLICE_LITERAL("sasl"));
 
     r->counts.auth_failed++;
     if (r->config.sasl_failed_stay && !required &&
@@ -145,7 +145,7 @@ static void sasl_failed(struct replica *r, struct conn *conn, int32_t xid)
     conn_close(r, conn, "SASL authentication failed");
 }
 
-void auth_sasl_take(struct replica *r, struct conn *conn,
+void auth_handle_sasl_token(struct replica *r, struct conn *conn,
                     const struct client_request *request)
 {
     struct replica_effect *effect;
@@ -153,7 +153,7 @@ void auth_sasl_take(struct replica *r, struct conn *conn,
 
     if (++conn->sasl_tokens > TOKENS_MAX || conn->sasl == SASL_DONE ||
         token.len > TOKEN_SIZE_MAX) {
-        sasl_failed(r, conn, request->xid);
+        handle_sasl_failure(r, conn, request->xid);
     } else if (!r->config.sasl) {
         /* Reply with no token and no error, as ZooKeeper does when SASL is not
          * configured. */
@@ -169,7 +169,7 @@ void auth_sasl_take(struct replica *r, struct conn *conn,
     }
 }
 
-void auth_sasl_result(struct replica *r, const struct replica_input *input)
+void auth_handle_sasl_result(struct replica *r, const struct replica_input *input)
 {
     struct conn *conn = conn_find(r, input->conn_id);
 
@@ -178,12 +178,12 @@ void auth_sasl_result(struct replica *r, const struct replica_input *input)
     }
     r->conns.inboxes_wake |= !list_empty(&conn->inbox);
     switch (input->authenticated.outcome) {
-        case REPLICA_SASL_GOES_ON:
+        case REPLICA_SASL_CONTINUE:
             conn->sasl = SASL_ONGOING;
             break;
         case REPLICA_SASL_FAILED:
             conn->sasl = SASL_NONE;
-            sasl_failed(r, conn, conn->sasl_xid);
+            handle_sasl_failure(r, conn, conn->sasl_xid);
             return;
         case REPLICA_SASL_DONE:
             conn->sasl = SASL_DONE;
@@ -193,7 +193,7 @@ void auth_sasl_result(struct replica *r, const struct replica_input *input)
                 auth_list_add(&conn->auth, SLICE_LITERAL("super"),
                               SLICE_LITERAL(""), true);
             }
-            count_ids(r, conn);
+            account_credentials(r, conn);
             break;
     }
     send_token(r, conn, conn->sasl_xid, input->authenticated.token);

@@ -2,11 +2,11 @@
  * the ensemble. */
 #include "replica/replica_internal.h"
 
-enum zk_code read_find_readable(const struct replica *r,
+enum zk_code read_lookup_checked(const struct replica *r,
                                 const struct conn *conn, struct slice path,
                                 const struct znode **node)
 {
-    enum zk_code code = read_find(r, path, node);
+    enum zk_code code = read_lookup_znode(r, path, node);
 
     if (code == ZK_OK &&
         !read_allowed(r, conn, znode_acl_id(*node), ZK_PERM_READ)) {
@@ -19,7 +19,7 @@ enum zk_code read_find_readable(const struct replica *r,
  * cannot be changed by everyone. The root ACL proves nothing if anyone may
  * change it. It is also ignored while subtree ACLs are enforced, because any
  * client could have been the first to restrict it. */
-static bool owns_root(const struct replica *r, const struct zk_auth *auth,
+static bool is_admin_by_root_acl(const struct replica *r, const struct zk_auth *auth,
                       size_t auth_count)
 {
     /* An "ip" ACL entry matches these placeholder addresses only if it matches
@@ -43,52 +43,52 @@ static bool owns_root(const struct replica *r, const struct zk_auth *auth,
 
 /* Returns true for the superuser, the operator, and the identities listed in
  * config.administrators. */
-static bool is_named(const struct replica *r, const struct zk_auth *auth,
+static bool is_configured_admin(const struct replica *r, const struct zk_auth *auth,
                      size_t auth_count)
 {
-    return acl_is_named(r->config.administrators, auth, auth_count);
+    return acl_auth_is_listed(r->config.administrators, auth, auth_count);
 }
 
-bool access_administers(const struct replica *r, const struct zk_auth *auth,
+bool access_is_admin(const struct replica *r, const struct zk_auth *auth,
                         size_t auth_count)
 {
-    return is_named(r, auth, auth_count) || owns_root(r, auth, auth_count);
+    return is_configured_admin(r, auth, auth_count) || is_admin_by_root_acl(r, auth, auth_count);
 }
 
-bool access_to_backup(const struct replica *r, const struct conn *conn)
+bool access_may_backup(const struct replica *r, const struct conn *conn)
 {
     const struct zk_auth *auth = conn->auth.items;
     size_t count = conn->auth.count;
 
-    if (is_named(r, auth, count)) {
+    if (is_configured_admin(r, auth, count)) {
         return fences_all_readable(r->tree, auth, count);
     }
-    return owns_root(r, auth, count) &&
-           tree_all_allow(r->tree, ZK_PERM_READ, auth, count);
+    return is_admin_by_root_acl(r, auth, count) &&
+           tree_all_acls_allow(r->tree, ZK_PERM_READ, auth, count);
 }
 
-bool access_to_restore(const struct replica *r, const struct conn *conn)
+bool access_may_restore(const struct replica *r, const struct conn *conn)
 {
     return r->fences.table->enforced > 0
                ? acl_is_super(conn->auth.items, conn->auth.count)
-               : access_to_backup(r, conn);
+               : access_may_backup(r, conn);
 }
 
 /* Redacting a whole subtree also requires read access under every subtree ACL,
  * because being an administrator does not grant that access. */
-bool access_to_forget(const struct replica *r, const struct conn *conn,
+bool access_may_redact(const struct replica *r, const struct conn *conn,
                       const struct zk_history_request *request)
 {
     const struct zk_auth *auth = conn->auth.items;
     size_t count = conn->auth.count;
 
-    return access_administers(r, auth, count) &&
+    return access_is_admin(r, auth, count) &&
            (request->depth == 0 || fences_all_readable(r->tree, auth, count));
 }
 
 /* Verifies the credentials and adds the resulting identity to list. Returns
  * false if authentication fails. */
-static bool prove(const struct replica *r, struct auth_list *list,
+static bool authenticate_credentials(const struct replica *r, struct auth_list *list,
                   const struct inspect_credentials *who)
 {
     struct zk_auth_request request = {.scheme = who->scheme, .auth = who->auth};
@@ -102,14 +102,14 @@ static bool prove(const struct replica *r, struct auth_list *list,
     } else if (slice_equal(who->scheme, SLICE_LITERAL("digest"))) {
         /* Ignore the result, because invalid credentials leave the list
          * empty. */
-        (void)auth_packet(list, &request, &r->policy);
+        (void)auth_handle_packet(list, &request, &r->policy);
     }
     return list->count > 0;
 }
 
 /* Returns true if the identities have all permissions on "/", even if everyone
  * else has them too. */
-static bool has_root(const struct replica *r, const struct auth_list *list)
+static bool has_all_root_permissions(const struct replica *r, const struct auth_list *list)
 {
     const struct znode *root = tree_find(r->tree, SLICE_LITERAL("/"));
     const struct zk_acl *acl;
@@ -128,11 +128,11 @@ enum zk_code inspect_may_administer(const struct replica *replica,
     struct auth_list list = {0};
     enum zk_code code = ZK_AUTH_FAILED;
 
-    if (prove(replica, &list, who)) {
-        code = access_administers(replica, list.items, list.count) ||
+    if (authenticate_credentials(replica, &list, who)) {
+        code = access_is_admin(replica, list.items, list.count) ||
                        (who->migrates &&
                         slice_is_absent(replica->config.administrators) &&
-                        has_root(replica, &list))
+                        has_all_root_permissions(replica, &list))
                    ? ZK_OK
                    : ZK_NO_AUTH;
     }
@@ -145,7 +145,7 @@ struct slice inspect_operator(const struct replica *replica)
     return replica->policy.operator_digest;
 }
 
-struct slice read_path(const struct client_request *request)
+struct slice read_request_path(const struct client_request *request)
 {
     switch ((int)request->op) {
         case ZK_OP_GET_DATA:

@@ -14,7 +14,7 @@ void conns_init(struct replica *r, uint64_t seed)
     list_init(&r->conns.paused);
     list_init(&r->conns.job_waiters);
     list_init(&r->linear.waiters);
-    list_init(&r->questions.waiters);
+    list_init(&r->admin_queries.waiters);
     list_init(&r->conns.gone);
 }
 
@@ -65,7 +65,7 @@ void conn_resume(struct replica *r, struct conn *conn, enum conn_pause why)
 /* Paused connections resume together once the outstanding requests drop to half
  * of the limit. Resuming them one by one would cost a pause and a resume for
  * every reply. */
-void conn_answered(struct replica *r, struct conn *conn)
+void conn_dec_outstanding(struct replica *r, struct conn *conn)
 {
     CHECK(conn->outstanding > 0);
     conn->outstanding--;
@@ -85,22 +85,22 @@ void conn_answered(struct replica *r, struct conn *conn)
 /* Removes the watches of a closed connection. They no longer notify anyone, so
  * removal is deferred if there are many or if an inspection is iterating over
  * them. */
-static void unwatch(struct replica *r, uint64_t id)
+static void remove_conn_watches(struct replica *r, uint64_t id)
 {
     if (watch_conn_count(r->watches, id) == 0) {
         return;
     }
-    watch_conn_left(r->watches, id);
+    watch_mark_conn_closed(r->watches, id);
     budget_charge(&r->budget, min_size(watch_conn_count(r->watches, id),
-                                       unwatched_per_slice(r)));
+                                       max_watch_removals_per_step(r)));
     if (r->server.inspections == 0 &&
-        watch_remove_conn(r->watches, id, unwatched_per_slice(r))) {
+        watch_remove_conn(r->watches, id, max_watch_removals_per_step(r))) {
         return;
     }
     *(uint64_t *)ring_push(&r->conns.unwatched) = id;
 }
 
-void conn_forget_long_reads(struct replica *r, struct conn *conn)
+void conn_clear_long_reads(struct replica *r, struct conn *conn)
 {
     r->conns.long_readers -= conn->long_reads > 0;
     conn->long_reads = 0;
@@ -110,7 +110,7 @@ void conn_close(struct replica *r, struct conn *conn, const char *why)
 {
     struct session *session;
 
-    CHECK(conn->state != CONN_GONE);
+    CHECK(conn->state != CONN_DISCONNECTED);
     if (why != NULL) {
         struct replica_effect *effect = effect_push(r, REPLICA_CLOSE_CLIENT);
 
@@ -129,17 +129,17 @@ void conn_close(struct replica *r, struct conn *conn, const char *why)
     if (session != NULL && session_conn(session) == conn_id(conn)) {
         session_attach(session, 0);
     }
-    conn->state = CONN_GONE;
+    conn->state = CONN_DISCONNECTED;
     if (r->job.type != JOB_NONE && r->job.conn == conn) {
         job_cancel(r);
     }
-    unwatch(r, conn_id(conn));
-    conn_forget_long_reads(r, conn);
+    remove_conn_watches(r, conn_id(conn));
+    conn_clear_long_reads(r, conn);
     list_remove(&conn->in_inboxes);
     list_remove(&conn->in_paused);
     list_remove(&conn->in_waiters);
     while (conn->outstanding > 0) {
-        conn_answered(r, conn);
+        conn_dec_outstanding(r, conn);
     }
     map_remove(&r->conns.by_id, &conn->by_id);
     /* Free the connection only at the end of the step, because callers still
@@ -177,7 +177,7 @@ void conn_touch_now(struct replica *r, struct conn *conn)
 
 /* A pause caused by the client's own unread output does not count, because the
  * server is not responsible for it. */
-bool conn_unread(const struct replica *r, const struct conn *conn)
+bool conn_input_is_stalled(const struct replica *r, const struct conn *conn)
 {
     return conn->state == CONN_HANDSHAKE ||
            (conn->pauses != 0 && conn->output < r->config.output_mark);
@@ -191,7 +191,7 @@ void conn_pause(struct replica *r, struct conn *conn, enum conn_pause why)
     conn->pauses |= (uint8_t)why;
 }
 
-struct reply_queue *conn_order(struct replica *r, struct conn *conn)
+struct reply_queue *conn_reply_queue(struct replica *r, struct conn *conn)
 {
     if (conn->replies == NULL) {
         conn->replies = reply_queue_create(&r->conns.held);
@@ -199,7 +199,7 @@ struct reply_queue *conn_order(struct replica *r, struct conn *conn)
     return conn->replies;
 }
 
-void conn_wait_turn(struct replica *r, struct conn *conn)
+void conn_defer_reads(struct replica *r, struct conn *conn)
 {
     list_remove(&conn->in_waiters);
     list_push_back(&r->conns.job_waiters, &conn->in_waiters);
@@ -209,13 +209,13 @@ void conn_wait_turn(struct replica *r, struct conn *conn)
  * ZooKeeper's globalOutstandingLimit. While fair queuing is active, a
  * connection with only one outstanding request is exempt, so that other
  * clients' load does not penalize it. */
-void conn_outstanding(struct replica *r, struct conn *conn)
+void conn_inc_outstanding(struct replica *r, struct conn *conn)
 {
     conn->outstanding++;
     r->conns.outstanding++;
     if (r->conns.outstanding >= r->config.outstanding_max &&
         (conn->pauses & PAUSE_OUTSTANDING) == 0 &&
-        (conn->outstanding > 1 || !identities_several(r))) {
+        (conn->outstanding > 1 || !fair_queue_active(r))) {
         conn_pause(r, conn, PAUSE_OUTSTANDING);
         list_push_back(&r->conns.paused, &conn->in_paused);
     }
@@ -246,13 +246,13 @@ void conns_reset_counts(struct replica *r)
     }
 }
 
-void conns_unwatch(struct replica *r)
+void conns_remove_stale_watches(struct replica *r)
 {
     while (r->conns.unwatched.count > 0 && !budget_exhausted(&r->budget)) {
         uint64_t id = *(uint64_t *)ring_at(&r->conns.unwatched, 0);
 
-        budget_charge(&r->budget, unwatched_per_slice(r));
-        if (watch_remove_conn(r->watches, id, unwatched_per_slice(r))) {
+        budget_charge(&r->budget, max_watch_removals_per_step(r));
+        if (watch_remove_conn(r->watches, id, max_watch_removals_per_step(r))) {
             ring_pop(&r->conns.unwatched);
         }
     }
@@ -272,7 +272,7 @@ static void free_conn(struct replica *r, struct conn *conn)
     mem_free(conn);
 }
 
-void conns_free_gone(struct replica *r)
+void conns_free_closed(struct replica *r)
 {
     while (!list_empty(&r->conns.gone)) {
         struct conn *conn =
@@ -287,7 +287,7 @@ void conns_finish(struct replica *r)
 {
     struct conn *conn;
 
-    conns_free_gone(r);
+    conns_free_closed(r);
     while ((conn = conn_next(r, NULL)) != NULL) {
         map_remove(&r->conns.by_id, &conn->by_id);
         free_conn(r, conn);

@@ -4,7 +4,7 @@
  * A frame is either processed on arrival or stored in the connection's inbox.
  * Replies are sent in request order, so a read that follows a write waits in
  * the connection's reply queue. Each request that is sent to the leader has a
- * struct wait, which matches the result to the waiting client. */
+ * struct forwarded_request, which matches the result to the waiting client. */
 #ifndef CORRAL_REPLICA_CLIENTS_CONNS_H
 #define CORRAL_REPLICA_CLIENTS_CONNS_H
 
@@ -29,7 +29,7 @@ enum conn_state {
      * sent. */
     CONN_CLOSING,
     /* The connection is closed and will be freed at the end of this step. */
-    CONN_GONE,
+    CONN_DISCONNECTED,
 };
 
 /* Bit flags for the reasons why the server has stopped reading from a
@@ -53,19 +53,19 @@ enum conn_sasl {
 /* A frame received from a client, with its arrival time and decoded header. */
 struct client_frame {
     struct slice bytes;
-    int64_t taken_ms;
+    int64_t received_ms;
     struct zk_request_header header;
     const struct client_op *op; /* NULL if the opcode is unknown. */
     bool has_header;
 };
 /* The result of trying to process a client frame. */
 enum frame_outcome {
-    FRAME_TAKEN,
+    FRAME_HANDLED,
     /* The caller must keep the frame in the inbox and retry later. */
     FRAME_DEFERRED,
     /* The caller must keep the frame in the inbox until fair queuing selects
      * the connection (fair_queue.c). */
-    FRAME_OUT_OF_TURN
+    FRAME_THROTTLED
 };
 
 /* A copy of a frame that is waiting in a connection's inbox. */
@@ -75,7 +75,7 @@ struct held_frame {
      * it. */
     void *block;
     /* The number of unused bytes after this frame in its allocation. */
-    size_t room;
+    size_t spare_bytes;
     struct client_frame frame;
     uint8_t bytes[];
 };
@@ -104,7 +104,7 @@ struct conn_counts {
  * large number of idle connections. */
 struct conn {
     struct map_link by_id;
-    struct list inbox; /* Frames waiting to be processed (struct held_frame). */
+    struct list inbox; /* Frames waiting to be processed (struct decode_queued_read). */
     /* While the inbox is not empty, links the connection into conns.inboxes,
      * conns.writers or one of its identity's fair queues. */
     struct list in_inboxes;
@@ -155,15 +155,15 @@ struct conn {
     /* True for connections from this server's HTTP API, which a leader accepts
      * even with leaderServes=no. */
     bool internal;
-    bool guarded; /* True if each frame must pass auth_admits(). */
+    bool guarded; /* True if each frame must pass auth_check_frame(). */
     /* True if the ConnectRequest included the readOnly field, in which case the
      * response must include it too. */
     bool has_read_only;
     /* True once closeSession has been received. Later frames are dropped. */
-    bool close_taken;
+    bool close_received;
     /* True while a history query is in flight. Later frames wait for its
      * reply. */
-    bool asks_history;
+    bool history_in_flight;
 };
 
 static inline uint64_t conn_id(const struct conn *conn)
@@ -197,8 +197,8 @@ struct origin {
 
 /* The kinds of request that can be waiting for a result from the leader or the
  * disk (see forwarded.c). */
-enum wait_kind {
-    WAIT_NOBODY, /* The request was answered, or its connection was closed. */
+enum forwarded_kind {
+    WAIT_NONE, /* The request was answered, or its connection was closed. */
     WAIT_WRITE,
     WAIT_SYNC,
     /* A barrier shared by the linearizable reads of many connections
@@ -211,14 +211,14 @@ enum wait_kind {
     WAIT_DISK, /* A local disk operation for backup.c or restore.c. */
 };
 /* A request that is waiting for its result from the leader or the disk. */
-struct wait {
+struct forwarded_request {
     uint64_t conn_id;
-    int64_t taken_ms;
+    int64_t received_ms;
     /* For WAIT_RESUME, the highest zxid that the client has seen. */
     zxid_t zxid_seen;
     /* For WAIT_SYNC, the request frame, whose path is echoed in the reply. */
     struct blob *frame;
-    /* For WAIT_WRITE with auditing enabled, the result of audit_keep(). */
+    /* For WAIT_WRITE with auditing enabled, the result of audit_save_request(). */
     struct blob *audit;
     /* The identity whose in-flight limit this request counts toward, or
      * NULL. */
@@ -229,10 +229,10 @@ struct wait {
     int32_t xid;
     uint32_t bytes; /* The size of the request. */
     enum zk_op op;
-    enum wait_kind kind;
+    enum forwarded_kind kind;
 };
-struct waits {
-    /* A queue of struct wait with consecutive request IDs. */
+struct forwarded_requests {
+    /* A queue of struct forwarded_request with consecutive request IDs. */
     struct ring entries;
     uint64_t base;  /* The first request ID that this process assigned. */
     uint64_t first; /* The request ID of the oldest entry. */
@@ -252,7 +252,7 @@ struct linear {
 };
 
 /* The rate limiter for administrative queries (admin_budget.c). */
-struct questions {
+struct admin_queries {
     /* Connections whose next request is an administrative query. */
     struct list waiters;
     bool turn; /* True if one administrative query may run now. */
@@ -309,12 +309,12 @@ void packet_copy_send(struct replica *r, struct conn *conn,
                       struct slice packet);
 /* Encodes and sends a reply, raising its zxid to at least the highest one
  * already sent. A read reply larger than reply_size_max is replaced as
- * described for reply_too_big(). */
+ * described for reply_reject_oversized(). */
 void reply_send(struct replica *r, struct conn *conn,
                 struct client_reply *reply);
 /* Encodes a reply for queuing instead of sending it. The caller owns the
  * result. */
-struct blob *reply_blob(struct replica *r, struct conn *conn,
+struct blob *reply_encode_blob(struct replica *r, struct conn *conn,
                         struct client_reply *reply);
 /* Sends a copy of an encoded reply, raising the zxid in its header to at least
  * the highest one already sent. */
@@ -322,47 +322,47 @@ void reply_send_packet(struct replica *r, struct conn *conn,
                        struct slice packet);
 /* Sends an encoded reply like reply_send_packet(), but takes ownership of the
  * buffer's memory instead of copying it. The buffer is left empty. */
-void reply_give_packet(struct replica *r, struct conn *conn,
+void reply_send_owned_packet(struct replica *r, struct conn *conn,
                        struct buf *packet);
 /* Converts an oversized read reply into an error and logs a warning. The error
  * is ZK_MARSHALLING_ERROR, or ZK_CONNECTION_LOSS for a multiRead. */
-void reply_too_big(struct replica *r, struct conn *conn, size_t size,
+void reply_reject_oversized(struct replica *r, struct conn *conn, size_t size,
                    struct client_reply *reply);
 void event_send(struct replica *r, struct conn *conn, enum zk_event_type type,
                 zxid_t zxid, struct slice path);
 
 /* ---- forwarded.c */
 /* Initializes the table of pending requests. Request IDs start at `first`. */
-void waits_init(struct replica *r, uint64_t first);
-void waits_finish(struct replica *r);
+void forwarded_init(struct replica *r, uint64_t first);
+void forwarded_finish(struct replica *r);
 /* Registers a pending request and returns its request ID. Takes ownership of
  * wait->frame and wait->audit, which may be NULL. */
-uint64_t wait_add(struct replica *r, const struct wait *wait);
+uint64_t forwarded_add(struct replica *r, const struct forwarded_request *wait);
 /* Returns the pending request with this ID, or NULL if no client is waiting for
  * it. The pointer is valid until the table is next modified. */
-const struct wait *wait_find(const struct replica *r, uint64_t origin_request);
+const struct forwarded_request *forwarded_find(const struct replica *r, uint64_t origin_request);
 /* Returns true if this process assigned the request ID. */
-bool wait_is_ours(const struct replica *r, uint64_t origin_request);
+bool forwarded_id_is_ours(const struct replica *r, uint64_t origin_request);
 /* Removes a pending request and copies it to *wait. The caller then owns its
  * frame and audit blobs. Returns false if no client is waiting for the
  * request. */
-bool wait_take(struct replica *r, uint64_t origin_request, struct wait *wait);
+bool forwarded_take(struct replica *r, uint64_t origin_request, struct forwarded_request *wait);
 /* Transfers the audit record of an existing entry to the caller. */
-struct blob *wait_release_audit(struct replica *r, uint64_t origin_request);
+struct blob *forwarded_take_audit(struct replica *r, uint64_t origin_request);
 /* Returns true if a request that changes subtree ACLs or quotas may be sent
  * now. Such requests are rate-limited because they block all other writes at
- * the leader. Call wait_rules_sent() after sending one. */
-bool wait_rules_possible(const struct replica *r);
-void wait_rules_sent(struct replica *r, uint64_t origin_request);
+ * the leader. Call forwarded_record_rule_change() after sending one. */
+bool forwarded_may_change_rules(const struct replica *r);
+void forwarded_record_rule_change(struct replica *r, uint64_t origin_request);
 /* Discards all pending requests, and audits the writes among them with an
  * unknown outcome. */
-void waits_drop_all(struct replica *r);
+void forwarded_drop_all(struct replica *r);
 
 /* ---- inbox.c */
 static inline struct client_frame frame_decode(struct slice bytes,
-                                               int64_t taken_ms)
+                                               int64_t received_ms)
 {
-    struct client_frame frame = {.bytes = bytes, .taken_ms = taken_ms};
+    struct client_frame frame = {.bytes = bytes, .received_ms = received_ms};
 
     frame.has_header = client_header_decode(bytes, &frame.header) == 0;
     if (frame.has_header) {
@@ -388,29 +388,29 @@ void conn_touch_now(struct replica *r, struct conn *conn);
 /* Returns true if the client's pings may be unread because the server has
  * paused the connection or has not completed its handshake. The session must
  * not expire in that case. */
-bool conn_unread(const struct replica *r, const struct conn *conn);
+bool conn_input_is_stalled(const struct replica *r, const struct conn *conn);
 void conn_pause(struct replica *r, struct conn *conn, enum conn_pause why);
 void conn_resume(struct replica *r, struct conn *conn, enum conn_pause why);
 /* Returns the connection's reply queue, creating it if necessary. */
-struct reply_queue *conn_order(struct replica *r, struct conn *conn);
+struct reply_queue *conn_reply_queue(struct replica *r, struct conn *conn);
 /* Returns true if the connection has no queued replies or reads. */
-static inline bool conn_idle(const struct conn *conn)
+static inline bool conn_reply_queue_is_empty(const struct conn *conn)
 {
     return conn->replies == NULL || reply_queue_empty(conn->replies);
 }
 /* Queues the connection in job_waiters, so that its reads resume when no job is
  * running. */
-void conn_wait_turn(struct replica *r, struct conn *conn);
-void conn_forget_long_reads(struct replica *r, struct conn *conn);
-void conn_outstanding(struct replica *r, struct conn *conn);
-void conn_answered(struct replica *r, struct conn *conn);
+void conn_defer_reads(struct replica *r, struct conn *conn);
+void conn_clear_long_reads(struct replica *r, struct conn *conn);
+void conn_inc_outstanding(struct replica *r, struct conn *conn);
+void conn_dec_outstanding(struct replica *r, struct conn *conn);
 /* Returns the origin of a request from this open connection. It borrows the
  * connection's credentials. */
 struct origin conn_origin(const struct replica *r, const struct conn *conn);
 void conns_reset_counts(struct replica *r);
 /* Removes the watches of closed connections until the budget is exhausted. */
-void conns_unwatch(struct replica *r);
-void conns_free_gone(struct replica *r);
+void conns_remove_stale_watches(struct replica *r);
+void conns_free_closed(struct replica *r);
 
 /* Iterates over all connections. The loop body may close the current one.
  * `conn` and `after` are the names of the loop variables to declare. */
@@ -424,22 +424,22 @@ void conns_free_gone(struct replica *r);
  *
  * Returns true if the frame is an administrative query: find, sessions or
  * load. */
-bool question_is(const struct client_frame *frame);
+bool is_admin_query(const struct client_frame *frame);
 /* Queues a connection whose next request is an administrative query until the
  * rate limit allows the query to run. */
-void question_wait(struct replica *r, struct conn *conn);
-bool questions_due(const struct replica *r);
+void admin_query_enqueue(struct replica *r, struct conn *conn);
+bool admin_query_due(const struct replica *r);
 /* Dequeues and returns the next connection that may run an administrative
- * query. The caller must then call questions_end(), which charges the work to
+ * query. The caller must then call admin_query_end(), which charges the work to
  * the query budget and ends the step. */
-struct conn *questions_begin(struct replica *r);
-void questions_end(struct replica *r);
+struct conn *admin_query_begin(struct replica *r);
+void admin_query_end(struct replica *r);
 
 /* ---- history_query.c */
 /* Authorizes a history query and passes it to the history. */
-enum frame_outcome history_take(struct replica *r, struct conn *conn,
+enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
                                 const struct client_frame *frame);
-void history_answered(struct replica *r, struct conn *conn,
+void history_query_complete(struct replica *r, struct conn *conn,
                       struct slice packet);
 
 /* ---- redactions.c */
@@ -465,82 +465,82 @@ void redactions_record(const struct replica *r, struct tree *tree,
 /* ---- linearizable.c (used with linearizableReads=all) */
 /* Returns the number of the round that a read arriving now must wait for, or 0
  * if the read need not wait. */
-uint64_t linear_round(const struct replica *r, const struct conn *conn);
+uint64_t linear_required_round(const struct replica *r, const struct conn *conn);
 /* Queues the connection until a round completes that confirms its next read. */
 void linear_wait(struct replica *r, struct conn *conn);
-bool linear_due(const struct replica *r);
-void linear_begin(struct replica *r);
-void linear_end(struct replica *r, bool confirmed);
+bool linear_round_due(const struct replica *r);
+void linear_begin_round(struct replica *r);
+void linear_end_round(struct replica *r, bool confirmed);
 /* Abandons the round in flight, because the leader will not reply to it. */
-void linear_abandon(struct replica *r);
+void linear_abandon_round(struct replica *r);
 
 /* ---- replies.c */
 /* Sends a reply immediately, or queues it if replies to earlier requests are
  * still pending. */
-void answer_reply(struct replica *r, struct conn *conn,
-                  struct client_reply *reply, int64_t taken_ms);
+void replies_send_in_order(struct replica *r, struct conn *conn,
+                  struct client_reply *reply, int64_t received_ms);
 /* Returns the opcode with which to encode an error reply to this frame. A multi
  * needs a different format from other requests. */
-enum zk_op refused_op(const struct client_frame *frame);
-void answer_refusal(struct replica *r, struct conn *conn,
+enum zk_op error_reply_opcode(const struct client_frame *frame);
+void replies_send_error(struct replica *r, struct conn *conn,
                     const struct client_frame *frame, enum zk_code code);
 /* Replies to a request that was waiting for the leader or for the local
  * disk. */
-void answer_waiting(struct replica *r, uint64_t origin_request,
-                    const struct wait *wait, struct client_reply *reply);
-void answer_sync(struct replica *r, uint64_t origin_request,
-                 const struct wait *wait);
+void replies_complete_request(struct replica *r, uint64_t origin_request,
+                    const struct forwarded_request *wait, struct client_reply *reply);
+void replies_complete_sync(struct replica *r, uint64_t origin_request,
+                 const struct forwarded_request *wait);
 /* Runs a read immediately if possible, and otherwise adds it to the
  * connection's reply queue. */
-void answer_read(struct replica *r, struct conn *conn,
+void replies_run_or_queue_read(struct replica *r, struct conn *conn,
                  const struct client_frame *frame);
 /* Runs the current job until it finishes or the budget is exhausted. */
-void answer_job(struct replica *r);
+void replies_continue_job(struct replica *r);
 /* Sends the replies that are ready at the head of the connection's queue, and
  * runs the queued reads among them. */
-void answers_send(struct replica *r, struct conn *conn);
+void replies_flush(struct replica *r, struct conn *conn);
 /* Returns true if the connection may not write until its queued reads have been
  * answered. */
-bool answers_delay_write(const struct replica *r, const struct conn *conn);
+bool replies_must_delay_write(const struct replica *r, const struct conn *conn);
 /* Resumes the reads of the first connection in job_waiters. */
-void answers_resume_next(struct replica *r);
+void replies_resume_next_conn(struct replica *r);
 /* Resumes a connection after its client has consumed the pending output. */
-void answers_drained(struct replica *r, struct conn *conn);
+void replies_on_output_drained(struct replica *r, struct conn *conn);
 /* Runs the reads that a client sent before the write that is about to be
  * applied. They need no linearizability barrier, because the committed write
  * proves that this server is up to date. Returns false if some reads must
  * continue in a later step. */
-bool answers_run_reads(struct replica *r, struct conn *conn);
+bool replies_run_earlier_reads(struct replica *r, struct conn *conn);
 
 /* ---- local_sessions.c: sessions that only this server knows */
 /* Returns true if new sessions may be created as local sessions. */
-bool local_sessions_on(const struct replica *r);
+bool local_sessions_enabled(const struct replica *r);
 /* Returns an unused ID for a local session. */
 uint64_t local_session_id(struct replica *r);
-struct session *local_open(struct replica *r, const uint8_t password[16],
+struct session *local_session_open(struct replica *r, const uint8_t password[16],
                            int32_t timeout_ms);
 /* Handles closeSession for a local session or a read-only connection. */
-void local_close(struct replica *r, struct conn *conn,
+void local_session_close(struct replica *r, struct conn *conn,
                  const struct client_frame *frame);
 /* Terminates a local session at an administrator's request. The session must
  * exist. */
-void local_end(struct replica *r, uint64_t id);
+void local_session_terminate(struct replica *r, uint64_t id);
 /* Starts upgrading a local session if the request needs a global one. Returns
  * true in that case, and the caller must defer the request. */
-bool local_upgrade(struct replica *r, struct conn *conn,
+bool local_session_start_upgrade(struct replica *r, struct conn *conn,
                    const struct client_request *request);
 /* Completes the upgrade of a local session if the applied createSession
  * transaction belongs to one. */
-void local_delivered(struct replica *r, const struct txn *txn,
+void local_session_finish_upgrade(struct replica *r, const struct txn *txn,
                      struct session *session);
 /* Called when this server starts serving. Drops the local sessions that cannot
  * continue and extends the rest. */
-void locals_begin(struct replica *r);
+void local_sessions_start_serving(struct replica *r);
 /* Called when this server stops serving. Drops the local sessions whose upgrade
  * was in flight. */
-void locals_end(struct replica *r);
-void locals_tick(struct replica *r, uint32_t ticks_late);
-void locals_drop(struct replica *r); /* Closes all local sessions. */
+void local_sessions_stop_serving(struct replica *r);
+void local_sessions_tick(struct replica *r, uint32_t ticks_late);
+void local_sessions_drop_all(struct replica *r); /* Closes all local sessions. */
 
 /* ---- readonly.c */
 /* Called periodically while there is no leader. Enters read-only mode when it
@@ -549,42 +549,42 @@ void read_only_tick(struct replica *r);
 void read_only_end(struct replica *r);
 /* Rejects a request that needs a leader with ZK_NOT_READ_ONLY. As an exception,
  * closeSession succeeds for a session that is not global. */
-void read_only_refuse(struct replica *r, struct conn *conn,
+void read_only_reject_request(struct replica *r, struct conn *conn,
                       const struct client_frame *frame);
 
 /* ---- write.c */
 /* Submits a write to the leader. Returns FRAME_DEFERRED if it must wait. */
-enum frame_outcome write_take(struct replica *r, struct conn *conn,
+enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
                               const struct client_frame *frame);
-enum frame_outcome sync_take(struct replica *r, struct conn *conn,
+enum frame_outcome sync_handle_request(struct replica *r, struct conn *conn,
                              const struct client_frame *frame);
 
 /* ---- authenticate.c */
 /* Checks whether a frame of a guarded connection may be processed. Returns
  * false and sets *taken if the frame was rejected for lack of authentication or
  * must wait for a SASL result. */
-bool auth_admits(struct replica *r, struct conn *conn,
+bool auth_check_frame(struct replica *r, struct conn *conn,
                  const struct client_frame *frame, enum frame_outcome *taken);
-void auth_take(struct replica *r, struct conn *conn,
+void auth_handle_auth_request(struct replica *r, struct conn *conn,
                const struct client_request *request);
-void auth_sasl_take(struct replica *r, struct conn *conn,
+void auth_handle_sasl_token(struct replica *r, struct conn *conn,
                     const struct client_request *request);
-void auth_sasl_result(struct replica *r, const struct replica_input *input);
+void auth_handle_sasl_result(struct replica *r, const struct replica_input *input);
 
 /* ---- dispatch.c */
 /* Dispatches a request to the handler for its opcode. */
-enum frame_outcome client_take(struct replica *r, struct conn *conn,
+enum frame_outcome client_dispatch_request(struct replica *r, struct conn *conn,
                                const struct client_frame *frame);
-void client_ping(struct replica *r, struct conn *conn);
+void client_reply_to_ping(struct replica *r, struct conn *conn);
 
 /* ---- handshake.c */
 /* Handles a ConnectRequest. Returns FRAME_DEFERRED if it must wait. */
-enum frame_outcome handshake_take(struct replica *r, struct conn *conn,
+enum frame_outcome handshake_handle_connect(struct replica *r, struct conn *conn,
                                   const struct client_frame *frame);
 /* Completes a handshake after its createSession or closeSession transaction has
  * been applied, or its barrier has completed. session_id is the ID of a newly
  * created session, or 0. */
-void handshake_answer(struct replica *r, const struct wait *wait,
+void handshake_complete(struct replica *r, const struct forwarded_request *wait,
                       uint64_t session_id);
 /* Handles the leader's reply to a session resume on a learner, once all earlier
  * transactions have been applied. */
@@ -600,6 +600,6 @@ void admit_last_frames(struct replica *r, struct conn *conn);
 void admit_inboxes(struct replica *r);
 /* Serves the fair queues of reads once per round. The work is not deducted from
  * the scheduler's budget for this step. */
-void admit_turns(struct replica *r);
+void admit_queued_reads(struct replica *r);
 
 #endif

@@ -7,18 +7,18 @@
  * overtakes others carries zxid 0, because old C clients record any positive
  * zxid as seen, and their next setWatches would then miss the changes before
  * it. */
-void client_ping(struct replica *r, struct conn *conn)
+void client_reply_to_ping(struct replica *r, struct conn *conn)
 {
-    bool passes = !conn_idle(conn) || !list_empty(&conn->inbox);
+    bool passes = !conn_reply_queue_is_empty(conn) || !list_empty(&conn->inbox);
     struct client_reply reply = {.xid = ZK_XID_PING,
                                  .op = ZK_OP_PING,
                                  .zxid = passes ? 0 : r->zxid_delivered};
 
     reply_send(r, conn, &reply);
-    count_answer(r, conn, ZK_OP_PING, ZK_XID_PING, r->now_ms);
+    count_reply(r, conn, ZK_OP_PING, ZK_XID_PING, r->now_ms);
 }
 
-static void take_session_op(struct replica *r, struct conn *conn,
+static void handle_ping_or_auth(struct replica *r, struct conn *conn,
                             const struct client_frame *frame)
 {
     struct client_request request;
@@ -28,21 +28,21 @@ static void take_session_op(struct replica *r, struct conn *conn,
         return;
     }
     if (frame->op->op == ZK_OP_PING) {
-        client_ping(r, conn);
+        client_reply_to_ping(r, conn);
     } else if (frame->op->op == ZK_OP_AUTH) {
-        auth_take(r, conn, &request);
+        auth_handle_auth_request(r, conn, &request);
     } else {
-        auth_sasl_take(r, conn, &request);
+        auth_handle_sasl_token(r, conn, &request);
     }
 }
 
 /* Rejects an oversized request. The reply ends with the size limit, which
  * clients that do not expect it ignore. */
-static void refuse_size(struct replica *r, struct conn *conn,
+static void reject_oversized_request(struct replica *r, struct conn *conn,
                         const struct client_frame *frame)
 {
     struct client_reply reply = {.xid = frame->header.xid,
-                                 .op = refused_op(frame),
+                                 .op = error_reply_opcode(frame),
                                  .zxid = r->zxid_delivered,
                                  .code = ZK_BAD_ARGUMENTS};
     size_t limit_at = client_reply_size(&reply);
@@ -52,74 +52,74 @@ static void refuse_size(struct replica *r, struct conn *conn,
     client_reply_write(&reply, bytes);
     bytes_store32(bytes + limit_at, r->config.frame_size_max);
     bytes_store32(bytes, (uint32_t)packet.len - 4);
-    count_answer(r, conn, ZK_OP_ERROR, frame->header.xid, frame->taken_ms);
-    if (conn_idle(conn)) {
+    count_reply(r, conn, ZK_OP_ERROR, frame->header.xid, frame->received_ms);
+    if (conn_reply_queue_is_empty(conn)) {
         reply_send_packet(r, conn, packet);
     } else {
         reply_queue_push_reply(conn->replies, blob_copy(packet));
     }
 }
 
-enum frame_outcome client_take(struct replica *r, struct conn *conn,
+enum frame_outcome client_dispatch_request(struct replica *r, struct conn *conn,
                                const struct client_frame *frame)
 {
     enum frame_outcome taken;
 
     if (!frame->has_header) {
         conn_close(r, conn, "request without a header");
-        return FRAME_TAKEN;
+        return FRAME_HANDLED;
     }
-    if (conn->close_taken) {
-        return FRAME_TAKEN; /* Ignore frames that follow closeSession. */
+    if (conn->close_received) {
+        return FRAME_HANDLED; /* Ignore frames that follow closeSession. */
     }
-    if (conn->asks_history) {
+    if (conn->history_in_flight) {
         return FRAME_DEFERRED;
     }
-    if (conn->guarded && !auth_admits(r, conn, frame, &taken)) {
+    if (conn->guarded && !auth_check_frame(r, conn, frame, &taken)) {
         return taken;
     }
     if (frame->op == NULL) {
         if (frame->header.type == REPLICA_TOO_BIG ||
             frame->header.type == REPLICA_MULTI_TOO_BIG) {
-            refuse_size(r, conn, frame);
+            reject_oversized_request(r, conn, frame);
         } else {
-            answer_refusal(r, conn, frame, ZK_UNIMPLEMENTED);
+            replies_send_error(r, conn, frame, ZK_UNIMPLEMENTED);
         }
-        return FRAME_TAKEN;
+        return FRAME_HANDLED;
     }
     if (conn->state == CONN_READ_ONLY && (frame->op->kind == ZK_OP_WRITE ||
                                           frame->op->kind == ZK_OP_SYNC_KIND)) {
-        read_only_refuse(r, conn, frame);
-        return FRAME_TAKEN;
+        read_only_reject_request(r, conn, frame);
+        return FRAME_HANDLED;
     }
     switch (frame->op->kind) {
         case ZK_OP_READ:
             if (frame->op->op == ZK_OP_BACKUP) {
-                return backup_take(r, conn, frame);
+                return backup_handle_request(r, conn, frame);
             }
             if (frame->op->op == ZK_OP_HISTORY) {
-                return history_take(r, conn, frame);
+                return history_query_start(r, conn, frame);
             }
-            answer_read(r, conn, frame);
+            replies_run_or_queue_read(r, conn, frame);
             break;
         case ZK_OP_WRITE:
-            return frame->op->op == ZK_OP_RESTORE ? restore_take(r, conn, frame)
-                                                  : write_take(r, conn, frame);
+            return frame->op->op == ZK_OP_RESTORE ? restore_handle_request(r, conn, frame)
+                                                  : write_handle_request(r, conn, frame);
         case ZK_OP_SYNC_KIND:
-            return sync_take(r, conn, frame);
+            return sync_handle_request(r, conn, frame);
         case ZK_OP_SESSION:
-            take_session_op(r, conn, frame);
+            handle_ping_or_auth(r, conn, frame);
             break;
         case ZK_OP_NESTED:
-            answer_refusal(r, conn, frame, ZK_UNIMPLEMENTED);
+            replies_send_error(r, conn, frame, ZK_UNIMPLEMENTED);
             break;
         case ZK_OP_INTERNAL:
-            answer_refusal(r, conn, frame,
+            replies_send_error(r, conn, frame,
                            frame->op->op == ZK_OP_CREATE_SESSION ||
                                    frame->op->op == ZK_OP_DELETE_CONTAINER
                                ? ZK_BAD_ARGUMENTS
                                : ZK_UNIMPLEMENTED);
             break;
     }
-    return FRAME_TAKEN;
+    return FRAME_HANDLED;
 }

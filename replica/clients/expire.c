@@ -11,10 +11,10 @@ void expire_by_request(struct replica *r, const struct origin *origin,
 {
     struct session *session = session_find(r->sessions, id);
 
-    if (!access_administers(r, origin->auth, origin->auth_count)) {
-        propose_refusal(r, origin, ZK_NO_AUTH);
+    if (!access_is_admin(r, origin->auth, origin->auth_count)) {
+        propose_rejection(r, origin, ZK_NO_AUTH);
     } else if (session == NULL || session_closing(session)) {
-        propose_refusal(r, origin, ZK_NO_NODE);
+        propose_rejection(r, origin, ZK_NO_NODE);
     } else {
         replica_log(r, REPLICA_INFO, "session_ended",
                     "session=0x%llx by=0x%llx", (unsigned long long)id,
@@ -22,13 +22,13 @@ void expire_by_request(struct replica *r, const struct origin *origin,
         propose_close(r, session, origin);
         /* Send the ZK_OK reply through a barrier, which completes once the
          * session has been closed. */
-        propose_refusal(r, origin, ZK_OK);
+        propose_rejection(r, origin, ZK_OK);
     }
 }
 
 /* Extends all sessions by the time for which the process was suspended, because
  * no client could reach this server during that time. */
-void expire_extend(struct replica *r, uint32_t ticks_late)
+void expire_extend_after_stall(struct replica *r, uint32_t ticks_late)
 {
     if (r->role.leading && ticks_late > 0) {
         session_extend_all(r->sessions, (int64_t)ticks_late * TICK_MS);
@@ -43,7 +43,7 @@ void expire_sessions(struct replica *r)
     if (!r->role.leading) {
         return;
     }
-    count = session_expired(r->sessions, r->now_ms, EXPIRED_PER_TICK, r->arena,
+    count = session_find_expired(r->sessions, r->now_ms, EXPIRED_PER_TICK, r->arena,
                             &ids);
     for (size_t i = 0; i < count && propose_possible(r); i++) {
         struct session *session = session_find(r->sessions, ids[i]);
@@ -52,7 +52,7 @@ void expire_sessions(struct replica *r)
         /* Do not expire a session whose pings are unread because the server is
          * making it wait for the disk or for other clients. Learners report
          * such clients as alive too (status.c). */
-        if (conn != NULL && conn_unread(r, conn)) {
+        if (conn != NULL && conn_input_is_stalled(r, conn)) {
             session_touch(r->sessions, session, r->now_ms);
             continue;
         }

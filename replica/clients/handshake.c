@@ -6,7 +6,7 @@
 
 #define AHEAD_LOG_MS 10000
 
-static void answer(struct replica *r, struct conn *conn,
+static void send_connect_response(struct replica *r, struct conn *conn,
                    struct zk_connect_response *response, bool read_only)
 {
     buf_clear(&r->scratch);
@@ -16,8 +16,8 @@ static void answer(struct replica *r, struct conn *conn,
 }
 
 /* Marks the connection as open and sends the successful ConnectResponse. */
-static void begin(struct replica *r, struct conn *conn, struct session *session,
-                  int64_t taken_ms)
+static void complete_session_open(struct replica *r, struct conn *conn, struct session *session,
+                  int64_t received_ms)
 {
     struct zk_connect_response response = {
         .timeout = session_timeout_ms(session),
@@ -30,27 +30,27 @@ static void begin(struct replica *r, struct conn *conn, struct session *session,
     conn_touch(r, conn);
     session_password_copy(session, password);
     response.password = slice_make(password, sizeof(password));
-    answer(r, conn, &response, false);
-    count_answer(r, conn, ZK_OP_CREATE_SESSION, 0, taken_ms);
+    send_connect_response(r, conn, &response, false);
+    count_reply(r, conn, ZK_OP_CREATE_SESSION, 0, received_ms);
     r->conns.inboxes_wake |= !list_empty(&conn->inbox);
 }
 
 /* Opens a local session, which does not involve the leader. */
-static void open_local(struct replica *r, struct conn *conn,
-                       const struct client_connect *connect, int64_t taken_ms)
+static void open_local_session(struct replica *r, struct conn *conn,
+                       const struct client_connect *connect, int64_t received_ms)
 {
-    struct session *session = local_open(
+    struct session *session = local_session_open(
         r, conn->random, owner_clamp_timeout(r, connect->request.timeout));
 
     session_attach(session, conn_id(conn));
     conn->has_read_only = connect->has_read_only;
     conn->session_id = session_id(session);
-    begin(r, conn, session, taken_ms);
+    complete_session_open(r, conn, session, received_ms);
 }
 
 /* Attaches the session to this connection and closes its previous connection on
  * this server. */
-static void resume_here(struct replica *r, struct conn *conn,
+static void move_session_to_conn(struct replica *r, struct conn *conn,
                         struct session *session, int32_t timeout_ms)
 {
     struct conn *old = conn_find(r, session_conn(session));
@@ -64,7 +64,7 @@ static void resume_here(struct replica *r, struct conn *conn,
 
 /* Resumes a local session. The response waits for a sync, so that all requests
  * from the old connection are applied first. */
-static void resume_local(struct replica *r, struct conn *conn,
+static void resume_local_session(struct replica *r, struct conn *conn,
                          const struct zk_connect_request *request,
                          struct session *session)
 {
@@ -74,14 +74,14 @@ static void resume_local(struct replica *r, struct conn *conn,
 
     conn->attachment = 0;
     if (session_password_equal(session, request->password)) {
-        resume_here(r, conn, session, request->timeout);
+        move_session_to_conn(r, conn, session, request->timeout);
     }
     to_leader_sync(r, &origin);
 }
 
 /* Returns true if the client has seen a zxid that this server has not
  * applied. */
-static bool is_ahead(const struct replica *r, zxid_t seen)
+static bool client_is_ahead(const struct replica *r, zxid_t seen)
 {
     return (int64_t)seen > (int64_t)r->zxid_delivered;
 }
@@ -89,13 +89,13 @@ static bool is_ahead(const struct replica *r, zxid_t seen)
 /* Returns true if the session is unknown but may be created by a committed
  * transaction that this server has not applied yet. A learner may already have
  * applied that transaction. */
-static bool unknown_yet(const struct replica *r, uint64_t session_id)
+static bool session_may_be_unapplied(const struct replica *r, uint64_t session_id)
 {
     return session_id != 0 && r->route.zxid > r->zxid_delivered &&
            session_find(r->sessions, session_id) == NULL;
 }
 
-static void ask_leader(struct replica *r, const struct conn *conn,
+static void request_session_from_leader(struct replica *r, const struct conn *conn,
                        const struct zk_connect_request *request)
 {
     int32_t timeout_ms = owner_clamp_timeout(r, request->timeout);
@@ -118,10 +118,10 @@ static void ask_leader(struct replica *r, const struct conn *conn,
                    sizeof(msg.revalidate.password));
         }
     }
-    owner_ask(r, &msg);
+    owner_request_session(r, &msg);
 }
 
-static struct session *find(const struct replica *r, uint64_t session_id)
+static struct session *find_session(const struct replica *r, uint64_t session_id)
 {
     struct session *session = session_find(r->sessions, session_id);
 
@@ -129,7 +129,7 @@ static struct session *find(const struct replica *r, uint64_t session_id)
 }
 
 /* Tells the client that its session has expired and closes the connection. */
-static void refuse(struct replica *r, struct conn *conn)
+static void reject_as_expired(struct replica *r, struct conn *conn)
 {
     static const uint8_t none[16];
     struct zk_connect_response response = {
@@ -137,11 +137,11 @@ static void refuse(struct replica *r, struct conn *conn)
     };
 
     r->counts.connections_refused++;
-    answer(r, conn, &response, false);
+    send_connect_response(r, conn, &response, false);
     conn_close(r, conn, "session is expired or the password is wrong");
 }
 
-static void begin_read_only(struct replica *r, struct conn *conn, uint64_t id,
+static void accept_read_only_conn(struct replica *r, struct conn *conn, uint64_t id,
                             const uint8_t password[16],
                             const struct client_connect *connect)
 {
@@ -155,7 +155,7 @@ static void begin_read_only(struct replica *r, struct conn *conn, uint64_t id,
     conn->session_id = id;
     conn->read_only_ms = response.timeout;
     conn->touched_ms = r->now_ms;
-    answer(r, conn, &response, true);
+    send_connect_response(r, conn, &response, true);
     r->conns.inboxes_wake |= !list_empty(&conn->inbox);
 }
 
@@ -167,30 +167,30 @@ static void open_read_only(struct replica *r, struct conn *conn,
                            const struct client_connect *connect)
 {
     uint64_t id = connect->request.session_id;
-    const struct session *session = find(r, id);
+    const struct session *session = find_session(r, id);
     uint8_t password[16];
 
     conn->has_read_only = connect->has_read_only;
     if (id == 0) {
-        begin_read_only(r, conn, local_session_id(r), conn->random, connect);
+        accept_read_only_conn(r, conn, local_session_id(r), conn->random, connect);
     } else if (session != NULL &&
                session_password_equal(session, connect->request.password)) {
         session_password_copy(session, password);
-        begin_read_only(r, conn, id, password, connect);
+        accept_read_only_conn(r, conn, id, password, connect);
     } else if (session != NULL || session_id_is_local(id)) {
-        refuse(r, conn);
+        reject_as_expired(r, conn);
     } else {
         r->counts.connections_refused++;
         conn_close(r, conn, "a session that is not known here");
     }
 }
 
-enum frame_outcome handshake_take(struct replica *r, struct conn *conn,
+enum frame_outcome handshake_handle_connect(struct replica *r, struct conn *conn,
                                   const struct client_frame *frame)
 {
     struct client_connect connect;
-    struct wait wait = {.conn_id = conn_id(conn),
-                        .taken_ms = frame->taken_ms,
+    struct forwarded_request wait = {.conn_id = conn_id(conn),
+                        .received_ms = frame->received_ms,
                         .op = ZK_OP_CREATE_SESSION,
                         .kind = WAIT_NEW_SESSION};
     struct session *local;
@@ -198,37 +198,37 @@ enum frame_outcome handshake_take(struct replica *r, struct conn *conn,
     if (client_connect_decode(frame->bytes, &connect) != 0) {
         r->counts.connections_refused++;
         conn_close(r, conn, "malformed handshake");
-        return FRAME_TAKEN;
+        return FRAME_HANDLED;
     }
     if (r->service.read_only && connect.read_only) {
         /* Make the client try another server if this server's data is too old
          * for it. */
-        if (is_ahead(r, connect.request.last_zxid_seen)) {
+        if (client_is_ahead(r, connect.request.last_zxid_seen)) {
             r->counts.connections_refused++;
             conn_close(r, conn, "client has seen a later zxid");
         } else {
             open_read_only(r, conn, &connect);
         }
-        return FRAME_TAKEN;
+        return FRAME_HANDLED;
     }
-    if (r->role.leading && leads_only(r) && !conn->internal) {
+    if (r->role.leading && leader_rejects_clients(r) && !conn->internal) {
         r->counts.connections_refused++;
         conn_close(r, conn, "a leader that takes no clients");
-        return FRAME_TAKEN;
+        return FRAME_HANDLED;
     }
     /* A client that has seen a later zxid gets a global session instead. By the
      * time its createSession is applied, this server has caught up with that
      * zxid. */
-    if (connect.request.session_id == 0 && local_sessions_on(r) &&
-        !is_ahead(r, connect.request.last_zxid_seen)) {
-        open_local(r, conn, &connect, frame->taken_ms);
-        return FRAME_TAKEN;
+    if (connect.request.session_id == 0 && local_sessions_enabled(r) &&
+        !client_is_ahead(r, connect.request.last_zxid_seen)) {
+        open_local_session(r, conn, &connect, frame->received_ms);
+        return FRAME_HANDLED;
     }
     local = session_find(r->locals, connect.request.session_id);
-    if (!to_leader_possible(r) ||
+    if (!to_leader_can_send(r) ||
         (local != NULL
              ? session_closing(local)
-             : r->role.leading && unknown_yet(r, connect.request.session_id))) {
+             : r->role.leading && session_may_be_unapplied(r, connect.request.session_id))) {
         return FRAME_DEFERRED;
     }
     conn->state = CONN_HANDSHAKE;
@@ -240,19 +240,19 @@ enum frame_outcome handshake_take(struct replica *r, struct conn *conn,
         wait.zxid_seen = connect.request.last_zxid_seen;
     }
     /* The leader identifies a connection by the request ID of its handshake. */
-    conn->attachment = wait_add(r, &wait);
+    conn->attachment = forwarded_add(r, &wait);
     if (local != NULL) {
-        resume_local(r, conn, &connect.request, local);
+        resume_local_session(r, conn, &connect.request, local);
     } else {
-        ask_leader(r, conn, &connect.request);
+        request_session_from_leader(r, conn, &connect.request);
     }
-    return FRAME_TAKEN;
+    return FRAME_HANDLED;
 }
 
 /* Logs that a client has seen a later zxid than the ensemble has. The message
  * is rate-limited and includes a count, because many such clients arrive at
  * once after data loss. */
-static void log_ahead(struct replica *r, const struct conn *conn,
+static void log_client_ahead(struct replica *r, const struct conn *conn,
                       zxid_t zxid_seen)
 {
     r->conns.handshakes.ahead_count++;
@@ -277,30 +277,30 @@ static void log_ahead(struct replica *r, const struct conn *conn,
  * applied. This happens when the data was restored from an older copy. The
  * session is closed before the client is told that it has expired, because the
  * client then assumes that its ephemeral znodes are gone. */
-static void end_session(struct replica *r, struct conn *conn,
-                        const struct wait *resume)
+static void close_session_of_ahead_client(struct replica *r, struct conn *conn,
+                        const struct forwarded_request *resume)
 {
     struct client_request request = {.op = ZK_OP_CLOSE_SESSION};
     struct origin origin = {
         .id = r->self_id,
         .attachment = conn->attachment,
         .session_id = conn->session_id,
-        .session_closing = session_closing(find(r, conn->session_id)),
+        .session_closing = session_closing(find_session(r, conn->session_id)),
     };
 
-    if (!to_leader_possible(r)) {
+    if (!to_leader_can_send(r)) {
         /* Close the connection so that the client retries. */
         conn_close(r, conn, "client has seen a later zxid");
         return;
     }
-    log_ahead(r, conn, resume->zxid_seen);
+    log_client_ahead(r, conn, resume->zxid_seen);
     if (session_find(r->sessions, conn->session_id) == NULL) {
         session_remove(r->locals, session_find(r->locals, conn->session_id));
-        refuse(r, conn);
+        reject_as_expired(r, conn);
         return;
     }
-    origin.request = wait_add(r, &(struct wait){.conn_id = conn_id(conn),
-                                                .taken_ms = resume->taken_ms,
+    origin.request = forwarded_add(r, &(struct forwarded_request){.conn_id = conn_id(conn),
+                                                .received_ms = resume->received_ms,
                                                 .op = ZK_OP_CLOSE_SESSION,
                                                 .kind = WAIT_END});
     buf_clear(&r->scratch);
@@ -309,7 +309,7 @@ static void end_session(struct replica *r, struct conn *conn,
                       slice_after(buf_bytes(&r->scratch), 4));
 }
 
-void handshake_answer(struct replica *r, const struct wait *wait,
+void handshake_complete(struct replica *r, const struct forwarded_request *wait,
                       uint64_t session_id)
 {
     struct conn *conn = conn_find(r, wait->conn_id);
@@ -324,33 +324,33 @@ void handshake_answer(struct replica *r, const struct wait *wait,
         conn->session_id = session_id;
         session_attach(session_find(r->sessions, session_id), conn_id(conn));
     }
-    session = find(r, conn->session_id);
+    session = find_session(r, conn->session_id);
     /* If the resume was accepted, the session is attached to this connection,
      * unless the session has been closed in the meantime. */
     if (session == NULL || session_conn(session) != conn_id(conn)) {
-        if (is_ahead(r, wait->zxid_seen)) {
-            log_ahead(r, conn, wait->zxid_seen);
+        if (client_is_ahead(r, wait->zxid_seen)) {
+            log_client_ahead(r, conn, wait->zxid_seen);
         }
-        refuse(r, conn);
+        reject_as_expired(r, conn);
         return;
     }
-    if (is_ahead(r, wait->zxid_seen)) {
-        end_session(r, conn, wait);
+    if (client_is_ahead(r, wait->zxid_seen)) {
+        close_session_of_ahead_client(r, conn, wait);
         return;
     }
     conn->zxid_seen = wait->zxid_seen;
-    begin(r, conn, session, wait->taken_ms);
+    complete_session_open(r, conn, session, wait->received_ms);
 }
 
 /* Attaches a resumed session to this connection. Also closes any older
  * connection of the session on this server, which the leader may not know
  * about. */
-static void attach(struct replica *r, struct conn *conn, int32_t timeout_ms)
+static void attach_resumed_session(struct replica *r, struct conn *conn, int32_t timeout_ms)
 {
     struct session *session = session_find(r->sessions, conn->session_id);
 
     if (session != NULL) { /* The session may have been closed since. */
-        resume_here(r, conn, session, timeout_ms);
+        move_session_to_conn(r, conn, session, timeout_ms);
     }
 }
 
@@ -359,18 +359,18 @@ static void attach(struct replica *r, struct conn *conn, int32_t timeout_ms)
 void handshake_on_reply(struct replica *r, const struct peer_msg *msg)
 {
     uint64_t origin_request = msg->revalidate_reply.origin_request;
-    const struct wait *entry = wait_find(r, origin_request);
+    const struct forwarded_request *entry = forwarded_find(r, origin_request);
     struct conn *conn;
-    struct wait wait;
+    struct forwarded_request wait;
 
     if (entry != NULL && entry->kind != WAIT_RESUME) {
-        peer_broken(r, PEER_LINK_LEADER, r->role.leader_id,
+        peer_drop_link(r, PEER_LINK_LEADER, r->role.leader_id,
                     "a resume reply to another request");
-    } else if (wait_take(r, origin_request, &wait)) {
+    } else if (forwarded_take(r, origin_request, &wait)) {
         conn = conn_find(r, wait.conn_id);
         if (conn != NULL && msg->revalidate_reply.ok) {
-            attach(r, conn, msg->revalidate_reply.timeout_ms);
+            attach_resumed_session(r, conn, msg->revalidate_reply.timeout_ms);
         }
-        handshake_answer(r, &wait, 0);
+        handshake_complete(r, &wait, 0);
     }
 }

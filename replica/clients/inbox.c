@@ -5,7 +5,7 @@
 
 #define BLOCK_SIZE_MAX ((size_t)4096)
 
-static size_t size_of(size_t len)
+static size_t held_frame_size(size_t len)
 {
     size_t align = _Alignof(struct held_frame);
 
@@ -15,7 +15,7 @@ static size_t size_of(size_t len)
 /* Allocates space for a frame. Pipelined frames share blocks whose size grows
  * with the inbox, because a separate allocation would cost more than processing
  * the request. */
-static struct held_frame *place(struct conn *conn, size_t size)
+static struct held_frame *alloc_held_frame(struct conn *conn, size_t size)
 {
     size_t block_size =
         max_size(size, min_size(conn->inbox_bytes, BLOCK_SIZE_MAX));
@@ -25,17 +25,17 @@ static struct held_frame *place(struct conn *conn, size_t size)
         struct held_frame *last =
             LIST_ENTRY(conn->inbox.prev, struct held_frame, link);
 
-        if (last->room >= size) {
-            held = (void *)((uint8_t *)last + size_of(last->frame.bytes.len));
+        if (last->spare_bytes >= size) {
+            held = (void *)((uint8_t *)last + held_frame_size(last->frame.bytes.len));
             held->block = last->block;
-            held->room = last->room - size;
+            held->spare_bytes = last->spare_bytes - size;
             last->block = NULL;
             return held;
         }
     }
     held = mem_alloc(block_size);
     held->block = held;
-    held->room = block_size - size;
+    held->spare_bytes = block_size - size;
     return held;
 }
 
@@ -43,7 +43,7 @@ void inbox_add(struct replica *r, struct conn *conn,
                const struct client_frame *frame)
 {
     size_t len = frame->bytes.len;
-    struct held_frame *held = place(conn, size_of(len));
+    struct held_frame *held = alloc_held_frame(conn, held_frame_size(len));
 
     held->frame = *frame;
     held->frame.bytes = slice_make(held->bytes, len);

@@ -9,7 +9,7 @@
 #include "replica/replica_internal.h"
 
 /* The oldest protocol version in which the leader supports local sessions. */
-#define VERSION_LEAST 3
+#define LEADER_VERSION_MIN 3
 #define EXPIRED_PER_TICK 128
 /* The width of the counter that distinguishes session IDs created in the same
  * millisecond. */
@@ -41,14 +41,14 @@ uint64_t local_session_id(struct replica *r)
     return id;
 }
 
-bool local_sessions_on(const struct replica *r)
+bool local_sessions_enabled(const struct replica *r)
 {
     return r->config.local_sessions && !r->standalone && r->service.serving &&
            r->route.ends_queued == 0 &&
-           (r->role.leading || r->status.version >= VERSION_LEAST);
+           (r->role.leading || r->status.version >= LEADER_VERSION_MIN);
 }
 
-struct session *local_open(struct replica *r, const uint8_t password[16],
+struct session *local_session_open(struct replica *r, const uint8_t password[16],
                            int32_t timeout_ms)
 {
     struct session *session =
@@ -58,7 +58,7 @@ struct session *local_open(struct replica *r, const uint8_t password[16],
     return session;
 }
 
-void local_close(struct replica *r, struct conn *conn,
+void local_session_close(struct replica *r, struct conn *conn,
                  const struct client_frame *frame)
 {
     struct client_reply reply = {.xid = frame->header.xid,
@@ -70,20 +70,20 @@ void local_close(struct replica *r, struct conn *conn,
         conn->session = NULL;
         session_remove(r->locals, session);
     }
-    conn->close_taken = true;
-    answer_reply(r, conn, &reply, frame->taken_ms);
-    if (conn_idle(conn)) {
+    conn->close_received = true;
+    replies_send_in_order(r, conn, &reply, frame->received_ms);
+    if (conn_reply_queue_is_empty(conn)) {
         conn_close(r, conn, "session closed by its client");
     } else {
         conn->state = CONN_CLOSING;
     }
 }
 
-static bool makes_ephemeral(const struct client_request *request)
+static bool creates_ephemeral(const struct client_request *request)
 {
     if (request->op == ZK_OP_MULTI) {
         for (size_t i = 0; i < request->multi.count; i++) {
-            if (makes_ephemeral(&request->multi.ops[i])) {
+            if (creates_ephemeral(&request->multi.ops[i])) {
                 return true;
             }
         }
@@ -96,33 +96,33 @@ static bool makes_ephemeral(const struct client_request *request)
             request->create.flags == ZK_EPHEMERAL_SEQUENTIAL);
 }
 
-static void ask_upgrade(struct replica *r, struct conn *conn)
+static void send_upgrade_request(struct replica *r, struct conn *conn)
 {
     struct peer_msg msg = {.type = PEER_OPEN_SESSION};
 
     msg.open_session.origin_request =
-        wait_add(r, &(struct wait){.conn_id = conn_id(conn),
-                                   .taken_ms = r->now_ms,
+        forwarded_add(r, &(struct forwarded_request){.conn_id = conn_id(conn),
+                                   .received_ms = r->now_ms,
                                    .op = ZK_OP_CREATE_SESSION,
                                    .kind = WAIT_UPGRADE});
     msg.open_session.timeout_ms = session_timeout_ms(conn->session);
     msg.open_session.session_id = conn->session_id;
     session_password_copy(conn->session, msg.open_session.password);
-    owner_ask(r, &msg);
+    owner_request_session(r, &msg);
 }
 
-bool local_upgrade(struct replica *r, struct conn *conn,
+bool local_session_start_upgrade(struct replica *r, struct conn *conn,
                    const struct client_request *request)
 {
-    if (!r->config.local_upgrades || !makes_ephemeral(request)) {
+    if (!r->config.local_upgrades || !creates_ephemeral(request)) {
         return false;
     }
     session_set_closing(conn->session, true);
-    ask_upgrade(r, conn);
+    send_upgrade_request(r, conn);
     return true;
 }
 
-void local_delivered(struct replica *r, const struct txn *txn,
+void local_session_finish_upgrade(struct replica *r, const struct txn *txn,
                      struct session *session)
 {
     struct session *local = session_find(r->locals, txn->session_id);
@@ -141,7 +141,7 @@ void local_delivered(struct replica *r, const struct txn *txn,
     session_remove(r->locals, local);
 }
 
-static void drop(struct replica *r, struct session *session, const char *why)
+static void drop_local_session(struct replica *r, struct session *session, const char *why)
 {
     struct conn *conn = conn_find(r, session_conn(session));
 
@@ -151,34 +151,34 @@ static void drop(struct replica *r, struct session *session, const char *why)
     session_remove(r->locals, session);
 }
 
-void local_end(struct replica *r, uint64_t id)
+void local_session_terminate(struct replica *r, uint64_t id)
 {
-    drop(r, session_find(r->locals, id), "an administrator ended the session");
+    drop_local_session(r, session_find(r->locals, id), "an administrator ended the session");
 }
 
-void locals_begin(struct replica *r)
+void local_sessions_start_serving(struct replica *r)
 {
-    bool alone = r->role.leading && leads_only(r);
+    bool alone = r->role.leading && leader_rejects_clients(r);
 
     LOCALS_EACH(r, session, after)
     {
-        if (!local_sessions_on(r)) {
-            drop(r, session, "the leader's release knows no local sessions");
+        if (!local_sessions_enabled(r)) {
+            drop_local_session(r, session, "the leader's release knows no local sessions");
         } else if (alone && session_conn(session) == 0) {
             /* The client cannot reconnect to a leader that accepts no
              * clients. */
-            drop(r, session, NULL);
+            drop_local_session(r, session, NULL);
         }
     }
     session_touch_all(r->locals, r->now_ms);
 }
 
-void locals_end(struct replica *r)
+void local_sessions_stop_serving(struct replica *r)
 {
     LOCALS_EACH(r, session, after)
     {
         if (session_closing(session)) {
-            drop(r, session, "the leader was lost during an upgrade");
+            drop_local_session(r, session, "the leader was lost during an upgrade");
         }
     }
 }
@@ -186,17 +186,17 @@ void locals_end(struct replica *r)
 /* Closes all local sessions after a restore, because their clients may have
  * seen a later state than the restored tree, and no watch event could report
  * the difference. */
-void locals_drop(struct replica *r)
+void local_sessions_drop_all(struct replica *r)
 {
     LOCALS_EACH(r, session, after)
     {
-        drop(r, session, "another tree was restored");
+        drop_local_session(r, session, "another tree was restored");
     }
 }
 
 /* Expires local sessions. They do not expire while this server is not serving,
  * because their clients cannot reconnect during that time. */
-void locals_tick(struct replica *r, uint32_t ticks_late)
+void local_sessions_tick(struct replica *r, uint32_t ticks_late)
 {
     uint64_t *ids;
     size_t count;
@@ -211,12 +211,12 @@ void locals_tick(struct replica *r, uint32_t ticks_late)
         return;
     }
     count =
-        session_expired(r->locals, r->now_ms, EXPIRED_PER_TICK, r->arena, &ids);
+        session_find_expired(r->locals, r->now_ms, EXPIRED_PER_TICK, r->arena, &ids);
     for (size_t i = 0; i < count; i++) {
         struct session *session = session_find(r->locals, ids[i]);
         const struct conn *conn = conn_find(r, session_conn(session));
 
-        if (conn != NULL && conn_unread(r, conn)) {
+        if (conn != NULL && conn_input_is_stalled(r, conn)) {
             session_touch(r->locals, session, r->now_ms);
             continue;
         }
@@ -224,6 +224,6 @@ void locals_tick(struct replica *r, uint32_t ticks_late)
         replica_log(r, REPLICA_INFO, "session_expired",
                     "session=0x%llx timeout_ms=%d local=1",
                     (unsigned long long)ids[i], session_timeout_ms(session));
-        drop(r, session, "session expired");
+        drop_local_session(r, session, "session expired");
     }
 }

@@ -40,7 +40,7 @@ struct backlog {
     size_t auth_count;
 };
 
-static struct backlog *backlog_of(struct map_link *link)
+static struct backlog *backlog_from_link(struct map_link *link)
 {
     return link == NULL ? NULL : MAP_ENTRY(link, struct backlog, link);
 }
@@ -71,15 +71,15 @@ void missed_events_init(struct replica *r, uint64_t hash_seed)
 void missed_events_finish(struct replica *r)
 {
     while (map_count(&r->missed.by_conn) > 0) {
-        drop_backlog(r, backlog_of(map_first(&r->missed.by_conn)));
+        drop_backlog(r, backlog_from_link(map_first(&r->missed.by_conn)));
     }
     map_finish(&r->missed.by_conn);
 }
 
-static struct backlog *find_or_add(struct replica *r, const struct conn *conn)
+static struct backlog *find_or_add_backlog(struct replica *r, const struct conn *conn)
 {
     struct backlog *backlog =
-        backlog_of(map_find_number(&r->missed.by_conn, conn_id(conn)));
+        backlog_from_link(map_find_number(&r->missed.by_conn, conn_id(conn)));
 
     if (backlog == NULL) {
         backlog = MEM_NEW(struct backlog);
@@ -93,7 +93,7 @@ static struct backlog *find_or_add(struct replica *r, const struct conn *conn)
 
 /* Returns the path of the innermost subtree ACL that refuses the read, or an
  * absent slice if the path is one that only the superuser may read. */
-static struct slice refusing_subtree(const struct replica *r,
+static struct slice find_denying_subtree(const struct replica *r,
                                      const struct conn *conn, struct slice path)
 {
     struct fence_request request = {path, ZK_PERM_READ, conn->auth.items,
@@ -102,7 +102,7 @@ static struct slice refusing_subtree(const struct replica *r,
     const struct fence *fence;
     size_t at = 0;
 
-    while ((fence = fences_next_over(r->fences.table, path, &at)) != NULL) {
+    while ((fence = fences_next_covering(r->fences.table, path, &at)) != NULL) {
         if (!fence_allows(r->tree, fence, FENCE_ENFORCED, &request)) {
             found = fence_path(fence);
         }
@@ -110,7 +110,7 @@ static struct slice refusing_subtree(const struct replica *r,
     return found;
 }
 
-static bool will_reconnect(struct replica *r, const struct backlog *backlog,
+static bool has_reconnect_note(struct replica *r, const struct backlog *backlog,
                            struct slice subtree)
 {
     LIST_EACH (&backlog->notes, at, after) {
@@ -127,7 +127,7 @@ static bool will_reconnect(struct replica *r, const struct backlog *backlog,
     return false;
 }
 
-static bool fits(const struct replica *r, const struct backlog *backlog,
+static bool note_fits_limits(const struct replica *r, const struct backlog *backlog,
                  struct slice path, size_t fraction)
 {
     size_t size = sizeof(struct note) + path.len;
@@ -139,17 +139,17 @@ static bool fits(const struct replica *r, const struct backlog *backlog,
 /* Adds a note to the connection's backlog. If memory is short, stores a
  * RECONNECT note instead, because one such note covers all events in its
  * subtree. */
-static void keep(struct replica *r, const struct conn *conn, struct note note,
+static void add_note(struct replica *r, const struct conn *conn, struct note note,
                  struct slice path)
 {
-    struct backlog *backlog = find_or_add(r, conn);
+    struct backlog *backlog = find_or_add_backlog(r, conn);
     struct note *copy;
 
-    if (note.action == RECONNECT || !fits(r, backlog, path, 2)) {
+    if (note.action == RECONNECT || !note_fits_limits(r, backlog, path, 2)) {
         note.action = RECONNECT;
-        path = refusing_subtree(r, conn, path);
-        if (slice_is_absent(path) || !fits(r, backlog, path, 1) ||
-            will_reconnect(r, backlog, path)) {
+        path = find_denying_subtree(r, conn, path);
+        if (slice_is_absent(path) || !note_fits_limits(r, backlog, path, 1) ||
+            has_reconnect_note(r, backlog, path)) {
             return;
         }
     }
@@ -169,7 +169,7 @@ void missed_events_withhold(struct replica *r, const struct conn *conn,
                             enum zk_event_type type, struct slice path,
                             bool one_shot)
 {
-    keep(r, conn,
+    add_note(r, conn,
          (struct note){.action = one_shot ? SEND_EVENT : RECONNECT,
                        .type = type},
          path);
@@ -177,7 +177,7 @@ void missed_events_withhold(struct replica *r, const struct conn *conn,
 
 /* Returns the enum zk_event_type that a watch would have reported since the
  * zxid `seen`, or 0 if no event was missed. */
-static int missed_event(enum watch_list which, const struct znode *node,
+static int missed_event_type(enum watch_list which, const struct znode *node,
                         int64_t seen)
 {
     if (which == LIST_EXIST) {
@@ -227,16 +227,16 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
     /* Do not set the watch while a subtree ACL denies access, just as getData
      * would not. The disappearance of the watch would reveal that the znode has
      * changed. */
-    if (!fence_admits_read(r, conn, path)) {
-        keep(r, conn,
+    if (!fence_authorize_read(r, conn, path)) {
+        add_note(r, conn,
              (struct note){.action = RESTORE_WATCH,
                            .which = which,
                            .zxid_seen = zxid_seen},
              path);
         return;
     }
-    (void)read_find(r, path, &node);
-    event = missed_event(which, node, (int64_t)zxid_seen);
+    (void)read_lookup_znode(r, path, &node);
+    event = missed_event_type(which, node, (int64_t)zxid_seen);
     if (event == 0) {
         watch_add(r->watches, which == LIST_CHILD ? WATCH_CHILD : WATCH_DATA,
                   path, conn_id(conn));
@@ -249,7 +249,7 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
 /* Performs the actions of the notes whose paths the connection may now read.
  * Returns false if may_pause is set and the budget is exhausted before the last
  * note. */
-static bool catch_up(struct replica *r, struct backlog *backlog,
+static bool process_backlog(struct replica *r, struct backlog *backlog,
                      struct conn *conn, bool may_pause)
 {
     if (backlog->fence_changes == r->fences.table->changes &&
@@ -260,8 +260,8 @@ static bool catch_up(struct replica *r, struct backlog *backlog,
         struct note *note = LIST_ENTRY(at, struct note, link);
 
         budget_charge(&r->budget, 1);
-        if (conn->state == CONN_GONE ||
-            !fence_lets(r, conn, note->path, ZK_PERM_READ)) {
+        if (conn->state == CONN_DISCONNECTED ||
+            !fence_permits(r, conn, note->path, ZK_PERM_READ)) {
             continue;
         }
         switch (note->action) {
@@ -293,10 +293,10 @@ void missed_events_before_read(struct replica *r, struct conn *conn)
     struct backlog *backlog =
         map_count(by_conn) == 0
             ? NULL
-            : backlog_of(map_find_number(by_conn, conn_id(conn)));
+            : backlog_from_link(map_find_number(by_conn, conn_id(conn)));
 
     if (backlog != NULL) {
-        (void)catch_up(r, backlog, conn, false);
+        (void)process_backlog(r, backlog, conn, false);
     }
 }
 
@@ -312,7 +312,7 @@ struct conn *missed_events_catch_up(struct replica *r)
         return NULL;
     }
     for (; left > 0 && !budget_exhausted(&r->budget); left--) {
-        struct backlog *backlog = backlog_of(map_first(by_conn));
+        struct backlog *backlog = backlog_from_link(map_first(by_conn));
         struct conn *conn;
         uint64_t id;
 
@@ -322,8 +322,8 @@ struct conn *missed_events_catch_up(struct replica *r)
         id = backlog->link.key.number;
         conn = conn_find(r, id);
         budget_charge(&r->budget, 1);
-        if (conn != NULL && catch_up(r, backlog, conn, true) &&
-            backlog->reconnect && conn->state != CONN_GONE) {
+        if (conn != NULL && process_backlog(r, backlog, conn, true) &&
+            backlog->reconnect && conn->state != CONN_DISCONNECTED) {
             drop_backlog(r, backlog);
             return conn;
         }

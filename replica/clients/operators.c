@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
-void operators_choose(struct replica *r)
+void operators_update_policy(struct replica *r)
 {
     struct operators *operators = &r->operators;
     size_t count = 0;
@@ -13,7 +13,7 @@ void operators_choose(struct replica *r)
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
         if (operators->server_ids[i] != 0 &&
             operators->server_ids[i] == zab_member_id(r->zab, i) &&
-            zab_member_named(r->zab, i)) {
+            zab_member_is_listed(r->zab, i)) {
             operators->digests[count++] =
                 slice_make(operators->bytes[i], HELLO_OPERATOR_SIZE);
         }
@@ -22,7 +22,7 @@ void operators_choose(struct replica *r)
     r->policy.operators_count = count;
 }
 
-void operators_take(struct replica *r, uint64_t server_id, struct slice digest)
+void operators_set_digest(struct replica *r, uint64_t server_id, struct slice digest)
 {
     struct operators *operators = &r->operators;
     size_t slot = zab_member_index(r->zab, server_id);
@@ -35,5 +35,5 @@ void operators_take(struct replica *r, uint64_t server_id, struct slice digest)
         CHECK(digest.len == HELLO_OPERATOR_SIZE);
         memcpy(operators->bytes[slot], digest.ptr, HELLO_OPERATOR_SIZE);
     }
-    operators_choose(r);
+    operators_update_policy(r);
 }

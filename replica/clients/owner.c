@@ -12,7 +12,7 @@
 #include "proto/apache/session.h"
 #include "replica/replica_internal.h"
 
-struct origin owner_origin(uint64_t server_id, const struct peer_msg *msg)
+struct origin owner_origin_from_msg(uint64_t server_id, const struct peer_msg *msg)
 {
     struct origin origin = {.id = server_id};
 
@@ -60,7 +60,7 @@ void owner_on_open(struct replica *r, uint64_t server_id,
     if (r->config.zookeeper_passwords && msg->open_session.session_id == 0) {
         apache_session_password(origin.session_id, password);
     }
-    propose_context(r, &origin, &context);
+    propose_init_context(r, &origin, &context);
     prep_create_session(r->prep, &context,
                         owner_clamp_timeout(r, msg->open_session.timeout_ms),
                         password, &txn);
@@ -76,7 +76,7 @@ static void propose_move(struct replica *r, const struct session *session,
     struct prep_context context;
     struct txn txn;
 
-    propose_context(r, &origin, &context);
+    propose_init_context(r, &origin, &context);
     prep_move_session(r->prep, &context, &txn);
     propose_txn(r, &txn);
 }
@@ -84,11 +84,11 @@ static void propose_move(struct replica *r, const struct session *session,
 /* Closes the local connection with this session ID and attachment, whether it
  * is open or still in its handshake. Does nothing if there is no such
  * connection. */
-static void close_conn(struct replica *r, uint64_t id, uint64_t attachment,
+static void close_attached_conn(struct replica *r, uint64_t id, uint64_t attachment,
                        const char *why)
 {
     const struct session *session = session_find(r->sessions, id);
-    const struct wait *wait = wait_find(r, attachment);
+    const struct forwarded_request *wait = forwarded_find(r, attachment);
     struct conn *conn;
 
     conn = session == NULL ? NULL : conn_find(r, session_conn(session));
@@ -111,9 +111,9 @@ static void send_session_moved(struct replica *r, uint64_t id,
     struct peer_msg *msg;
 
     if (server_id == r->self_id) {
-        close_conn(r, id, attachment, "session moved to another server");
+        close_attached_conn(r, id, attachment, "session moved to another server");
     } else if (via != 0 && zab_peer_synced(r->zab, via)) {
-        msg = peer_send_by(r, server_id, via, PEER_SESSION_MOVED);
+        msg = peer_send_via(r, server_id, via, PEER_SESSION_MOVED);
         msg->session_moved.session_id = id;
         msg->session_moved.attachment = attachment;
     }
@@ -130,7 +130,7 @@ static void set_owner(struct replica *r, struct session *session,
         return;
     }
     if (old_id == r->self_id) {
-        close_conn(r, session_id(session), old_attachment,
+        close_attached_conn(r, session_id(session), old_attachment,
                    "session resumed on another connection");
     } else {
         send_session_moved(r, session_id(session), old_id, old_attachment);
@@ -141,14 +141,14 @@ static void set_owner(struct replica *r, struct session *session,
  * already owns it. The server ID is not sufficient, because a replacement
  * machine reuses it, so the upper half of the request ID, which identifies the
  * process, is compared too. */
-static bool stays(const struct session *session, uint64_t server_id,
+static bool is_same_owner_process(const struct session *session, uint64_t server_id,
                   uint64_t origin_request)
 {
     return session_owner(session) == server_id &&
            session_attachment(session) >> 32 == origin_request >> 32;
 }
 
-static void accept_owner(struct replica *r, struct session *session,
+static void accept_resume(struct replica *r, struct session *session,
                          uint64_t server_id, const struct peer_msg *msg)
 {
     uint64_t origin_request = msg->revalidate.origin_request;
@@ -156,8 +156,8 @@ static void accept_owner(struct replica *r, struct session *session,
      * because a removed server may still hold the old connection and be added
      * again. */
     bool others = !r->standalone || r->members.record.payload != NULL;
-    bool moves = others && !stays(session, server_id, origin_request);
-    const struct wait *wait;
+    bool moves = others && !is_same_owner_process(session, server_id, origin_request);
+    const struct forwarded_request *wait;
 
     set_owner(r, session, server_id, origin_request);
     session_renegotiate(session,
@@ -166,7 +166,7 @@ static void accept_owner(struct replica *r, struct session *session,
     if (server_id == r->self_id) {
         /* Attach the session before the reply is sent, so that it does not
          * expire while the client is waiting. */
-        wait = wait_find(r, origin_request);
+        wait = forwarded_find(r, origin_request);
         session_attach(session, wait == NULL ? 0 : wait->conn_id);
     }
     if (moves) {
@@ -181,7 +181,7 @@ static void accept_owner(struct replica *r, struct session *session,
                                       .ok = true});
 }
 
-static void refuse(struct replica *r, uint64_t server_id,
+static void reject_resume(struct replica *r, uint64_t server_id,
                    const struct peer_msg *msg)
 {
     propose_barrier(
@@ -205,15 +205,15 @@ void owner_on_revalidate(struct replica *r, uint64_t server_id,
         session_password_equal(session,
                                slice_make(msg->revalidate.password,
                                           sizeof(msg->revalidate.password)))) {
-        accept_owner(r, session, server_id, msg);
+        accept_resume(r, session, server_id, msg);
     } else {
-        refuse(r, server_id, msg);
+        reject_resume(r, server_id, msg);
     }
 }
 
 /* Parses and consumes the next entry of a RECLAIM payload. Returns false at the
  * end. */
-static bool next_claim(struct slice *claims, struct origin *origin,
+static bool parse_reclaim_entry(struct slice *claims, struct origin *origin,
                        int32_t *timeout_ms)
 {
     if (claims->len < PEER_RECLAIM_SIZE) {
@@ -232,7 +232,7 @@ static bool is_owner(const struct session *session, const struct origin *origin)
            session_attachment(session) == origin->attachment;
 }
 
-bool owner_accepts(struct replica *r, struct session *session,
+bool owner_check_request(struct replica *r, struct session *session,
                    const struct origin *origin)
 {
     if (session_owner(session) == 0) {
@@ -246,7 +246,7 @@ bool owner_accepts(struct replica *r, struct session *session,
     return false;
 }
 
-static void reclaim(struct replica *r, const struct origin *origin,
+static void reclaim_session(struct replica *r, const struct origin *origin,
                     int32_t timeout_ms)
 {
     struct session *session = session_find(r->sessions, origin->session_id);
@@ -256,7 +256,7 @@ static void reclaim(struct replica *r, const struct origin *origin,
                            origin->attachment);
         return;
     }
-    if (!owner_accepts(r, session, origin)) {
+    if (!owner_check_request(r, session, origin)) {
         return;
     }
     /* Keep the timeout that the client negotiated with the previous leader. */
@@ -274,14 +274,14 @@ void owner_on_reclaim(struct replica *r, uint64_t server_id,
         struct origin origin = {.id = server_id};
         int32_t timeout_ms;
 
-        while (next_claim(&claims, &origin, &timeout_ms)) {
-            reclaim(r, &origin, timeout_ms);
+        while (parse_reclaim_entry(&claims, &origin, &timeout_ms)) {
+            reclaim_session(r, &origin, timeout_ms);
             budget_charge(&r->budget, COST_EVENT);
         }
     }
 }
 
-static void touch_owned(struct replica *r, const struct origin *origin)
+static void touch_session_if_owner(struct replica *r, const struct origin *origin)
 {
     struct session *session = session_find(r->sessions, origin->session_id);
 
@@ -291,26 +291,26 @@ static void touch_owned(struct replica *r, const struct origin *origin)
     }
 }
 
-void owner_touch(struct replica *r, uint64_t server_id,
+void owner_touch_sessions(struct replica *r, uint64_t server_id,
                  const struct peer_msg *msg)
 {
-    struct origin origin = owner_origin(server_id, msg);
+    struct origin origin = owner_origin_from_msg(server_id, msg);
 
-    touch_owned(r, &origin);
+    touch_session_if_owner(r, &origin);
     for (uint32_t i = 0; msg->type == PEER_RECLAIM && i < msg->payloads_count;
          i++) {
         struct slice claims = blob_bytes(msg->payloads[i]);
         int32_t timeout_ms;
 
-        while (next_claim(&claims, &origin, &timeout_ms)) {
-            touch_owned(r, &origin);
+        while (parse_reclaim_entry(&claims, &origin, &timeout_ms)) {
+            touch_session_if_owner(r, &origin);
         }
     }
 }
 
 /* Only this server's connections are recorded here. Learners report theirs in
  * RECLAIM messages. */
-void owner_begin(struct replica *r)
+void owner_reset_for_new_leader(struct replica *r)
 {
     struct session *session = NULL;
 
@@ -326,7 +326,7 @@ void owner_begin(struct replica *r)
 
 void owner_on_moved(struct replica *r, const struct peer_msg *msg)
 {
-    close_conn(r, msg->session_moved.session_id, msg->session_moved.attachment,
+    close_attached_conn(r, msg->session_moved.session_id, msg->session_moved.attachment,
                "session moved to another server");
 }
 
@@ -335,7 +335,7 @@ void owner_on_moved(struct replica *r, const struct peer_msg *msg)
  * serves under the next leader. Any connection that is open here was resumed
  * after all earlier transactions, so the connection that sent this transaction
  * must be newer. */
-void owner_delivered(struct replica *r, const struct txn *txn)
+void owner_on_txn_applied(struct replica *r, const struct txn *txn)
 {
     struct session *session;
     struct conn *conn;
@@ -344,7 +344,7 @@ void owner_delivered(struct replica *r, const struct txn *txn)
      * The server ID alone is not conclusive, because another machine may have
      * used it in the meantime. */
     if (txn->origin_request == 0 || (txn->origin_id == r->self_id &&
-                                     wait_is_ours(r, txn->origin_request))) {
+                                     forwarded_id_is_ours(r, txn->origin_request))) {
         return;
     }
     session = session_find(r->sessions, txn->session_id);
@@ -354,7 +354,7 @@ void owner_delivered(struct replica *r, const struct txn *txn)
     }
 }
 
-void owner_ask(struct replica *r, struct peer_msg *msg)
+void owner_request_session(struct replica *r, struct peer_msg *msg)
 {
     if (!r->role.leading) {
         msg->epoch = zab_epoch(r->zab);

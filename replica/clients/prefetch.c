@@ -9,7 +9,7 @@
 
 /* Guesses the path of a request without decoding it. In most requests, the path
  * follows the xid and the opcode. */
-static struct slice path_of(struct slice frame)
+static struct slice guess_request_path(struct slice frame)
 {
     uint32_t len;
 
@@ -28,17 +28,17 @@ void replica_prefetch(const struct replica *r,
     CHECK(count <= REPLICA_PREFETCH_MAX);
     for (size_t i = 0; i < count; i++) {
         map_prefetch_number(&r->conns.by_id, frames[i].conn_id);
-        tree_prefetch(r->tree, path_of(frames[i].frame));
+        tree_prefetch(r->tree, guess_request_path(frames[i].frame));
     }
     for (size_t i = 0; i < count; i++) {
         struct map_link *link =
-            map_guess_number(&r->conns.by_id, frames[i].conn_id);
+            map_peek_candidate_number(&r->conns.by_id, frames[i].conn_id);
 
         conns[i] = link == NULL ? NULL : MAP_ENTRY(link, struct conn, by_id);
         if (conns[i] != NULL) {
             prefetch(conns[i], sizeof(*conns[i]));
         }
-        tree_prefetch_node(r->tree, path_of(frames[i].frame));
+        tree_prefetch_node(r->tree, guess_request_path(frames[i].frame));
     }
     for (size_t i = 0; i < count; i++) {
         if (conns[i] != NULL && conns[i]->session != NULL) {

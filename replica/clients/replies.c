@@ -16,18 +16,18 @@ static bool run_read(struct replica *r, struct conn *conn,
     return read_run(r, conn, frame);
 }
 
-void answer_reply(struct replica *r, struct conn *conn,
-                  struct client_reply *reply, int64_t taken_ms)
+void replies_send_in_order(struct replica *r, struct conn *conn,
+                  struct client_reply *reply, int64_t received_ms)
 {
-    count_answer(r, conn, reply->op, reply->xid, taken_ms);
-    if (conn_idle(conn)) {
+    count_reply(r, conn, reply->op, reply->xid, received_ms);
+    if (conn_reply_queue_is_empty(conn)) {
         reply_send(r, conn, reply);
     } else {
-        reply_queue_push_reply(conn->replies, reply_blob(r, conn, reply));
+        reply_queue_push_reply(conn->replies, reply_encode_blob(r, conn, reply));
     }
 }
 
-enum zk_op refused_op(const struct client_frame *frame)
+enum zk_op error_reply_opcode(const struct client_frame *frame)
 {
     return frame->header.type == ZK_OP_MULTI ||
                    frame->header.type == REPLICA_MULTI_TOO_BIG
@@ -35,18 +35,18 @@ enum zk_op refused_op(const struct client_frame *frame)
                : ZK_OP_ERROR;
 }
 
-void answer_refusal(struct replica *r, struct conn *conn,
+void replies_send_error(struct replica *r, struct conn *conn,
                     const struct client_frame *frame, enum zk_code code)
 {
     struct client_reply reply = {.xid = frame->header.xid,
-                                 .op = refused_op(frame),
+                                 .op = error_reply_opcode(frame),
                                  .zxid = r->zxid_delivered,
                                  .code = code};
 
-    answer_reply(r, conn, &reply, frame->taken_ms);
+    replies_send_in_order(r, conn, &reply, frame->received_ms);
 }
 
-static struct client_frame held_frame(const struct blob *held)
+static struct client_frame decode_queued_read(const struct blob *held)
 {
     struct slice bytes = blob_bytes(held);
 
@@ -66,9 +66,9 @@ static bool may_begin_job(const struct replica *r, const struct conn *conn)
 
 /* Runs the read at the head of the reply queue. Returns false if the read must
  * keep waiting or has become a job. */
-static bool run_held(struct replica *r, struct conn *conn, struct blob *held)
+static bool run_queued_read(struct replica *r, struct conn *conn, struct blob *held)
 {
-    struct client_frame frame = held_frame(held);
+    struct client_frame frame = decode_queued_read(held);
 
     if (conn->output >= r->config.output_mark) {
         return false; /* REPLICA_CLIENT_DRAINED will resume the read. */
@@ -86,38 +86,38 @@ static bool run_held(struct replica *r, struct conn *conn, struct blob *held)
      * interfere with an inspection. */
     if (budget_exhausted(&r->budget) || r->delivery.active ||
         r->server.inspections > 0) {
-        conn_wait_turn(r, conn);
+        conn_defer_reads(r, conn);
         return false;
     }
-    if (question_is(&frame)) {
-        if (!r->questions.turn) {
-            question_wait(r, conn);
+    if (is_admin_query(&frame)) {
+        if (!r->admin_queries.turn) {
+            admin_query_enqueue(r, conn);
             return false;
         }
-        r->questions.turn = false;
+        r->admin_queries.turn = false;
         /* Exclude the rate limiter's delay from the latency statistics. */
-        frame.taken_ms = r->now_ms;
+        frame.received_ms = r->now_ms;
     }
     budget_charge(&r->budget, COST_FRAME);
     if (run_read(r, conn, &frame)) {
-        conn_answered(r, conn);
+        conn_dec_outstanding(r, conn);
         return true;
     }
     if (may_begin_job(r, conn)) {
         read_job_begin(r, conn, &frame, held);
     } else {
-        conn_wait_turn(r, conn);
+        conn_defer_reads(r, conn);
     }
     return false;
 }
 
-bool answers_delay_write(const struct replica *r, const struct conn *conn)
+bool replies_must_delay_write(const struct replica *r, const struct conn *conn)
 {
     return conn->long_reads == LONG_READS_MAX ||
            (conn->long_reads > 0 && r->conns.long_readers > LONG_READERS_MAX);
 }
 
-void answers_send(struct replica *r, struct conn *conn)
+void replies_flush(struct replica *r, struct conn *conn)
 {
     struct reply_queue_head head;
 
@@ -128,16 +128,16 @@ void answers_send(struct replica *r, struct conn *conn)
            head.type != REPLY_QUEUE_WAITING) {
         if (head.type == REPLY_QUEUE_REPLY) {
             reply_send_packet(r, conn, blob_bytes(head.bytes));
-        } else if (!run_held(r, conn, head.bytes)) {
+        } else if (!run_queued_read(r, conn, head.bytes)) {
             return;
         }
         reply_queue_pop(conn->replies);
     }
-    if (conn->long_reads > 0 && reply_queue_frames(conn->replies) == 0) {
-        conn_forget_long_reads(r, conn);
+    if (conn->long_reads > 0 && reply_queue_read_count(conn->replies) == 0) {
+        conn_clear_long_reads(r, conn);
         r->conns.inboxes_wake |= !list_empty(&conn->inbox);
     }
-    if (reply_queue_frames(conn->replies) <= r->config.reads_held_max / 2) {
+    if (reply_queue_read_count(conn->replies) <= r->config.reads_held_max / 2) {
         conn_resume(r, conn, PAUSE_READS);
     }
     if (conn->state == CONN_CLOSING && reply_queue_empty(conn->replies)) {
@@ -145,20 +145,20 @@ void answers_send(struct replica *r, struct conn *conn)
     }
 }
 
-void answers_resume_next(struct replica *r)
+void replies_resume_next_conn(struct replica *r)
 {
     struct conn *conn =
         LIST_ENTRY(r->conns.job_waiters.next, struct conn, in_waiters);
 
     list_remove(&conn->in_waiters);
     r->conns.resumed = conn;
-    answers_send(r, conn);
+    replies_flush(r, conn);
     r->conns.resumed = NULL;
 }
 
 /* Saves the result of a redaction's multi for redactions.c instead of sending
  * it to the client. The multi is the connection's only request in flight. */
-static void keep_redaction_result(struct replica *r, struct conn *conn,
+static void save_redaction_result(struct replica *r, struct conn *conn,
                                   const struct client_reply *reply)
 {
     int32_t code = reply->code;
@@ -168,45 +168,45 @@ static void keep_redaction_result(struct replica *r, struct conn *conn,
     }
     conn->redaction->code = code;
     reply_queue_pop(conn->replies);
-    conn_answered(r, conn);
+    conn_dec_outstanding(r, conn);
     r->conns.inboxes_wake = true;
 }
 
-void answer_waiting(struct replica *r, uint64_t origin_request,
-                    const struct wait *wait, struct client_reply *reply)
+void replies_complete_request(struct replica *r, uint64_t origin_request,
+                    const struct forwarded_request *wait, struct client_reply *reply)
 {
     struct conn *conn = conn_find(r, wait->conn_id);
     struct reply_queue_head head;
 
     if (wait->audit != NULL) {
-        audit_answer(r, wait->audit, reply);
+        audit_log_reply(r, wait->audit, reply);
         blob_unref(wait->audit);
     }
     if (conn == NULL) {
         return;
     }
     if (conn->redaction != NULL) {
-        keep_redaction_result(r, conn, reply);
+        save_redaction_result(r, conn, reply);
         return;
     }
-    count_answer(r, conn, wait->op, wait->xid, wait->taken_ms);
+    count_reply(r, conn, wait->op, wait->xid, wait->received_ms);
     if (reply_queue_head(conn->replies, &head) &&
         head.type == REPLY_QUEUE_WAITING &&
         head.origin_request == origin_request) {
         reply_send(r, conn, reply);
         reply_queue_pop(conn->replies);
     } else {
-        bool waited = reply_queue_answer(conn->replies, origin_request,
-                                         reply_blob(r, conn, reply));
+        bool waited = reply_queue_set_reply(conn->replies, origin_request,
+                                         reply_encode_blob(r, conn, reply));
 
         CHECK(waited);
     }
-    conn_answered(r, conn);
-    answers_send(r, conn);
+    conn_dec_outstanding(r, conn);
+    replies_flush(r, conn);
 }
 
-void answer_sync(struct replica *r, uint64_t origin_request,
-                 const struct wait *wait)
+void replies_complete_sync(struct replica *r, uint64_t origin_request,
+                 const struct forwarded_request *wait)
 {
     struct client_request request;
     struct client_reply reply = {
@@ -216,46 +216,46 @@ void answer_sync(struct replica *r, uint64_t origin_request,
 
     CHECK(err == 0); /* The frame was decoded successfully on arrival. */
     reply.path = request.path;
-    answer_waiting(r, origin_request, wait, &reply);
+    replies_complete_request(r, origin_request, wait, &reply);
 }
 
-static void hold_read(struct replica *r, struct conn *conn,
+static void enqueue_read(struct replica *r, struct conn *conn,
                       const struct client_frame *frame)
 {
     uint8_t *bytes;
     struct blob *held = blob_create(HELD_PREFIX + frame->bytes.len, &bytes);
 
-    bytes_store64(bytes, (uint64_t)frame->taken_ms);
-    bytes_store64(bytes + 8, linear_round(r, conn));
+    bytes_store64(bytes, (uint64_t)frame->received_ms);
+    bytes_store64(bytes + 8, linear_required_round(r, conn));
     memcpy(bytes + HELD_PREFIX, frame->bytes.ptr, frame->bytes.len);
-    reply_queue_push_frame(conn_order(r, conn), held);
-    conn_outstanding(r, conn);
+    reply_queue_push_frame(conn_reply_queue(r, conn), held);
+    conn_inc_outstanding(r, conn);
     if (conn->long_reads < LONG_READS_MAX && read_may_be_long(r, frame)) {
         r->conns.long_readers += conn->long_reads == 0;
         conn->long_reads++;
     }
-    if (reply_queue_frames(conn->replies) >= r->config.reads_held_max) {
+    if (reply_queue_read_count(conn->replies) >= r->config.reads_held_max) {
         conn_pause(r, conn, PAUSE_READS);
     }
 }
 
-void answer_read(struct replica *r, struct conn *conn,
+void replies_run_or_queue_read(struct replica *r, struct conn *conn,
                  const struct client_frame *frame)
 {
-    if (!conn_idle(conn)) {
-        hold_read(r, conn, frame);
-    } else if (linear_round(r, conn) > 0 || question_is(frame) ||
+    if (!conn_reply_queue_is_empty(conn)) {
+        enqueue_read(r, conn, frame);
+    } else if (linear_required_round(r, conn) > 0 || is_admin_query(frame) ||
                !run_read(r, conn, frame)) {
-        hold_read(r, conn, frame);
-        answers_send(r, conn);
+        enqueue_read(r, conn, frame);
+        replies_flush(r, conn);
     }
 }
 
-static void read_answered(struct replica *r, struct conn *conn)
+static void finish_queued_read(struct replica *r, struct conn *conn)
 {
-    conn_answered(r, conn);
+    conn_dec_outstanding(r, conn);
     reply_queue_pop(conn->replies);
-    answers_send(r, conn);
+    replies_flush(r, conn);
 }
 
 /* Restarts the job's read from the beginning. The second attempt is exclusive,
@@ -267,67 +267,67 @@ static void restart_job(struct replica *r, struct conn *conn)
 
     job_cancel(r);
     CHECK(reply_queue_head(conn->replies, &head));
-    frame = held_frame(head.bytes);
+    frame = decode_queued_read(head.bytes);
     if (run_read(r, conn, &frame)) {
-        read_answered(r, conn);
+        finish_queued_read(r, conn);
     } else {
         read_job_begin(r, conn, &frame, head.bytes);
         r->job.exclusive = true;
     }
 }
 
-void answer_job(struct replica *r)
+void replies_continue_job(struct replica *r)
 {
     /* A job without a connection is a checkpoint. */
     struct conn *conn = r->job.conn;
 
     if (conn == NULL) {
-        (void)job_slice(r);
+        (void)job_continue(r);
     } else if (!job_is_current(r)) {
         restart_job(r, conn);
-    } else if (job_slice(r)) {
-        read_answered(r, conn);
+    } else if (job_continue(r)) {
+        finish_queued_read(r, conn);
     }
 }
 
-void answers_drained(struct replica *r, struct conn *conn)
+void replies_on_output_drained(struct replica *r, struct conn *conn)
 {
     conn->output = 0;
     r->conns.inboxes_wake |= !list_empty(&conn->inbox);
     /* Treat the consumption of output as a sign of life, because the server did
      * not read the client's pings while the output was backed up. */
     conn_touch(r, conn);
-    if (conn_idle(conn)) {
+    if (conn_reply_queue_is_empty(conn)) {
         return;
     }
-    if (frames_wait(r)) {
+    if (frames_must_wait(r)) {
         /* Defer the reads, because they could see a partially applied
          * transaction. */
-        conn_wait_turn(r, conn);
+        conn_defer_reads(r, conn);
     } else {
-        answers_send(r, conn);
+        replies_flush(r, conn);
     }
 }
 
 /* The reads run even if the client has not consumed earlier replies. Running
  * them later would expose the write, and the write must not wait for a slow
  * client. */
-bool answers_run_reads(struct replica *r, struct conn *conn)
+bool replies_run_earlier_reads(struct replica *r, struct conn *conn)
 {
     struct reply_queue_head head;
 
     if (r->job.type != JOB_NONE && r->job.conn == conn) {
-        answer_job(r);
+        replies_continue_job(r);
         return false;
     }
-    while (conn->state != CONN_GONE && reply_queue_head(conn->replies, &head) &&
+    while (conn->state != CONN_DISCONNECTED && reply_queue_head(conn->replies, &head) &&
            head.type != REPLY_QUEUE_WAITING) {
         if (head.type == REPLY_QUEUE_REPLY) {
             reply_send_packet(r, conn, blob_bytes(head.bytes));
         } else if (budget_exhausted(&r->budget)) {
             return false;
         } else {
-            struct client_frame frame = held_frame(head.bytes);
+            struct client_frame frame = decode_queued_read(head.bytes);
 
             if (!run_read(r, conn, &frame)) {
                 if (r->job.type == JOB_NONE) {
@@ -335,12 +335,12 @@ bool answers_run_reads(struct replica *r, struct conn *conn)
                 } else {
                     /* Advance the other connection's job, so that this read can
                      * start when the job finishes. */
-                    answer_job(r);
+                    replies_continue_job(r);
                 }
                 return false;
             }
             budget_charge(&r->budget, COST_FRAME);
-            conn_answered(r, conn);
+            conn_dec_outstanding(r, conn);
         }
         reply_queue_pop(conn->replies);
     }

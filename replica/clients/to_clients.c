@@ -30,7 +30,7 @@ void packet_copy_send(struct replica *r, struct conn *conn, struct slice packet)
 /* Only reads are rejected. The reply to a write is always sent, because the
  * write has already been applied and the request bounds the size of the
  * reply. */
-void reply_too_big(struct replica *r, struct conn *conn, size_t size,
+void reply_reject_oversized(struct replica *r, struct conn *conn, size_t size,
                    struct client_reply *reply)
 {
     const struct client_op *op = client_op_find(reply->op);
@@ -47,7 +47,7 @@ void reply_too_big(struct replica *r, struct conn *conn, size_t size,
                 "session=0x%llx op=%s bytes=%zu limit=%u path=%s",
                 (unsigned long long)conn->session_id,
                 op == NULL ? "?" : op->name, size, r->config.reply_size_max,
-                quoted(r, r->reading));
+                quote_for_log(r, r->reading));
 }
 
 /* Returns the zxid to put in a reply header, which is never lower than one sent
@@ -68,7 +68,7 @@ void reply_send(struct replica *r, struct conn *conn,
     uint8_t *packet;
 
     if (size > r->config.reply_size_max) {
-        reply_too_big(r, conn, size, reply);
+        reply_reject_oversized(r, conn, size, reply);
         size = client_reply_size(reply);
     }
     reply->zxid = raise_zxid(conn, reply->zxid);
@@ -77,7 +77,7 @@ void reply_send(struct replica *r, struct conn *conn,
     packet_send(r, conn, slice_make(packet, size));
 }
 
-struct blob *reply_blob(struct replica *r, struct conn *conn,
+struct blob *reply_encode_blob(struct replica *r, struct conn *conn,
                         struct client_reply *reply)
 {
     size_t size = client_reply_size(reply);
@@ -85,7 +85,7 @@ struct blob *reply_blob(struct replica *r, struct conn *conn,
     uint8_t *packet;
 
     if (size > r->config.reply_size_max) {
-        reply_too_big(r, conn, size, reply);
+        reply_reject_oversized(r, conn, size, reply);
         size = client_reply_size(reply);
     }
     blob = blob_create(size, &packet);
@@ -93,7 +93,7 @@ struct blob *reply_blob(struct replica *r, struct conn *conn,
     return blob;
 }
 
-static void send_raised(struct replica *r, struct conn *conn, uint8_t *packet,
+static void send_with_monotonic_zxid(struct replica *r, struct conn *conn, uint8_t *packet,
                         size_t size)
 {
     bytes_store64(packet + ZXID_AT,
@@ -107,13 +107,13 @@ void reply_send_packet(struct replica *r, struct conn *conn,
     uint8_t *copy = packet_alloc(r, packet.len);
 
     memcpy(copy, packet.ptr, packet.len);
-    send_raised(r, conn, copy, packet.len);
+    send_with_monotonic_zxid(r, conn, copy, packet.len);
 }
 
-void reply_give_packet(struct replica *r, struct conn *conn, struct buf *packet)
+void reply_send_owned_packet(struct replica *r, struct conn *conn, struct buf *packet)
 {
     arena_take(r->out->bytes, packet->data, packet->capacity);
-    send_raised(r, conn, packet->data, packet->len);
+    send_with_monotonic_zxid(r, conn, packet->data, packet->len);
     *packet = (struct buf){0};
 }
 

@@ -2,7 +2,7 @@
  * of its tree and sessions, and learners compare theirs with the leader's. */
 #include "replica/replica_internal.h"
 
-void digest_note(struct replica *r)
+void digest_record(struct replica *r)
 {
     if (r->digests.count == DIGESTS_MAX) {
         memmove(r->digests.items, r->digests.items + 1,
@@ -29,15 +29,15 @@ static const struct inspect_digest *digest_at(const struct replica *r,
 /* Compares this server's digest with the leader's, once the zxid of the
  * leader's digest has been applied here. On a mismatch, stops serving and tells
  * zab to resynchronize. */
-static void compare(struct replica *r)
+static void compare_with_leader(struct replica *r)
 {
     const struct inspect_digest *ours;
-    struct peer_msg theirs = r->digests.leaders;
+    struct peer_msg theirs = r->digests.leader_digest;
 
     if (theirs.zxid == 0 || theirs.zxid > r->zxid_delivered) {
         return;
     }
-    r->digests.leaders.zxid = 0;
+    r->digests.leader_digest.zxid = 0;
     ours = digest_at(r, theirs.zxid);
     if (ours == NULL || (ours->digest == theirs.digest.tree &&
                          ours->sessions == theirs.digest.sessions)) {
@@ -52,16 +52,16 @@ static void compare(struct replica *r)
                 (unsigned long long)ours->sessions,
                 (unsigned long long)theirs.digest.sessions);
     role_set_serving(r, false);
-    replica_zab(r, &(struct zab_input){.type = ZAB_IN_DIVERGED});
+    replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_DIVERGED});
 }
 
-void digest_send(struct replica *r)
+void digest_send_or_compare(struct replica *r)
 {
     const struct inspect_digest *ours = &r->digests.items[r->digests.count - 1];
     uint64_t learners;
 
     if (!r->role.leading) {
-        compare(r);
+        compare_with_leader(r);
         return;
     }
     learners = zab_synced_learners(r->zab);
@@ -73,7 +73,7 @@ void digest_send(struct replica *r)
             msg->zxid = ours->zxid;
             msg->digest.tree = ours->digest;
             msg->digest.sessions = ours->sessions;
-            msg->digest.turns = identities_several(r);
+            msg->digest.turns = fair_queue_active(r);
         }
     }
 }
@@ -83,9 +83,9 @@ void digest_send(struct replica *r)
 void digest_on_message(struct replica *r, const struct peer_msg *msg)
 {
     if (msg->digest.turns) {
-        identities_told_several(r);
+        identities_on_leader_hint(r);
     }
-    r->digests.leaders = *msg;
-    r->digests.leaders.payloads_count = 0;
-    compare(r);
+    r->digests.leader_digest = *msg;
+    r->digests.leader_digest.payloads_count = 0;
+    compare_with_leader(r);
 }

@@ -5,14 +5,14 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
-static void broken(struct replica *r, const char *why)
+static void drop_leader_link(struct replica *r, const char *why)
 {
-    peer_broken(r, PEER_LINK_LEADER, zab_leader_id(r->zab), why);
+    peer_drop_link(r, PEER_LINK_LEADER, zab_leader_id(r->zab), why);
 }
 
-void from_leader(struct replica *r, const struct peer_msg *msg)
+void from_leader_handle_message(struct replica *r, const struct peer_msg *msg)
 {
-    struct ordered_reply *placed;
+    struct ordered_reply *ordered;
 
     switch ((int)msg->type) {
         case PEER_REFUSED:
@@ -23,43 +23,43 @@ void from_leader(struct replica *r, const struct peer_msg *msg)
             if (msg->observer == 0 &&
                 r->ordered_replies.count >
                     r->waits.entries.count + r->config.outstanding_max) {
-                broken(r, "more answers than requests");
+                drop_leader_link(r, "more answers than requests");
                 break;
             }
-            placed = ring_push(&r->ordered_replies);
-            placed->place = msg->zxid;
-            placed->msg = *msg;
-            placed->msg.payloads = NULL; /* These replies have no payload. */
-            placed->msg.payloads_count = 0;
+            ordered = ring_push(&r->ordered_replies);
+            ordered->zxid = msg->zxid;
+            ordered->msg = *msg;
+            ordered->msg.payloads = NULL; /* These replies have no payload. */
+            ordered->msg.payloads_count = 0;
             break;
         case PEER_SESSION_MOVED:
             if (msg->observer != 0) {
-                feed_answer(r, msg);
+                observer_master_forward_reply(r, msg);
             } else {
                 owner_on_moved(r, msg);
             }
             break;
         case PEER_DIGEST:
-            feed_digest(r, msg);
+            observer_master_forward_digest(r, msg);
             digest_on_message(r, msg);
             break;
         default:
-            broken(r, "the leader sent a message of learners");
+            drop_leader_link(r, "the leader sent a message of learners");
             break;
     }
 }
 
-bool from_leader_due(const struct replica *r)
+bool from_leader_reply_due(const struct replica *r)
 {
     return r->ordered_replies.count > 0 && !r->load.active &&
            ((const struct ordered_reply *)ring_at(&r->ordered_replies, 0))
-                   ->place <= r->zxid_delivered;
+                   ->zxid <= r->zxid_delivered;
 }
 
 /* Builds the reply to a failed multi in ZooKeeper's format. The header reports
  * success, and each operation has its own code: ZK_OK before the failed
  * operation, and ZK_RUNTIME_INCONSISTENCY after it. */
-static void refused_multi(struct replica *r, const struct barrier *barrier,
+static void build_failed_multi_reply(struct replica *r, const struct barrier *barrier,
                           struct client_reply *reply)
 {
     struct client_reply *parts =
@@ -76,8 +76,8 @@ static void refused_multi(struct replica *r, const struct barrier *barrier,
     reply->multi.count = barrier->parts_count;
 }
 
-static void refused(struct replica *r, const struct barrier *barrier,
-                    const struct wait *wait)
+static void send_rejection_reply(struct replica *r, const struct barrier *barrier,
+                    const struct forwarded_request *wait)
 {
     struct client_reply reply = {
         .xid = wait->xid,
@@ -87,44 +87,44 @@ static void refused(struct replica *r, const struct barrier *barrier,
     };
 
     if (barrier->parts_count > 0) {
-        refused_multi(r, barrier, &reply);
+        build_failed_multi_reply(r, barrier, &reply);
     }
-    answer_waiting(r, barrier->origin_request, wait, &reply);
+    replies_complete_request(r, barrier->origin_request, wait, &reply);
 }
 
-static void barrier_answer(struct replica *r, const struct barrier *barrier)
+static void complete_barrier_request(struct replica *r, const struct barrier *barrier)
 {
-    struct wait wait;
+    struct forwarded_request wait;
 
-    if (!wait_take(r, barrier->origin_request, &wait)) {
+    if (!forwarded_take(r, barrier->origin_request, &wait)) {
         return;
     }
     switch (wait.kind) {
         case WAIT_RESUME:
         case WAIT_END:
-            handshake_answer(r, &wait, 0);
+            handshake_complete(r, &wait, 0);
             break;
         case WAIT_SYNC:
         case WAIT_WRITE:
             if (barrier->kind == BARRIER_SYNC) {
-                answer_sync(r, barrier->origin_request, &wait);
+                replies_complete_sync(r, barrier->origin_request, &wait);
             } else {
-                refused(r, barrier, &wait);
+                send_rejection_reply(r, barrier, &wait);
             }
             break;
         case WAIT_READS:
-            linear_end(r, barrier->kind == BARRIER_SYNC);
+            linear_end_round(r, barrier->kind == BARRIER_SYNC);
             break;
         case WAIT_NEW_SESSION:
         case WAIT_UPGRADE:
-        case WAIT_NOBODY:
+        case WAIT_NONE:
         case WAIT_DISK:
             UNREACHABLE();
     }
     blob_unref(wait.frame);
 }
 
-static void take_refused(struct replica *r, const struct peer_msg *msg)
+static void handle_refused_msg(struct replica *r, const struct peer_msg *msg)
 {
     struct barrier barrier = {
         .kind = BARRIER_REFUSED,
@@ -134,7 +134,7 @@ static void take_refused(struct replica *r, const struct peer_msg *msg)
         .parts_count = msg->refused.parts_count,
         .part_failed = msg->refused.part_failed,
     };
-    const struct wait *wait = wait_find(r, barrier.origin_request);
+    const struct forwarded_request *wait = forwarded_find(r, barrier.origin_request);
 
     if (wait == NULL) {
         return;
@@ -143,58 +143,58 @@ static void take_refused(struct replica *r, const struct peer_msg *msg)
         wait->kind == WAIT_RESUME || wait->kind == WAIT_DISK ||
         msg->refused.code > 0 ||
         (msg->refused.code == 0 && wait->op != ZK_OP_END_SESSION)) {
-        broken(r, "a refusal of a request that cannot be refused");
+        drop_leader_link(r, "a refusal of a request that cannot be refused");
     } else if (barrier.parts_count > 0 &&
                (wait->op != ZK_OP_MULTI ||
                 barrier.parts_count > ZK_MULTI_PARTS_MAX ||
                 barrier.part_failed >= barrier.parts_count)) {
-        broken(r, "a refused multi with a wrong count of parts");
+        drop_leader_link(r, "a refused multi with a wrong count of parts");
     } else {
-        barrier_answer(r, &barrier);
+        complete_barrier_request(r, &barrier);
     }
 }
 
-static void take_sync_reply(struct replica *r, const struct peer_msg *msg)
+static void handle_sync_reply(struct replica *r, const struct peer_msg *msg)
 {
     uint64_t request = msg->sync_reply.origin_request;
-    const struct wait *wait = wait_find(r, request);
+    const struct forwarded_request *wait = forwarded_find(r, request);
 
     if (wait == NULL) {
         return;
     }
     if (wait->kind != WAIT_SYNC && wait->kind != WAIT_READS &&
         wait->kind != WAIT_RESUME) {
-        broken(r, "a sync reply to another request");
+        drop_leader_link(r, "a sync reply to another request");
         return;
     }
-    barrier_answer(r, &(struct barrier){.kind = BARRIER_SYNC,
+    complete_barrier_request(r, &(struct barrier){.kind = BARRIER_SYNC,
                                         .origin_id = r->self_id,
                                         .origin_request = request});
 }
 
 /* Due replies are handled before the next transaction is applied, so a reply
  * with an older zxid must have arrived late, which is a protocol violation. */
-void from_leader_take(struct replica *r)
+void from_leader_process_reply(struct replica *r)
 {
-    struct ordered_reply placed =
+    struct ordered_reply ordered =
         *(struct ordered_reply *)ring_at(&r->ordered_replies, 0);
 
     ring_pop(&r->ordered_replies);
     budget_charge(&r->budget, COST_FRAME);
-    if (placed.place < r->zxid_delivered) {
-        broken(r, "the answer arrived after its zxid was applied");
-    } else if (placed.msg.observer != 0) {
-        feed_answer(r, &placed.msg);
-    } else if (placed.msg.type == PEER_REFUSED) {
-        take_refused(r, &placed.msg);
-    } else if (placed.msg.type == PEER_SYNC_REPLY) {
-        take_sync_reply(r, &placed.msg);
+    if (ordered.zxid < r->zxid_delivered) {
+        drop_leader_link(r, "the answer arrived after its zxid was applied");
+    } else if (ordered.msg.observer != 0) {
+        observer_master_forward_reply(r, &ordered.msg);
+    } else if (ordered.msg.type == PEER_REFUSED) {
+        handle_refused_msg(r, &ordered.msg);
+    } else if (ordered.msg.type == PEER_SYNC_REPLY) {
+        handle_sync_reply(r, &ordered.msg);
     } else {
-        handshake_on_reply(r, &placed.msg);
+        handshake_on_reply(r, &ordered.msg);
     }
 }
 
-void from_leader_barriers(struct replica *r, uint64_t number)
+void from_leader_complete_barriers(struct replica *r, uint64_t number)
 {
     while (r->proposals.barriers.count > 0) {
         struct barrier barrier =
@@ -205,6 +205,6 @@ void from_leader_barriers(struct replica *r, uint64_t number)
         }
         ring_pop(&r->proposals.barriers);
         budget_charge(&r->budget, COST_FRAME);
-        barrier_answer(r, &barrier);
+        complete_barrier_request(r, &barrier);
     }
 }

@@ -12,22 +12,22 @@
  * RECLAIM, which the learner does not count. */
 #define REMOTE_BYTES_MAX (WAITS_BYTES_MAX + PEER_FRAME_SIZE_MAX)
 
-static bool is_question(enum peer_msg_type type)
+static bool is_request_message(enum peer_msg_type type)
 {
     return type == PEER_REQUEST || type == PEER_OPEN_SESSION ||
            type == PEER_SYNC_REQUEST || type == PEER_REVALIDATE ||
            type == PEER_RECLAIM;
 }
 
-static bool may_take(const struct replica *r)
+static bool can_process_requests(const struct replica *r)
 {
-    return propose_takes_requests(r) && !r->delivery.active &&
+    return propose_accepts_requests(r) && !r->delivery.active &&
            r->server.inspections == 0;
 }
 
 /* Returns true if the request comes from a session that is local to the
  * learner. */
-static bool is_local(const struct peer_msg *msg)
+static bool is_from_local_session(const struct peer_msg *msg)
 {
     return (msg->type == PEER_REQUEST && msg->request.attachment == 0) ||
            (msg->type == PEER_SYNC_REQUEST &&
@@ -38,35 +38,35 @@ static bool is_local(const struct peer_msg *msg)
  * committed transactions remain to be applied. The learner may already have
  * applied the session's creation, and rejecting the session would then be
  * wrong. */
-static bool may_decide(const struct replica *r, const struct peer_msg *msg)
+static bool session_state_is_known(const struct replica *r, const struct peer_msg *msg)
 {
     uint64_t session_id = msg->type == PEER_REVALIDATE
                               ? msg->revalidate.session_id
-                              : owner_origin(0, msg).session_id;
+                              : owner_origin_from_msg(0, msg).session_id;
 
     /* RECLAIM names no single session, so it always waits for the backlog. */
     return r->zxid_delivered == r->route.zxid ||
-           msg->type == PEER_OPEN_SESSION || is_local(msg) ||
+           msg->type == PEER_OPEN_SESSION || is_from_local_session(msg) ||
            session_find(r->sessions, session_id) != NULL;
 }
 
-static void broken(struct replica *r, uint64_t via, const char *why)
+static void drop_learner_link(struct replica *r, uint64_t via, const char *why)
 {
-    peer_broken(r, PEER_LINK_LEARNER, via, why);
+    peer_drop_link(r, PEER_LINK_LEARNER, via, why);
 }
 
 /* Queues a request for later. Drops the link if the learner exceeds its limit,
  * which is the maximum number of outstanding client requests plus one
  * RECLAIM. */
-static void hold(struct replica *r, uint64_t server_id, uint64_t via,
+static void queue_learner_request(struct replica *r, uint64_t server_id, uint64_t via,
                  const struct peer_msg *msg)
 {
     if (r->learners.counts[server_id] > r->config.outstanding_max ||
         r->learners.bytes[server_id] > REMOTE_BYTES_MAX) {
-        broken(r, via, "more requests than a server may have in flight");
+        drop_learner_link(r, via, "more requests than a server may have in flight");
         return;
     }
-    owner_touch(r, server_id, msg);
+    owner_touch_sessions(r, server_id, msg);
     learner_queue_add(r, server_id, via, msg);
 }
 
@@ -74,10 +74,10 @@ static bool is_voter(const struct replica *r, uint64_t id)
 {
     size_t index = zab_member_index(r->zab, id);
 
-    return index != SIZE_MAX && zab_member_votes(r->zab, index);
+    return index != SIZE_MAX && zab_member_is_voter(r->zab, index);
 }
 
-static uint64_t number_of(const struct peer_msg *msg)
+static uint64_t request_id_of(const struct peer_msg *msg)
 {
     switch ((int)msg->type) {
         case PEER_REQUEST:
@@ -99,11 +99,11 @@ static uint64_t number_of(const struct peer_msg *msg)
  * waits for the old requests, and they must not be executed out of order.
  * Request IDs increase within a process, and their upper half identifies the
  * process. */
-static bool is_late(struct replica *r, uint64_t server_id,
+static bool is_stale_request(struct replica *r, uint64_t server_id,
                     const struct peer_msg *msg)
 {
-    uint64_t *last = &r->learners.asked[server_id];
-    uint64_t number = number_of(msg);
+    uint64_t *last = &r->learners.last_request_id[server_id];
+    uint64_t number = request_id_of(msg);
 
     if (number == 0) {
         return false;
@@ -117,7 +117,7 @@ static bool is_late(struct replica *r, uint64_t server_id,
 
 /* Decodes a forwarded request. Returns false if it is malformed or not a write,
  * which a correct learner would have detected before forwarding it. */
-static bool decode(struct replica *r, const struct peer_msg *msg,
+static bool decode_forwarded_write(struct replica *r, const struct peer_msg *msg,
                    struct client_request *request)
 {
     struct zk_request_header header;
@@ -148,11 +148,11 @@ static bool check_owner(struct replica *r, struct origin *origin)
         return true;
     }
     if (session == NULL) {
-        propose_refusal(r, origin, ZK_SESSION_EXPIRED);
+        propose_rejection(r, origin, ZK_SESSION_EXPIRED);
         return false;
     }
-    if (!owner_accepts(r, session, origin)) {
-        propose_refusal(r, origin, ZK_SESSION_MOVED);
+    if (!owner_check_request(r, session, origin)) {
+        propose_rejection(r, origin, ZK_SESSION_MOVED);
         return false;
     }
     origin->session = session;
@@ -161,27 +161,27 @@ static bool check_owner(struct replica *r, struct origin *origin)
     return true;
 }
 
-static void take_request(struct replica *r, uint64_t server_id,
+static void handle_write_request(struct replica *r, uint64_t server_id,
                          const struct peer_msg *msg)
 {
     struct client_request request;
-    struct origin origin = owner_origin(server_id, msg);
+    struct origin origin = owner_origin_from_msg(server_id, msg);
 
-    if (!decode(r, msg, &request)) {
-        broken(r, r->learners.paths[server_id],
+    if (!decode_forwarded_write(r, msg, &request)) {
+        drop_learner_link(r, r->learners.paths[server_id],
                "a request that its server should have refused");
         return;
     }
     origin.cxid = request.xid;
     if (check_owner(r, &origin)) {
-        leader_take_request(r, &origin, &request, blob_bytes(msg->payloads[0]));
+        leader_handle_request(r, &origin, &request, blob_bytes(msg->payloads[0]));
     }
 }
 
-static void take_sync(struct replica *r, uint64_t server_id,
+static void handle_sync_request(struct replica *r, uint64_t server_id,
                       const struct peer_msg *msg)
 {
-    struct origin origin = owner_origin(server_id, msg);
+    struct origin origin = owner_origin_from_msg(server_id, msg);
 
     if (check_owner(r, &origin)) {
         propose_barrier(r, &(struct barrier){.kind = BARRIER_SYNC,
@@ -190,21 +190,21 @@ static void take_sync(struct replica *r, uint64_t server_id,
     }
 }
 
-static void take(struct replica *r, uint64_t server_id, uint64_t via,
+static void dispatch_learner_request(struct replica *r, uint64_t server_id, uint64_t via,
                  const struct peer_msg *msg)
 {
     r->learners.paths[server_id] = (uint16_t)via;
     switch ((int)msg->type) {
         case PEER_REQUEST:
-            take_request(r, server_id, msg);
+            handle_write_request(r, server_id, msg);
             break;
         case PEER_SYNC_REQUEST:
-            take_sync(r, server_id, msg);
+            handle_sync_request(r, server_id, msg);
             break;
         case PEER_OPEN_SESSION:
             if (session_find(r->sessions, msg->open_session.session_id) !=
                 NULL) {
-                broken(r, via, "a session to open that is known");
+                drop_learner_link(r, via, "a session to open that is known");
             } else {
                 owner_on_open(r, server_id, msg);
             }
@@ -217,27 +217,27 @@ static void take(struct replica *r, uint64_t server_id, uint64_t via,
             owner_on_reclaim(r, server_id, msg);
             break;
         default:
-            UNREACHABLE(); /* is_question() has validated the type. */
+            UNREACHABLE(); /* is_request_message() has validated the type. */
     }
 }
 
-void from_learner(struct replica *r, uint64_t via, const struct peer_msg *msg)
+void from_learner_handle_message(struct replica *r, uint64_t via, const struct peer_msg *msg)
 {
     uint64_t server_id = msg->observer != 0 ? msg->observer : via;
 
     if (msg->type == PEER_STATUS) {
         status_on_message(r, server_id, msg);
-    } else if (!is_question(msg->type)) {
-        broken(r, via, "a learner sent a message of leaders");
+    } else if (!is_request_message(msg->type)) {
+        drop_learner_link(r, via, "a learner sent a message of leaders");
     } else if (msg->observer != 0 && is_voter(r, msg->observer)) {
-        broken(r, via, "it passes on what a voter sent");
-    } else if (is_late(r, server_id, msg)) {
+        drop_learner_link(r, via, "it passes on what a voter sent");
+    } else if (is_stale_request(r, server_id, msg)) {
         return;
-    } else if (r->learners.requests.count == 0 && may_take(r) &&
-               may_decide(r, msg)) {
-        take(r, server_id, via, msg);
+    } else if (r->learners.requests.count == 0 && can_process_requests(r) &&
+               session_state_is_known(r, msg)) {
+        dispatch_learner_request(r, server_id, via, msg);
     } else {
-        hold(r, server_id, via, msg);
+        queue_learner_request(r, server_id, via, msg);
     }
 }
 
@@ -245,26 +245,26 @@ bool from_learners_due(const struct replica *r)
 {
     const struct learner_request *first;
 
-    if (r->learners.requests.count == 0 || !may_take(r)) {
+    if (r->learners.requests.count == 0 || !can_process_requests(r)) {
         return false;
     }
     first = ring_at(&r->learners.requests, 0);
-    return first->server_id == 0 || may_decide(r, &first->msg);
+    return first->server_id == 0 || session_state_is_known(r, &first->msg);
 }
 
-void from_learners_take(struct replica *r)
+void from_learners_process_queue(struct replica *r)
 {
     while (!budget_exhausted(&r->budget) && from_learners_due(r)) {
         struct learner_request remote;
 
-        learner_queue_take(r, &remote);
+        learner_queue_pop(r, &remote);
         if (remote.server_id != 0) {
             budget_charge(&r->budget, COST_FRAME);
             if (remote.payload != NULL) {
                 remote.msg.payloads = &remote.payload;
                 remote.msg.payloads_count = 1;
             }
-            take(r, remote.server_id, remote.via, &remote.msg);
+            dispatch_learner_request(r, remote.server_id, remote.via, &remote.msg);
         }
         learner_queue_free(&remote);
     }

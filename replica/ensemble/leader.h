@@ -57,7 +57,7 @@ struct learner_queue {
     uint16_t paths[SERVER_ID_MAX + 1];
     /* For each server ID, the ID of that server's last request. Request IDs
      * only increase. */
-    uint64_t asked[SERVER_ID_MAX + 1];
+    uint64_t last_request_id[SERVER_ID_MAX + 1];
 };
 
 /* The state of the server's current role (role.c). All fields are 0 between
@@ -101,7 +101,7 @@ struct replica_members {
     uint32_t versions[MEMBERS_MAX];
     /* The protocol version of the last link to each server, by server ID, or 0
      * if there has been none. */
-    uint8_t spoke[SERVER_ID_MAX + 1];
+    uint8_t last_versions[SERVER_ID_MAX + 1];
     /* True if any server with an older protocol version has connected since
      * startup. */
     bool any_older;
@@ -118,10 +118,10 @@ struct operators {
 };
 
 /* Rebuilds the list of accepted operator digests from the current members. */
-void operators_choose(struct replica *r);
+void operators_update_policy(struct replica *r);
 /* Records the operator digest from a server's hello message. digest is absent
  * if the server sent none. */
-void operators_take(struct replica *r, uint64_t server_id, struct slice digest);
+void operators_set_digest(struct replica *r, uint64_t server_id, struct slice digest);
 
 /* The leader's state for proposing transactions and barriers (propose.c). */
 struct proposals {
@@ -162,18 +162,18 @@ void learner_queue_add(struct replica *r, uint64_t server_id, uint64_t via,
                        const struct peer_msg *msg);
 /* Removes the oldest request and copies it to *remote. The caller must free it
  * with learner_queue_free(). */
-void learner_queue_take(struct replica *r, struct learner_request *remote);
+void learner_queue_pop(struct replica *r, struct learner_request *remote);
 void learner_queue_free(struct learner_request *remote);
 /* Discards the requests and barriers that arrived on a learner's link, after
  * the link has closed. */
-void learner_queue_forget(struct replica *r, uint64_t via);
+void learner_queue_discard_link(struct replica *r, uint64_t via);
 /* Discards all requests and barriers. Call this function as soon as zab stops
  * leading, without waiting for the queued role change, because a new leadership
  * may have begun by then. */
-void learner_queue_drop(struct replica *r);
+void learner_queue_clear(struct replica *r);
 /* Sends a REFUSED, SYNC_REPLY or REVALIDATE_REPLY message for each completed
  * barrier up to and including `number`. Each message carries the given zxid. */
-void learner_queue_answer(struct replica *r, uint64_t number, zxid_t place);
+void learner_queue_send_replies(struct replica *r, uint64_t number, zxid_t zxid);
 
 /* ---- members_record.c */
 /* Stores a membership record that was applied or loaded, so that later
@@ -183,7 +183,7 @@ void members_record_set(struct replica *r, zxid_t zxid, struct blob *payload);
 int members_record_load(struct replica *r, const struct record_entry *entry);
 /* Emits REPLICA_MEMBERS and refreshes the accepted operator digests after the
  * member table has changed. */
-void members_report(struct replica *r);
+void members_notify_changed(struct replica *r);
 /* Appends the last membership record, if there is one, to a checkpoint. */
 void members_record_store(const struct replica *r, struct buf *list);
 
@@ -195,10 +195,10 @@ bool propose_possible(const struct replica *r);
  * propose_possible(), this requires that no change to subtree ACLs or quotas is
  * in flight, that no membership change is waiting to complete, and that the
  * backlog of unapplied transactions is small. */
-bool propose_takes_requests(const struct replica *r);
+bool propose_accepts_requests(const struct replica *r);
 /* Initializes the context for preparing the next transaction on behalf of
  * origin. */
-void propose_context(const struct replica *r, const struct origin *origin,
+void propose_init_context(const struct replica *r, const struct origin *origin,
                      struct prep_context *context);
 /* Checks a request, and either proposes its transaction or rejects the request.
  * Returns false without doing anything if the request is a multi that cannot be
@@ -217,11 +217,11 @@ void propose_members(struct replica *r, const struct members *members,
                      const struct txn *txn);
 /* Replies to a request with the given result code without proposing a
  * transaction, using a barrier to keep the reply in order. */
-void propose_refusal(struct replica *r, const struct origin *origin,
+void propose_rejection(struct replica *r, const struct origin *origin,
                      enum zk_code code);
 /* Returns the encoded author (the "who" field) for a transaction from origin.
  * The result is allocated in r->arena. */
-struct slice propose_who(struct replica *r, const struct origin *origin);
+struct slice propose_encode_author(struct replica *r, const struct origin *origin);
 /* Proposes closing a session. `by` is the administrator who requested it, or
  * NULL if the session has expired. */
 void propose_close(struct replica *r, struct session *session,
@@ -243,23 +243,23 @@ void multi_continue(struct replica *r);
 /* ---- members.c */
 /* Updates /zookeeper/config from this server's configuration if necessary.
  * Called at the start of a leadership, once proposals are possible. */
-void members_show(struct replica *r);
+void members_publish_config(struct replica *r);
 /* Fills *list with the members from the last membership record, or from the
  * configuration if there is no record. The list is allocated in r->arena. */
-void members_now(struct replica *r, struct member_list *list);
+void members_get_current(struct replica *r, struct member_list *list);
 /* Returns the configuration version that clients see in /zookeeper/config. */
 zxid_t members_version(const struct replica *r);
 /* Records the host name by which other servers know this server. */
-void members_take_host(struct replica *r, struct slice host);
+void members_set_own_host(struct replica *r, struct slice host);
 /* Records a learner's protocol version when its link comes up, or 0 when it
  * goes down. */
-void members_note_version(struct replica *r, uint64_t server_id,
+void members_set_peer_version(struct replica *r, uint64_t server_id,
                           uint32_t version);
 /* Returns true if the member has an up-to-date copy of the data. */
-bool members_is_here(const struct replica *r, uint64_t id);
+bool members_is_synced(const struct replica *r, uint64_t id);
 /* Returns true if every member that must read the record of this change is
  * synchronized and runs a release that supports membership records. */
-bool members_all_can(const struct replica *r, const struct members *change);
+bool members_all_support_change(const struct replica *r, const struct members *change);
 /* Returns true if a membership record may be written. This is the case if one
  * exists already, or if all members support such records and none has data from
  * an older release. */
@@ -271,28 +271,28 @@ void members_begin_change(struct replica *r, const struct origin *origin,
                           const struct members *members);
 /* Performs any requested leadership transfer. Called after a membership record
  * has been applied and its request answered. */
-void members_changed(struct replica *r);
+void members_on_record_applied(struct replica *r);
 /* Starts a membership change if a server is waiting to join, or if a voter that
  * lost its vote when its disk was wiped has resynchronized and can get the vote
  * back. */
 void members_tick(struct replica *r);
 /* Returns true if the JOINT record is committed and the leader must now propose
  * the FINAL record. */
-bool members_end_due(const struct replica *r);
-void members_end_change(struct replica *r);
+bool members_finalize_due(const struct replica *r);
+void members_finalize_change(struct replica *r);
 
 /* ---- members_change.c */
 /* Handles a reconfig request on the leader, and either starts the membership
- * change or rejects the request. members_ask() does the same for Corral's own
+ * change or rejects the request. members_handle_request() does the same for Corral's own
  * members request. */
 void members_reconfig(struct replica *r, const struct origin *origin,
                       const struct zk_reconfig_request *request);
-void members_ask(struct replica *r, const struct origin *origin,
+void members_handle_request(struct replica *r, const struct origin *origin,
                  const struct zk_members_request *request);
 
 /* ---- owner.c: the server and connection that own a session */
 /* Returns the origin of a REQUEST or SYNC_REQUEST message. */
-struct origin owner_origin(uint64_t server_id, const struct peer_msg *msg);
+struct origin owner_origin_from_msg(uint64_t server_id, const struct peer_msg *msg);
 /* These functions run on the leader, and open, resume and reclaim sessions for
  * the clients of any server. */
 void owner_on_open(struct replica *r, uint64_t server_id,
@@ -305,25 +305,25 @@ void owner_on_reclaim(struct replica *r, uint64_t server_id,
  * an owner is assigned to origin. Otherwise, sends SESSION_MOVED to the
  * originating server, or closes the connection if it is local, and returns
  * false. */
-bool owner_accepts(struct replica *r, struct session *session,
+bool owner_check_request(struct replica *r, struct session *session,
                    const struct origin *origin);
 /* Extends the sessions named in a request that is about to be queued, because
  * its link may close before the request is processed. */
-void owner_touch(struct replica *r, uint64_t server_id,
+void owner_touch_sessions(struct replica *r, uint64_t server_id,
                  const struct peer_msg *msg);
 /* Resets the session owners at the start of a leadership, when only this
  * server's own connections are known. */
-void owner_begin(struct replica *r);
+void owner_reset_for_new_leader(struct replica *r);
 /* Handles SESSION_MOVED on a learner by immediately closing the connection that
  * has lost its session. */
 void owner_on_moved(struct replica *r, const struct peer_msg *msg);
 /* Closes the session's local connection if the applied transaction shows that
  * the session is now in use on another server. */
-void owner_delivered(struct replica *r, const struct txn *txn);
+void owner_on_txn_applied(struct replica *r, const struct txn *txn);
 int32_t owner_clamp_timeout(const struct replica *r, int32_t asked_ms);
 /* Sends an OPEN_SESSION or REVALIDATE message to the leader, or handles it
  * directly if this server is the leader. */
-void owner_ask(struct replica *r, struct peer_msg *msg);
+void owner_request_session(struct replica *r, struct peer_msg *msg);
 
 /* ---- role.c */
 /* Returns true if zab has a new role that this server can start. */
@@ -340,12 +340,12 @@ void role_set_serving(struct replica *r, bool serving);
 /* ---- from_learners.c */
 /* Handles a message from a learner. `via` is the learner on whose link the
  * message arrived. msg is borrowed. */
-void from_learner(struct replica *r, uint64_t via, const struct peer_msg *msg);
+void from_learner_handle_message(struct replica *r, uint64_t via, const struct peer_msg *msg);
 bool from_learners_due(const struct replica *r);
-void from_learners_take(struct replica *r);
+void from_learners_process_queue(struct replica *r);
 
 /* ---- expire.c, containers.c, long_lists.c */
-void expire_extend(struct replica *r, uint32_t ticks_late);
+void expire_extend_after_stall(struct replica *r, uint32_t ticks_late);
 void expire_sessions(struct replica *r);
 /* Handles endSession, with which an administrator closes another client's
  * session. */
@@ -355,7 +355,7 @@ void containers_init(struct replica *r);
 void containers_finish(struct replica *r);
 /* Discards the znodes that are waiting to be deleted, as is required when
  * leadership ends. */
-void containers_end(struct replica *r);
+void containers_clear_candidates(struct replica *r);
 void containers_tick(struct replica *r);
 void long_lists_init(struct replica *r);
 void long_lists_tick(struct replica *r);

@@ -15,7 +15,7 @@ void learner_queue_free(struct learner_request *remote)
     mem_free(remote->auth);
 }
 
-void learner_queue_drop(struct replica *r)
+void learner_queue_clear(struct replica *r)
 {
     while (r->learners.requests.count > 0) {
         learner_queue_free(ring_at(&r->learners.requests, 0));
@@ -28,14 +28,14 @@ void learner_queue_drop(struct replica *r)
 
 void learner_queue_finish(struct replica *r)
 {
-    learner_queue_drop(r);
+    learner_queue_clear(r);
     ring_finish(&r->learners.requests);
     ring_finish(&r->learners.barriers);
 }
 
 /* Copies credentials into a single allocation, with the strings after the
  * array. Returns NULL if there are none. The caller must free the result. */
-static struct zk_auth *keep_auth(const struct zk_auth *auth, size_t count)
+static struct zk_auth *duplicate_auth(const struct zk_auth *auth, size_t count)
 {
     size_t size = count * sizeof(*auth);
     struct zk_auth *kept;
@@ -79,12 +79,12 @@ void learner_queue_add(struct replica *r, uint64_t server_id, uint64_t via,
         r->learners.bytes[server_id] += blob_bytes(remote->payload).len;
     }
     if (msg->type == PEER_REQUEST) {
-        remote->auth = keep_auth(msg->request.auth, msg->request.auth_count);
+        remote->auth = duplicate_auth(msg->request.auth, msg->request.auth_count);
         remote->msg.request.auth = remote->auth;
     }
 }
 
-static void uncount(struct replica *r, const struct learner_request *remote)
+static void subtract_from_totals(struct replica *r, const struct learner_request *remote)
 {
     r->learners.counts[remote->server_id]--;
     if (remote->payload != NULL) {
@@ -92,16 +92,16 @@ static void uncount(struct replica *r, const struct learner_request *remote)
     }
 }
 
-void learner_queue_take(struct replica *r, struct learner_request *remote)
+void learner_queue_pop(struct replica *r, struct learner_request *remote)
 {
     *remote = *(struct learner_request *)ring_at(&r->learners.requests, 0);
     ring_pop(&r->learners.requests);
     if (remote->server_id != 0) {
-        uncount(r, remote);
+        subtract_from_totals(r, remote);
     }
 }
 
-void learner_queue_forget(struct replica *r, uint64_t via)
+void learner_queue_discard_link(struct replica *r, uint64_t via)
 {
     r->multi.abandoned |= r->multi.active && r->multi.via == via;
     for (size_t i = 0; i < r->learners.requests.count; i++) {
@@ -110,7 +110,7 @@ void learner_queue_forget(struct replica *r, uint64_t via)
         if (remote->server_id != 0 && remote->via == via) {
             /* Free the request now, because the learner may reconnect many
              * times before this entry reaches the head of the queue. */
-            uncount(r, remote);
+            subtract_from_totals(r, remote);
             learner_queue_free(remote);
             *remote = (struct learner_request){0};
         }
@@ -124,8 +124,8 @@ void learner_queue_forget(struct replica *r, uint64_t via)
     }
 }
 
-static void send_answer(struct replica *r, const struct barrier *barrier,
-                        zxid_t place)
+static void send_barrier_reply(struct replica *r, const struct barrier *barrier,
+                        zxid_t zxid)
 {
     static const enum peer_msg_type types[] = {
         [BARRIER_REFUSED] = PEER_REFUSED,
@@ -133,7 +133,7 @@ static void send_answer(struct replica *r, const struct barrier *barrier,
         [BARRIER_SESSION] = PEER_REVALIDATE_REPLY,
     };
     struct peer_msg *msg =
-        peer_send_by(r, barrier->origin_id, barrier->via, types[barrier->kind]);
+        peer_send_via(r, barrier->origin_id, barrier->via, types[barrier->kind]);
 
     switch (barrier->kind) {
         case BARRIER_REFUSED:
@@ -152,10 +152,10 @@ static void send_answer(struct replica *r, const struct barrier *barrier,
             msg->revalidate_reply.ok = barrier->ok;
             break;
     }
-    msg->zxid = place;
+    msg->zxid = zxid;
 }
 
-void learner_queue_answer(struct replica *r, uint64_t number, zxid_t place)
+void learner_queue_send_replies(struct replica *r, uint64_t number, zxid_t zxid)
 {
     while (r->learners.barriers.count > 0) {
         struct barrier barrier =
@@ -167,7 +167,7 @@ void learner_queue_answer(struct replica *r, uint64_t number, zxid_t place)
         ring_pop(&r->learners.barriers);
         /* An origin_id of 0 means that the link was closed. */
         if (barrier.origin_id != 0 && zab_peer_synced(r->zab, barrier.via)) {
-            send_answer(r, &barrier, place);
+            send_barrier_reply(r, &barrier, zxid);
         }
     }
 }

@@ -10,7 +10,7 @@
 
 #define PATH SLICE_LITERAL("/zookeeper/config")
 
-void members_now(struct replica *r, struct member_list *list)
+void members_get_current(struct replica *r, struct member_list *list)
 {
     struct members members;
 
@@ -18,7 +18,7 @@ void members_now(struct replica *r, struct member_list *list)
         CHECK(members_decode(blob_bytes(r->members.record.payload), r->arena,
                              &members) == 0);
         *list = members.now;
-    } else if (members_text_read(r->config.members_text, r->arena, list) !=
+    } else if (members_text_parse(r->config.members_text, r->arena, list) !=
                    NULL ||
                list->count == 0) {
         struct member *self = ARENA_NEW(r->arena, struct member, 1);
@@ -39,7 +39,7 @@ zxid_t members_version(const struct replica *r)
 /* Replaces the host in this server's own configuration line. The configured
  * host may be meaningful only locally, such as 0.0.0.0 in the Compose files of
  * common images, and must not be passed to other servers. */
-void members_take_host(struct replica *r, struct slice host)
+void members_set_own_host(struct replica *r, struct slice host)
 {
     char *name = text_copy(host);
     struct buf text = {0};
@@ -54,7 +54,7 @@ void members_take_host(struct replica *r, struct slice host)
 
 /* ---- protocol versions ---- */
 
-uint32_t replica_version_least(const struct replica *r)
+uint32_t replica_min_peer_version(const struct replica *r)
 {
     if (r->fences.table->enforced > 0) {
         return PEER_VERSION_FENCES;
@@ -63,7 +63,7 @@ uint32_t replica_version_least(const struct replica *r)
                                              : PEER_VERSION_MIN;
 }
 
-void members_note_version(struct replica *r, uint64_t server_id,
+void members_set_peer_version(struct replica *r, uint64_t server_id,
                           uint32_t version)
 {
     size_t index = zab_member_index(r->zab, server_id);
@@ -77,7 +77,7 @@ void members_note_version(struct replica *r, uint64_t server_id,
  * member that is down and is being removed or moved to another machine is
  * exempt, because the other servers reject it if it returns with an older
  * release. */
-static bool is_reader(const struct replica *r, size_t slot,
+static bool must_read_record(const struct replica *r, size_t slot,
                       const struct members *change)
 {
     uint64_t id = zab_member_id(r->zab, slot);
@@ -86,51 +86,51 @@ static bool is_reader(const struct replica *r, size_t slot,
     bool stays =
         old != NULL && now != NULL && slice_equal(old->address, now->address);
 
-    return id != r->self_id && zab_member_named(r->zab, slot) &&
+    return id != r->self_id && zab_member_is_listed(r->zab, slot) &&
            (r->members.versions[slot] != 0 || stays);
 }
 
 /* The member may be synchronized with this leader or with an observer
  * master. */
-bool members_is_here(const struct replica *r, uint64_t id)
+bool members_is_synced(const struct replica *r, uint64_t id)
 {
     size_t index = zab_member_index(r->zab, id);
-    struct zab_learner learner;
+    struct zab_learner_status learner;
 
     return id == r->self_id ||
-           (index != SIZE_MAX && zab_learner(r->zab, index, &learner) &&
+           (index != SIZE_MAX && zab_get_learner_status(r->zab, index, &learner) &&
             (learner.synced || learner.fed));
 }
 
 /* Returns true if the member is synchronized and can read membership records.
  * An observer that is connected to an observer master always can, because every
  * release with observer masters supports these records. */
-static bool can_read(const struct replica *r, size_t slot)
+static bool can_read_record(const struct replica *r, size_t slot)
 {
-    struct zab_learner learner;
+    struct zab_learner_status learner;
 
-    return zab_learner(r->zab, slot, &learner) &&
+    return zab_get_learner_status(r->zab, slot, &learner) &&
            (learner.fed || (learner.synced &&
                             r->members.versions[slot] >= PEER_VERSION_MEMBERS));
 }
 
-bool members_all_can(const struct replica *r, const struct members *change)
+bool members_all_support_change(const struct replica *r, const struct members *change)
 {
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
-        if (is_reader(r, i, change) && !can_read(r, i)) {
+        if (must_read_record(r, i, change) && !can_read_record(r, i)) {
             return false;
         }
     }
     return true;
 }
 
-static bool is_all_new(const struct replica *r, const struct members *change)
+static bool all_data_ids_are_new(const struct replica *r, const struct members *change)
 {
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
-        struct zab_learner learner;
+        struct zab_learner_status learner;
 
-        if (is_reader(r, i, change) && zab_learner(r->zab, i, &learner) &&
-            !learner.fed && !members_data_is_new(learner.data)) {
+        if (must_read_record(r, i, change) && zab_get_learner_status(r->zab, i, &learner) &&
+            !learner.fed && !members_data_id_is_new(learner.data)) {
             return false;
         }
     }
@@ -140,7 +140,7 @@ static bool is_all_new(const struct replica *r, const struct members *change)
 bool members_may_change(const struct replica *r, const struct members *change)
 {
     return r->members.record.payload != NULL ||
-           (members_all_can(r, change) && is_all_new(r, change));
+           (members_all_support_change(r, change) && all_data_ids_are_new(r, change));
 }
 
 /* ---- /zookeeper/config ---- */
@@ -162,7 +162,7 @@ static struct slice without_version(struct slice text)
 /* Returns true if /zookeeper/config already matches this server's
  * configuration. If the configuration has no version, only the server lines are
  * compared. */
-static bool is_shown(const struct replica *r)
+static bool config_znode_is_current(const struct replica *r)
 {
     const struct znode *node = tree_find(r->tree, PATH);
     struct slice own = r->config.members_text;
@@ -176,7 +176,7 @@ static bool is_shown(const struct replica *r)
 /* Returns this server's configuration as the text for /zookeeper/config. If
  * reconfiguration is enabled and there is no version, the first zxid of the
  * epoch becomes the version, as in ZooKeeper. */
-static struct slice own_text(struct replica *r)
+static struct slice own_config_text(struct replica *r)
 {
     struct slice own = r->config.members_text;
     struct buf text = {0};
@@ -190,7 +190,7 @@ static struct slice own_text(struct replica *r)
     return own;
 }
 
-static enum zk_code prepare_text(struct replica *r, const struct origin *origin,
+static enum zk_code prepare_config_update(struct replica *r, const struct origin *origin,
                                  struct slice text, struct txn *txn)
 {
     struct client_request request = {.op = ZK_OP_SET_DATA};
@@ -200,7 +200,7 @@ static enum zk_code prepare_text(struct replica *r, const struct origin *origin,
     request.set_data.path = PATH;
     request.set_data.data = text;
     request.set_data.version = -1;
-    propose_context(r, origin, &context);
+    propose_init_context(r, origin, &context);
     context.skip_acl = true;
     return prep_request(r->prep, &request, &context, r->arena, txn, &failed);
 }
@@ -208,16 +208,16 @@ static enum zk_code prepare_text(struct replica *r, const struct origin *origin,
 /* If there is no membership record, a new leader publishes its own
  * configuration. It does so only once per leadership, because servers whose
  * files differ during an edit would otherwise keep overwriting each other. */
-void members_show(struct replica *r)
+void members_publish_config(struct replica *r)
 {
     struct origin origin = {.id = r->self_id};
     struct txn txn;
     enum zk_code code;
 
-    if (r->members.record.payload != NULL || is_shown(r)) {
+    if (r->members.record.payload != NULL || config_znode_is_current(r)) {
         return;
     }
-    code = prepare_text(r, &origin, own_text(r), &txn);
+    code = prepare_config_update(r, &origin, own_config_text(r), &txn);
     if (code == ZK_OK) {
         propose_txn(r, &txn);
         return;
@@ -230,12 +230,12 @@ void members_show(struct replica *r)
 /* Makes the session's next write record its author again. Both membership
  * records name the author of the change, regardless of what the session
  * recorded before or between them. */
-static void forget_who(struct replica *r, uint64_t id)
+static void reset_session_author(struct replica *r, uint64_t id)
 {
     struct session *session = session_find(r->sessions, id);
 
     if (session != NULL) {
-        session_who_forget(session);
+        session_reset_author(session);
     }
 }
 
@@ -245,7 +245,7 @@ void members_begin_change(struct replica *r, const struct origin *origin,
     struct prep_context context;
     struct txn txn;
 
-    propose_context(r, origin, &context);
+    propose_init_context(r, origin, &context);
     txn = (struct txn){.session_id = context.session_id,
                        .origin_id = context.origin_id,
                        .origin_request = context.origin_request,
@@ -254,8 +254,8 @@ void members_begin_change(struct replica *r, const struct origin *origin,
                        .op = ZK_OP_MULTI, /* An empty multi. */
                        .request_op = ZK_OP_MULTI};
     if (origin->session_id != 0) {
-        txn.who = propose_who(r, origin);
-        forget_who(r, origin->session_id);
+        txn.who = propose_encode_author(r, origin);
+        reset_session_author(r, origin->session_id);
     }
     /* Other servers will receive the transactions from now on. */
     r->standalone = false;
@@ -267,8 +267,8 @@ void members_begin_change(struct replica *r, const struct origin *origin,
  * the vote needs a quorum without that member. Without such a quorum, the
  * change could not be committed, and an election would need both the old and
  * the new machine. */
-static bool has_new_data(const struct member *member,
-                         const struct zab_learner *learner)
+static bool has_replaced_data(const struct member *member,
+                         const struct zab_learner_status *learner)
 {
     return member->weight > 0 && member->data != 0 && learner->data != 0 &&
            learner->may_replace && learner->data != member->data;
@@ -277,14 +277,14 @@ static bool has_new_data(const struct member *member,
 /* Updates *member to what a membership record should contain for it, and
  * returns true if a new record is needed. The first record also admits the
  * servers that are waiting to join (joinEnsemble). */
-static bool needs_record(const struct replica *r, struct member *member)
+static bool update_member_for_record(const struct replica *r, struct member *member)
 {
     size_t index = zab_member_index(r->zab, member->id);
-    struct zab_learner learner;
+    struct zab_learner_status learner;
 
-    if (index == SIZE_MAX || !zab_learner(r->zab, index, &learner) ||
+    if (index == SIZE_MAX || !zab_get_learner_status(r->zab, index, &learner) ||
         !learner.synced ||
-        !(learner.joining || has_new_data(member, &learner))) {
+        !(learner.joining || has_replaced_data(member, &learner))) {
         return false;
     }
     if (member->weight > 0) {
@@ -301,13 +301,13 @@ void members_tick(struct replica *r)
     if (!propose_possible(r) || !zab_can_change_members(r->zab)) {
         return;
     }
-    members_now(r, &now);
+    members_get_current(r, &now);
     for (size_t i = 0; i < now.count; i++) {
         struct member member = now.items[i];
 
-        if (needs_record(r, &member)) {
+        if (update_member_for_record(r, &member)) {
             struct members change = {
-                .old = now, .now = members_with(&now, &member, r->arena)};
+                .old = now, .now = members_copy_with(&now, &member, r->arena)};
 
             if (members_may_change(r, &change)) {
                 members_begin_change(r, &origin, &change);
@@ -317,7 +317,7 @@ void members_tick(struct replica *r)
     }
 }
 
-void members_changed(struct replica *r)
+void members_on_record_applied(struct replica *r)
 {
     uint64_t successor = r->role.successor;
 
@@ -326,21 +326,21 @@ void members_changed(struct replica *r)
     }
     r->role.successor = 0;
     if (r->role.leading) {
-        replica_zab(r, &(struct zab_input){.type = ZAB_IN_RESIGN,
+        replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_RESIGN,
                                            .peer_id = successor});
     }
 }
 
-bool members_end_due(const struct replica *r)
+bool members_finalize_due(const struct replica *r)
 {
     return r->members.joint && propose_possible(r) &&
-           zab_must_end_change(r->zab);
+           zab_must_finalize_members(r->zab);
 }
 
 /* Proposes the FINAL record, which also answers the client that requested the
  * change. If the leader changed in between, that client was disconnected and
  * does not learn the outcome. */
-void members_end_change(struct replica *r)
+void members_finalize_change(struct replica *r)
 {
     struct slice payload = blob_bytes(r->members.record.payload);
     struct members members;
@@ -358,12 +358,12 @@ void members_end_change(struct replica *r)
     origin.cxid = joint.cxid;
     members_text_print(&members.now, zab_next_zxid(r->zab), &text);
     code =
-        prepare_text(r, &origin, arena_copy(r->arena, buf_bytes(&text)), &txn);
+        prepare_config_update(r, &origin, arena_copy(r->arena, buf_bytes(&text)), &txn);
     buf_finish(&text);
     CHECK(code == ZK_OK);
     txn.request_op = ZK_OP_RECONFIG;
     txn.who = joint.who;
-    forget_who(r, joint.session_id);
+    reset_session_author(r, joint.session_id);
     txn.set_data.version = -1; /* ZooKeeper uses the same version. */
     propose_members(r, &members, &txn);
 }

@@ -15,7 +15,7 @@
 #define LIST_ITEMS_MAX ((size_t)4 * MEMBERS_MAX)
 #define LIST_BYTES_MAX ((size_t)64 * 1024)
 
-static bool is_too_long(struct replica *r, struct slice list)
+static bool server_list_is_too_long(struct replica *r, struct slice list)
 {
     size_t items = 1;
 
@@ -36,20 +36,20 @@ static bool is_too_long(struct replica *r, struct slice list)
 
 /* Parses a server number and returns the server ID, or 0 if the text is
  * invalid. */
-static uint64_t id_of(struct slice text)
+static uint64_t parse_server_id(struct slice text)
 {
     uint64_t number;
 
     return parse_uint(text, 10, SERVER_NUMBER_MAX, &number)
-               ? server_id_of(number)
+               ? server_id_from_number(number)
                : 0;
 }
 
 /* Returns true, and logs a warning, if a member's address is valid only on its
  * own machine, so that other servers could not reach it. */
-static bool is_hidden(struct replica *r, const struct member_list *next)
+static bool has_unreachable_address(struct replica *r, const struct member_list *next)
 {
-    const struct member *member = members_find_hidden(next);
+    const struct member *member = members_find_unreachable(next);
 
     if (member != NULL) {
         replica_log(r, REPLICA_WARN, "members_refused",
@@ -66,7 +66,7 @@ static bool is_hidden(struct replica *r, const struct member_list *next)
 /* Returns true if the line's server number is too high for Corral. ZooKeeper
  * accepts any number, so such a line is rejected only after the permission
  * check. */
-static bool has_high_number(struct slice line)
+static bool server_number_too_high(struct slice line)
 {
     const uint8_t *end = line.len > 0 ? memchr(line.ptr, '=', line.len) : NULL;
     size_t from = end != NULL ? (size_t)(end - line.ptr) : 0;
@@ -76,26 +76,26 @@ static bool has_high_number(struct slice line)
         from--;
         digits++;
     }
-    return digits >= 3 && id_of(slice_make(line.ptr + from, digits)) == 0;
+    return digits >= 3 && parse_server_id(slice_make(line.ptr + from, digits)) == 0;
 }
 
 /* Adds or replaces a member from a server line. Unlike in zoo.cfg, the line
  * must include a client port. */
-static enum zk_code join(struct replica *r, struct slice line,
+static enum zk_code add_member_from_line(struct replica *r, struct slice line,
                          struct member_list *list)
 {
     struct member member;
 
-    if (members_text_server(line, r->arena, &member) != NULL ||
+    if (members_text_parse_server(line, r->arena, &member) != NULL ||
         memchr(member.address.ptr, ';', member.address.len) == NULL ||
-        members_collide(&member, list)) {
+        members_address_conflicts(&member, list)) {
         return ZK_BAD_ARGUMENTS;
     }
-    *list = members_with(list, &member, r->arena);
+    *list = members_copy_with(list, &member, r->arena);
     return ZK_OK;
 }
 
-static enum zk_code read_some(struct replica *r,
+static enum zk_code parse_incremental_reconfig(struct replica *r,
                               const struct zk_reconfig_request *request,
                               const struct member_list *now,
                               struct member_list *next)
@@ -108,20 +108,20 @@ static enum zk_code read_some(struct replica *r,
     }
     while (leaving.len > 0) {
         struct slice part = slice_trim(parse_field(&leaving, ','));
-        uint64_t id = id_of(part);
+        uint64_t id = parse_server_id(part);
 
         if (part.len > 0 && id == 0) {
             /* ZooKeeper throws a NumberFormatException here. */
             return ZK_MARSHALLING_ERROR;
         }
-        *next = members_without(next, id, r->arena);
+        *next = members_copy_without(next, id, r->arena);
     }
     while (joining.len > 0) {
         struct slice part = slice_trim(parse_field(&joining, ','));
         enum zk_code code = ZK_OK;
 
-        if (part.len > 0 && !has_high_number(part)) {
-            code = join(r, part, next);
+        if (part.len > 0 && !server_number_too_high(part)) {
+            code = add_member_from_line(r, part, next);
         }
 
         if (code != ZK_OK) {
@@ -131,21 +131,21 @@ static enum zk_code read_some(struct replica *r,
     return ZK_OK;
 }
 
-static enum zk_code read_reconfig(struct replica *r,
+static enum zk_code parse_reconfig(struct replica *r,
                                   const struct zk_reconfig_request *request,
                                   const struct member_list *now,
                                   struct member_list *next)
 {
     const char *wrong;
 
-    if (is_too_long(r, request->joining) || is_too_long(r, request->leaving) ||
-        is_too_long(r, request->members)) {
+    if (server_list_is_too_long(r, request->joining) || server_list_is_too_long(r, request->leaving) ||
+        server_list_is_too_long(r, request->members)) {
         return ZK_BAD_ARGUMENTS;
     }
     if (slice_is_absent(request->members)) {
-        return read_some(r, request, now, next);
+        return parse_incremental_reconfig(r, request, now, next);
     }
-    wrong = members_text_read(request->members, r->arena, next);
+    wrong = members_text_parse(request->members, r->arena, next);
     if (wrong != NULL) {
         replica_log(r, REPLICA_INFO, "members_refused", "reason=\"%s\"", wrong);
         return ZK_BAD_ARGUMENTS;
@@ -153,10 +153,10 @@ static enum zk_code read_reconfig(struct replica *r,
     return ZK_OK;
 }
 
-static bool names_high_number(struct slice joining)
+static bool any_server_number_too_high(struct slice joining)
 {
     while (joining.len > 0) {
-        if (has_high_number(slice_trim(parse_field(&joining, ',')))) {
+        if (server_number_too_high(slice_trim(parse_field(&joining, ',')))) {
             return true;
         }
     }
@@ -167,13 +167,13 @@ static bool names_high_number(struct slice joining)
  * data may vote. The data of the currently synchronized machine is preferred,
  * so that a previous machine with the same server number cannot vote if it is
  * switched on again. */
-static uint64_t data_of(const struct replica *r, uint64_t id,
+static uint64_t choose_voter_data_id(const struct replica *r, uint64_t id,
                         const struct member *before)
 {
     size_t index = zab_member_index(r->zab, id);
-    struct zab_learner learner;
+    struct zab_learner_status learner;
 
-    if (index != SIZE_MAX && zab_learner(r->zab, index, &learner) &&
+    if (index != SIZE_MAX && zab_get_learner_status(r->zab, index, &learner) &&
         (learner.synced || learner.fed) && learner.data != 0 &&
         (learner.may_replace || before == NULL || before->data == 0)) {
         return learner.data;
@@ -184,7 +184,7 @@ static uint64_t data_of(const struct replica *r, uint64_t id,
 /* Binds the voters in the new member list to their data IDs, which a reconfig
  * request does not specify. Existing voters that have no data ID are left
  * unbound. */
-static void name_data(const struct replica *r, const struct member_list *now,
+static void bind_voters_to_data(const struct replica *r, const struct member_list *now,
                       struct member_list *next)
 {
     struct member *items = ARENA_NEW(r->arena, struct member, next->count + 1);
@@ -195,7 +195,7 @@ static void name_data(const struct replica *r, const struct member_list *now,
         items[i] = next->items[i];
         if (items[i].weight > 0 &&
             (before == NULL || before->weight == 0 || before->data != 0)) {
-            items[i].data = data_of(r, items[i].id, before);
+            items[i].data = choose_voter_data_id(r, items[i].id, before);
         }
     }
     next->items = items;
@@ -211,11 +211,11 @@ static size_t count_voters(const struct member_list *list)
     return voters;
 }
 
-static bool may_write(struct replica *r, const struct origin *origin)
+static bool may_write_config_znode(struct replica *r, const struct origin *origin)
 {
     struct prep_context context;
 
-    propose_context(r, origin, &context);
+    propose_init_context(r, origin, &context);
     return prep_may_write(r->prep, &context,
                           SLICE_LITERAL("/zookeeper/config"));
 }
@@ -227,7 +227,7 @@ void members_reconfig(struct replica *r, const struct origin *origin,
     enum zk_code code = ZK_OK;
     struct members change;
 
-    members_now(r, &now);
+    members_get_current(r, &now);
     if (!r->config.reconfig) {
         code = ZK_RECONFIG_DISABLED;
     } else if (r->standalone && r->config.standalone_enabled) {
@@ -238,9 +238,9 @@ void members_reconfig(struct replica *r, const struct origin *origin,
                (zxid_t)request->config_id != members_version(r)) {
         code = ZK_BAD_VERSION;
     } else {
-        code = read_reconfig(r, request, &now, &next);
+        code = parse_reconfig(r, request, &now, &next);
     }
-    name_data(r, &now, &next);
+    bind_voters_to_data(r, &now, &next);
     change = (struct members){.old = now, .now = next};
     if (code == ZK_OK && !members_may_change(r, &change)) {
         code = ZK_RECONFIG_DISABLED;
@@ -250,28 +250,28 @@ void members_reconfig(struct replica *r, const struct origin *origin,
          members_count(&change) > MEMBERS_RECORD_MAX)) {
         code = ZK_BAD_ARGUMENTS;
     }
-    if (code == ZK_OK && is_hidden(r, &next)) {
+    if (code == ZK_OK && has_unreachable_address(r, &next)) {
         code = ZK_BAD_ARGUMENTS;
     }
     if (code == ZK_OK && !zab_can_commit_with(r->zab, &next)) {
         code = ZK_NEW_CONFIG_NO_QUORUM;
     }
-    if (code == ZK_OK && !may_write(r, origin)) {
+    if (code == ZK_OK && !may_write_config_znode(r, origin)) {
         code = ZK_NO_AUTH;
     }
-    if (code == ZK_OK && names_high_number(request->joining)) {
+    if (code == ZK_OK && any_server_number_too_high(request->joining)) {
         code = ZK_BAD_ARGUMENTS;
     }
     if (code == ZK_OK) {
         members_begin_change(r, origin, &change);
     } else {
-        propose_refusal(r, origin, code);
+        propose_rejection(r, origin, code);
     }
 }
 
 /* ---- Corral's own request ---- */
 
-static bool names_lines(const struct zk_members_request *request)
+static bool request_has_server_lines(const struct zk_members_request *request)
 {
     return request->action == ZK_MEMBERS_ADD ||
            request->action == ZK_MEMBERS_REPLACE;
@@ -280,7 +280,7 @@ static bool names_lines(const struct zk_members_request *request)
 /* Returns true if all new voters are synchronized and the new members can form
  * a quorum. Without this check, growing from one server to two would block all
  * writes until the new server had caught up. */
-static bool are_ready(const struct replica *r, const struct member_list *now,
+static bool new_voters_are_ready(const struct replica *r, const struct member_list *now,
                       const struct member_list *next)
 {
     for (size_t i = 0; i < next->count; i++) {
@@ -288,14 +288,14 @@ static bool are_ready(const struct replica *r, const struct member_list *now,
         const struct member *before = members_find(now, member->id);
 
         if (member->weight > 0 && (before == NULL || before->weight == 0) &&
-            !members_is_here(r, member->id)) {
+            !members_is_synced(r, member->id)) {
             return false;
         }
     }
     return zab_can_commit_with(r->zab, next);
 }
 
-static bool have_addresses(const struct member_list *list)
+static bool all_have_addresses(const struct member_list *list)
 {
     for (size_t i = 0; i < list->count && list->count > 1; i++) {
         if (list->items[i].address.len == 0) {
@@ -307,7 +307,7 @@ static bool have_addresses(const struct member_list *list)
 
 /* Fills in the attributes that a server line does not contain: the member's
  * group, and a voter's weight and data ID. */
-static void keep_vote(const struct replica *r, const struct member_list *list,
+static void inherit_member_attributes(const struct replica *r, const struct member_list *list,
                       struct member *member)
 {
     const struct member *before = members_find(list, member->id);
@@ -316,7 +316,7 @@ static void keep_vote(const struct replica *r, const struct member_list *list,
         member->group = before->group;
     }
     if (member->weight > 0) {
-        member->data = data_of(r, member->id, before);
+        member->data = choose_voter_data_id(r, member->id, before);
     }
     if (before != NULL && before->weight > 0 && member->weight > 0) {
         member->weight = before->weight;
@@ -325,7 +325,7 @@ static void keep_vote(const struct replica *r, const struct member_list *list,
 
 /* Returns false if the list uses groups and some voter is in none of them,
  * because its vote would not count. */
-static bool are_grouped(const struct member_list *list)
+static bool all_voters_have_group(const struct member_list *list)
 {
     bool groups = members_have_groups(list);
 
@@ -337,7 +337,7 @@ static bool are_grouped(const struct member_list *list)
     return true;
 }
 
-static enum zk_code read_servers(struct replica *r,
+static enum zk_code apply_server_list(struct replica *r,
                                  const struct zk_members_request *request,
                                  struct member_list *next)
 {
@@ -346,8 +346,8 @@ static enum zk_code read_servers(struct replica *r,
     if (request->action == ZK_MEMBERS_UPGRADE) {
         return ZK_OK;
     }
-    if ((!names_lines(request) && request->action != ZK_MEMBERS_REMOVE) ||
-        is_too_long(r, request->servers)) {
+    if ((!request_has_server_lines(request) && request->action != ZK_MEMBERS_REMOVE) ||
+        server_list_is_too_long(r, request->servers)) {
         return ZK_BAD_ARGUMENTS;
     }
     while (rest.len > 0) {
@@ -358,13 +358,13 @@ static enum zk_code read_servers(struct replica *r,
             continue;
         }
         if (request->action == ZK_MEMBERS_REMOVE) {
-            uint64_t id = id_of(part);
+            uint64_t id = parse_server_id(part);
 
             if (members_find(next, id) == NULL) {
                 return ZK_NO_NODE;
             }
-            *next = members_without(next, id, r->arena);
-        } else if (members_text_server(part, r->arena, &member) != NULL) {
+            *next = members_copy_without(next, id, r->arena);
+        } else if (members_text_parse_server(part, r->arena, &member) != NULL) {
             return ZK_BAD_ARGUMENTS;
         } else if (request->action == ZK_MEMBERS_REPLACE &&
                    members_find(next, member.id) == NULL) {
@@ -374,8 +374,8 @@ static enum zk_code read_servers(struct replica *r,
                 /* A standalone server always becomes a voter. */
                 members_text_set_role(&member, false, r->arena);
             }
-            keep_vote(r, next, &member);
-            *next = members_with(next, &member, r->arena);
+            inherit_member_attributes(r, next, &member);
+            *next = members_copy_with(next, &member, r->arena);
         }
     }
     return ZK_OK;
@@ -383,11 +383,11 @@ static enum zk_code read_servers(struct replica *r,
 
 /* Validates the target of a leadership transfer. The request is answered by a
  * no-op membership change, after which this leader resigns. */
-static enum zk_code read_successor(const struct replica *r,
+static enum zk_code validate_successor(const struct replica *r,
                                    const struct zk_members_request *request,
                                    const struct member_list *now)
 {
-    uint64_t id = id_of(request->servers);
+    uint64_t id = parse_server_id(request->servers);
     const struct member *member = members_find(now, id);
 
     if (member == NULL) {
@@ -396,40 +396,40 @@ static enum zk_code read_successor(const struct replica *r,
     if (member->weight == 0) {
         return ZK_BAD_ARGUMENTS;
     }
-    return members_is_here(r, id) ? ZK_OK : ZK_NEW_CONFIG_NO_QUORUM;
+    return members_is_synced(r, id) ? ZK_OK : ZK_NEW_CONFIG_NO_QUORUM;
 }
 
 /* Returns true if the member's current data will hold its vote after this
  * change. */
-static bool has_vote(const struct replica *r, uint64_t id,
+static bool current_data_keeps_vote(const struct replica *r, uint64_t id,
                      const struct members *change)
 {
     const struct member *member = members_find(&change->now, id);
     size_t index = zab_member_index(r->zab, id);
-    struct zab_learner learner;
+    struct zab_learner_status learner;
 
     return member == NULL || member->data == 0 || index == SIZE_MAX ||
-           !zab_learner(r->zab, index, &learner) || learner.data == 0 ||
+           !zab_get_learner_status(r->zab, index, &learner) || learner.data == 0 ||
            learner.data == member->data;
 }
 
 /* Returns true if the request names an existing member whose new machine is not
  * yet synchronized or cannot receive the vote now. */
-static bool names_absent(const struct replica *r,
+static bool names_unsynced_member(const struct replica *r,
                          const struct zk_members_request *request,
                          const struct members *change)
 {
     struct slice rest = request->servers;
 
-    while (names_lines(request) && rest.len > 0) {
+    while (request_has_server_lines(request) && rest.len > 0) {
         struct slice part = slice_trim(parse_field(&rest, ','));
         struct member member;
 
         if (part.len > 0 &&
-            members_text_server(part, r->arena, &member) == NULL &&
+            members_text_parse_server(part, r->arena, &member) == NULL &&
             members_find(&change->old, member.id) != NULL &&
-            (!members_is_here(r, member.id) ||
-             !has_vote(r, member.id, change))) {
+            (!members_is_synced(r, member.id) ||
+             !current_data_keeps_vote(r, member.id, change))) {
             return true;
         }
     }
@@ -438,7 +438,7 @@ static bool names_absent(const struct replica *r,
 
 /* Validates a members request and fills in change->now with the resulting
  * members. */
-static enum zk_code check(struct replica *r, const struct origin *origin,
+static enum zk_code validate_members_request(struct replica *r, const struct origin *origin,
                           const struct zk_members_request *request,
                           struct members *change)
 {
@@ -446,8 +446,8 @@ static enum zk_code check(struct replica *r, const struct origin *origin,
     struct member_list *next = &change->now;
     enum zk_code code;
 
-    if (!access_administers(r, origin->auth, origin->auth_count) &&
-        (r->config.skip_acl || !may_write(r, origin))) {
+    if (!access_is_admin(r, origin->auth, origin->auth_count) &&
+        (r->config.skip_acl || !may_write_config_znode(r, origin))) {
         return ZK_NO_AUTH;
     }
     if (!zab_can_change_members(r->zab)) {
@@ -458,46 +458,46 @@ static enum zk_code check(struct replica *r, const struct origin *origin,
         return ZK_BAD_VERSION;
     }
     *next = *now;
-    code = request->action == ZK_MEMBERS_LEAD ? read_successor(r, request, now)
-                                              : read_servers(r, request, next);
+    code = request->action == ZK_MEMBERS_LEAD ? validate_successor(r, request, now)
+                                              : apply_server_list(r, request, next);
     if (code != ZK_OK) {
         return code;
     }
     if (request->action == ZK_MEMBERS_UPGRADE
-            ? !members_all_can(r, change)
+            ? !members_all_support_change(r, change)
             : !members_may_change(r, change)) {
         /* Report a missing quorum if the only problem may be that the new
          * machine is not synchronized yet. */
-        return r->config.data_is_new && names_absent(r, request, change)
+        return r->config.data_is_new && names_unsynced_member(r, request, change)
                    ? ZK_NEW_CONFIG_NO_QUORUM
                    : ZK_RECONFIG_DISABLED;
     }
     if (request->action == ZK_MEMBERS_REPLACE &&
-        names_absent(r, request, change)) {
+        names_unsynced_member(r, request, change)) {
         return ZK_NEW_CONFIG_NO_QUORUM;
     }
     if (count_voters(next) == 0 || members_count(change) > MEMBERS_RECORD_MAX ||
-        !have_addresses(next) || is_hidden(r, next) || !are_grouped(next)) {
+        !all_have_addresses(next) || has_unreachable_address(r, next) || !all_voters_have_group(next)) {
         return ZK_BAD_ARGUMENTS;
     }
-    return are_ready(r, now, next) ? ZK_OK : ZK_NEW_CONFIG_NO_QUORUM;
+    return new_voters_are_ready(r, now, next) ? ZK_OK : ZK_NEW_CONFIG_NO_QUORUM;
 }
 
-void members_ask(struct replica *r, const struct origin *origin,
+void members_handle_request(struct replica *r, const struct origin *origin,
                  const struct zk_members_request *request)
 {
     struct members change = {.old = {0}};
     enum zk_code code;
 
-    members_now(r, &change.old);
-    code = check(r, origin, request, &change);
+    members_get_current(r, &change.old);
+    code = validate_members_request(r, origin, request, &change);
     if (code != ZK_OK) {
-        propose_refusal(r, origin, code);
+        propose_rejection(r, origin, code);
         return;
     }
     if (request->action == ZK_MEMBERS_LEAD &&
-        id_of(request->servers) != r->self_id) {
-        r->role.successor = id_of(request->servers);
+        parse_server_id(request->servers) != r->self_id) {
+        r->role.successor = parse_server_id(request->servers);
     }
     members_begin_change(r, origin, &change);
 }

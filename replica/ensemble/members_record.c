@@ -15,7 +15,7 @@ void members_record_set(struct replica *r, zxid_t zxid, struct blob *payload)
         members_decode(blob_bytes(payload), r->arena, &members) == 0) {
         r->members.joint = members_are_joint(&members);
         r->standalone =
-            !r->members.joint && members_are_alone(r, members.now.count);
+            !r->members.joint && members_are_standalone(r, members.now.count);
         r->members.removed =
             !r->members.joint && members_find(&members.now, r->self_id) == NULL;
     }
@@ -43,8 +43,8 @@ void members_record_store(const struct replica *r, struct buf *list)
     }
 }
 
-void members_report(struct replica *r)
+void members_notify_changed(struct replica *r)
 {
-    operators_choose(r);
+    operators_update_policy(r);
     effect_push(r, REPLICA_MEMBERS);
 }

@@ -7,9 +7,9 @@
 #include "replica/replica_internal.h"
 
 /* The oldest protocol version in which the leader supports observer masters. */
-#define VERSION_LEAST 3
+#define LEADER_VERSION_MIN 3
 
-struct feed {
+struct observer_master {
     /* A second zab instance that acts as the observers' leader. NULL until an
      * observer connects. */
     struct zab *zab;
@@ -20,32 +20,32 @@ struct feed {
     uint64_t seq;
 };
 
-void feed_init(struct replica *r)
+void observer_master_init(struct replica *r)
 {
-    r->feed = MEM_NEW(struct feed);
+    r->observer_master = MEM_NEW(struct observer_master);
 }
 
-void feed_finish(struct replica *r)
+void observer_master_finish(struct replica *r)
 {
-    zab_destroy(r->feed->zab);
-    mem_free(r->feed->effects.items);
-    mem_free(r->feed);
+    zab_destroy(r->observer_master->zab);
+    mem_free(r->observer_master->effects.items);
+    mem_free(r->observer_master);
 }
 
 /* Returns true if this follower can serve observers now. It cannot during an
  * in-place epoch change, when it may have applied transactions of an epoch that
  * is not yet its current one. */
-static bool may_feed(const struct replica *r)
+static bool can_serve_observers(const struct replica *r)
 {
     return r->service.serving && !r->role.leading && r->role.leader_id != 0 &&
            r->route.ends_queued == 0 && zab_role(r->zab) == ZAB_FOLLOWING &&
-           r->status.version >= VERSION_LEAST &&
+           r->status.version >= LEADER_VERSION_MIN &&
            zxid_epoch(r->zxid_delivered) <= zab_epoch(r->zab);
 }
 
 /* Converts a bitmap of slots in the observer master's own member table to a
  * bitmap of this server's member indexes. */
-static uint64_t members_of(const struct replica *r, uint64_t slots)
+static uint64_t slots_to_member_bitmap(const struct replica *r, uint64_t slots)
 {
     uint64_t members = 0;
 
@@ -53,39 +53,39 @@ static uint64_t members_of(const struct replica *r, uint64_t slots)
         if ((slots >> i & 1) != 0) {
             members |=
                 UINT64_C(1)
-                << zab_member_index(r->zab, zab_member_id(r->feed->zab, i));
+                << zab_member_index(r->zab, zab_member_id(r->observer_master->zab, i));
         }
     }
     return members;
 }
 
-static void drop(struct replica *r, const struct zab_effect *effect)
+static void drop_observers(struct replica *r, const struct zab_effect *effect)
 {
-    uint64_t members = members_of(r, effect->peers);
+    uint64_t members = slots_to_member_bitmap(r, effect->peers);
 
-    r->feed->links &= ~members;
+    r->observer_master->links &= ~members;
     for (size_t i = 0; i < MEMBERS_MAX; i++) {
         if ((members >> i & 1) != 0) {
-            peer_broken(r, PEER_LINK_LEARNER, zab_member_id(r->zab, i),
+            peer_drop_link(r, PEER_LINK_LEARNER, zab_member_id(r->zab, i),
                         effect->why);
         }
     }
 }
 
-static void route_one(struct replica *r, struct zab_effect *effect)
+static void route_effect(struct replica *r, struct zab_effect *effect)
 {
     switch ((int)effect->type) {
         case ZAB_SEND:
-            effect->peers = members_of(r, effect->peers);
-            peer_route(r, effect);
+            effect->peers = slots_to_member_bitmap(r, effect->peers);
+            peer_send_zab_message(r, effect);
             r->out->items[r->out->count - 1].feeds = true;
             break;
         case ZAB_STORE: /* The observer master only reads the store. */
-            effect->store.owner = STORE_FOR_FEED;
+            effect->store.owner = STORE_FOR_OBSERVER_MASTER;
             effect_push(r, REPLICA_STORE)->store = effect->store;
             break;
         case ZAB_DROP_PEER:
-            drop(r, effect);
+            drop_observers(r, effect);
             break;
         case ZAB_FATAL:
             replica_fatal(r, "reason=\"%s\"", effect->why)->log.damage =
@@ -98,50 +98,50 @@ static void route_one(struct replica *r, struct zab_effect *effect)
     }
 }
 
-static void route(struct replica *r)
+static void route_effects(struct replica *r)
 {
-    struct zab_effects *effects = &r->feed->effects;
+    struct zab_effects *effects = &r->observer_master->effects;
 
     for (size_t i = 0; i < effects->count; i++) {
-        route_one(r, &effects->items[i]);
+        route_effect(r, &effects->items[i]);
     }
     effects->count = 0;
 }
 
-static void step_feed(struct replica *r, const struct zab_input *input)
+static void step_observer_zab(struct replica *r, const struct zab_input *input)
 {
-    if (r->feed->zab != NULL) {
-        zab_step(r->feed->zab, input, &r->feed->effects);
-        route(r);
+    if (r->observer_master->zab != NULL) {
+        zab_step(r->observer_master->zab, input, &r->observer_master->effects);
+        route_effects(r);
     }
 }
 
-static void link_up(struct replica *r, const struct replica_input *input)
+static void on_observer_link_up(struct replica *r, const struct replica_input *input)
 {
     struct zab_input in = {.type = ZAB_IN_PEER_UP,
                            .link = PEER_LINK_LEARNER,
                            .peer_id = input->peer_id};
 
-    replica_zab(r, &in);
-    if (!may_feed(r)) {
-        peer_broken(r, PEER_LINK_LEARNER, input->peer_id,
+    replica_step_zab(r, &in);
+    if (!can_serve_observers(r)) {
+        peer_drop_link(r, PEER_LINK_LEARNER, input->peer_id,
                     "we cannot feed it: we do not follow");
         return;
     }
-    if (r->feed->zab == NULL) {
-        r->feed->zab = zab_feed_create(r->zab, r->zxid_delivered, r->feed->seq);
+    if (r->observer_master->zab == NULL) {
+        r->observer_master->zab = zab_observer_master_create(r->zab, r->zxid_delivered, r->observer_master->seq);
     }
-    r->feed->links |= UINT64_C(1) << zab_member_index(r->zab, input->peer_id);
-    step_feed(r, &in);
+    r->observer_master->links |= UINT64_C(1) << zab_member_index(r->zab, input->peer_id);
+    step_observer_zab(r, &in);
 }
 
-static void link_down(struct replica *r, size_t index)
+static void on_observer_link_down(struct replica *r, size_t index)
 {
     uint64_t bit = UINT64_C(1) << index;
 
-    if ((r->feed->links & bit) != 0) {
-        r->feed->links &= ~bit;
-        step_feed(r,
+    if ((r->observer_master->links & bit) != 0) {
+        r->observer_master->links &= ~bit;
+        step_observer_zab(r,
                   &(struct zab_input){.type = ZAB_IN_PEER_DOWN,
                                       .link = PEER_LINK_LEARNER,
                                       .peer_id = zab_member_id(r->zab, index)});
@@ -167,13 +167,13 @@ static void copy_auth(struct replica *r, struct peer_msg *msg)
     msg->request.auth = auth;
 }
 
-void feed_answer(struct replica *r, const struct peer_msg *msg)
+void observer_master_forward_reply(struct replica *r, const struct peer_msg *msg)
 {
     size_t index = zab_member_index(r->zab, msg->observer);
     struct replica_effect *effect;
 
-    if (r->feed->zab == NULL || index == SIZE_MAX ||
-        !zab_peer_synced(r->feed->zab, msg->observer)) {
+    if (r->observer_master->zab == NULL || index == SIZE_MAX ||
+        !zab_peer_synced(r->observer_master->zab, msg->observer)) {
         return; /* The observer has disconnected since it sent the request. */
     }
     effect = effect_push(r, REPLICA_SEND_PEER);
@@ -188,18 +188,18 @@ void feed_answer(struct replica *r, const struct peer_msg *msg)
 /* Returns ZK_OK if the leader's release can handle an observer's request, or
  * else the error to reply with. The observer cannot check this itself, because
  * it knows only this server's protocol version. */
-static enum zk_code check_request(const struct replica *r,
+static enum zk_code check_leader_support(const struct replica *r,
                                   const struct peer_msg *msg)
 {
     struct slice frame = blob_bytes(msg->payloads[0]);
     struct client_request request;
 
-    if (frame.len > peer_frame_max(r->status.version) - PEER_HEAD_ROOM) {
+    if (frame.len > peer_frame_max(r->status.version) - PEER_HEADER_RESERVE) {
         return ZK_MARSHALLING_ERROR;
     }
     return r->status.version < PEER_VERSION_MAX &&
                    client_request_decode(frame, r->arena, &request) == 0 &&
-                   !leader_knows(r, &request)
+                   !leader_supports_request(r, &request)
                ? ZK_UNIMPLEMENTED
                : ZK_OK;
 }
@@ -210,15 +210,15 @@ static void forward_to_leader(struct replica *r, uint64_t observer_id,
     struct peer_msg *out;
     uint32_t epoch;
 
-    if (msg->type == PEER_REQUEST && check_request(r, msg) != ZK_OK) {
-        feed_answer(
+    if (msg->type == PEER_REQUEST && check_leader_support(r, msg) != ZK_OK) {
+        observer_master_forward_reply(
             r, &(struct peer_msg){
                    .type = PEER_REFUSED,
                    .epoch = zab_epoch(r->zab),
                    .zxid = r->zxid_delivered,
                    .observer = observer_id,
                    .refused = {.origin_request = msg->request.origin_request,
-                               .code = check_request(r, msg)}});
+                               .code = check_leader_support(r, msg)}});
         return;
     }
     out = peer_send(r, zab_leader_id(r->zab), msg->type);
@@ -228,28 +228,28 @@ static void forward_to_leader(struct replica *r, uint64_t observer_id,
     out->observer = observer_id;
     out->payloads_count = 0;
     if (msg->payloads_count > 0) {
-        peer_payload(r, out, blob_ref(msg->payloads[0]));
+        peer_attach_payload(r, out, blob_ref(msg->payloads[0]));
     }
     if (msg->type == PEER_REQUEST) {
         copy_auth(r, out);
     }
 }
 
-static void take_message(struct replica *r, const struct replica_input *input)
+static void handle_observer_message(struct replica *r, const struct replica_input *input)
 {
     const struct peer_msg *msg = input->message;
 
-    if (r->feed->zab == NULL) {
+    if (r->observer_master->zab == NULL) {
         return; /* The link has already been dropped. */
     }
-    if (!peer_msg_is_replicas(msg->type)) {
-        step_feed(r, &(struct zab_input){.type = ZAB_IN_MESSAGE,
+    if (!peer_msg_is_for_replica(msg->type)) {
+        step_observer_zab(r, &(struct zab_input){.type = ZAB_IN_MESSAGE,
                                          .link = PEER_LINK_LEARNER,
                                          .peer_id = input->peer_id,
                                          .message = msg});
-    } else if (!zab_peer_synced(r->feed->zab, input->peer_id) ||
+    } else if (!zab_peer_synced(r->observer_master->zab, input->peer_id) ||
                msg->observer != 0) {
-        peer_broken(r, PEER_LINK_LEARNER, input->peer_id,
+        peer_drop_link(r, PEER_LINK_LEARNER, input->peer_id,
                     "a request before the observer was synced");
     } else if (zab_peer_synced(r->zab, zab_leader_id(r->zab))) {
         /* Forward the message only while the leader is reachable. If the leader
@@ -258,7 +258,7 @@ static void take_message(struct replica *r, const struct replica_input *input)
     }
 }
 
-bool feed_takes(struct replica *r, const struct replica_input *input)
+bool observer_master_handle_input(struct replica *r, const struct replica_input *input)
 {
     size_t index = zab_member_index(r->zab, input->peer_id);
 
@@ -266,14 +266,14 @@ bool feed_takes(struct replica *r, const struct replica_input *input)
         return false;
     }
     if (input->type == REPLICA_PEER_MESSAGE) {
-        if (index == SIZE_MAX || (r->feed->links >> index & 1) == 0) {
+        if (index == SIZE_MAX || (r->observer_master->links >> index & 1) == 0) {
             return false;
         }
-        take_message(r, input);
+        handle_observer_message(r, input);
         return true;
     }
     if (index != SIZE_MAX) {
-        link_down(r, index);
+        on_observer_link_down(r, index);
     }
     /* A leader that forms a quorum by itself may have no followers to act as
      * observer masters, so it serves the observers directly. */
@@ -281,57 +281,57 @@ bool feed_takes(struct replica *r, const struct replica_input *input)
         (r->role.leading && zab_is_quorum(r->zab, self_bit(r)))) {
         return false;
     }
-    link_up(r, input);
+    on_observer_link_up(r, input);
     return true;
 }
 
-void feed_tick(struct replica *r)
+void observer_master_tick(struct replica *r)
 {
-    if (r->feed->zab != NULL) {
-        step_feed(r, &(struct zab_input){.type = ZAB_IN_TICK});
+    if (r->observer_master->zab != NULL) {
+        step_observer_zab(r, &(struct zab_input){.type = ZAB_IN_TICK});
     }
 }
 
-void feed_disk(struct replica *r, const struct zab_input *input)
+void observer_master_on_disk_event(struct replica *r, const struct zab_input *input)
 {
-    if (r->feed->zab != NULL) {
-        step_feed(r, input);
+    if (r->observer_master->zab != NULL) {
+        step_observer_zab(r, input);
     }
 }
 
-void feed_end(struct replica *r, const char *why)
+void observer_master_stop(struct replica *r, const char *why)
 {
-    if (r->feed->zab == NULL) {
+    if (r->observer_master->zab == NULL) {
         return;
     }
-    zab_feed_end(r->feed->zab, why, &r->feed->effects);
-    route(r);
-    r->feed->seq = zab_feed_seq(r->feed->zab);
-    zab_destroy(r->feed->zab);
-    r->feed->zab = NULL;
+    zab_observer_master_stop(r->observer_master->zab, why, &r->observer_master->effects);
+    route_effects(r);
+    r->observer_master->seq = zab_observer_master_store_seq(r->observer_master->zab);
+    zab_destroy(r->observer_master->zab);
+    r->observer_master->zab = NULL;
 }
 
-void feed_deliver(struct replica *r, zxid_t zxid, struct blob *payload)
+void observer_master_forward_txn(struct replica *r, zxid_t zxid, struct blob *payload)
 {
-    if (r->feed->zab == NULL) {
+    if (r->observer_master->zab == NULL) {
         return;
     }
-    if (zab_feed(r->feed->zab, zxid, payload, &r->feed->effects)) {
-        route(r);
+    if (zab_observer_master_forward(r->observer_master->zab, zxid, payload, &r->observer_master->effects)) {
+        route_effects(r);
     } else {
-        feed_end(r, "the epoch has changed");
+        observer_master_stop(r, "the epoch has changed");
     }
 }
 
-void feed_digest(struct replica *r, const struct peer_msg *msg)
+void observer_master_forward_digest(struct replica *r, const struct peer_msg *msg)
 {
     uint64_t members;
     struct replica_effect *effect;
 
-    if (r->feed->zab == NULL) {
+    if (r->observer_master->zab == NULL) {
         return;
     }
-    members = members_of(r, zab_synced_learners(r->feed->zab));
+    members = slots_to_member_bitmap(r, zab_synced_learners(r->observer_master->zab));
     if (members != 0) {
         effect = effect_push(r, REPLICA_SEND_PEER);
         effect->link = PEER_LINK_LEARNER;
@@ -342,14 +342,14 @@ void feed_digest(struct replica *r, const struct peer_msg *msg)
     }
 }
 
-zxid_t feed_purge_max(const struct replica *r)
+zxid_t observer_master_purge_limit(const struct replica *r)
 {
-    return r->feed->zab == NULL ? UINT64_MAX : zab_purge_max(r->feed->zab);
+    return r->observer_master->zab == NULL ? UINT64_MAX : zab_max_purgeable_zxid(r->observer_master->zab);
 }
 
-unsigned feed_count(const struct replica *r)
+unsigned observer_master_synced_count(const struct replica *r)
 {
-    return r->feed->zab == NULL ? 0
+    return r->observer_master->zab == NULL ? 0
                                 : (unsigned)__builtin_popcountll(
-                                      zab_synced_learners(r->feed->zab));
+                                      zab_synced_learners(r->observer_master->zab));
 }

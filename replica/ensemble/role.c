@@ -6,7 +6,7 @@
 #include "replica/replica_internal.h"
 
 /* The number of ticks between checks of the waiting connections. */
-#define LOOK_TICKS 5
+#define CHECK_INTERVAL_TICKS 5
 #define HANDSHAKE_HELD_MS 1000
 #define REMOVED "this server is no member of the ensemble"
 
@@ -40,7 +40,7 @@ void role_set_serving(struct replica *r, bool serving)
         .leaderless_since_ms = serving ? 0 : r->now_ms,
     };
     effect_push(r, REPLICA_SERVING)->serving = serving;
-    r->conns.inboxes_wake = serving && inboxes_hold(r);
+    r->conns.inboxes_wake = serving && any_inbox_has_frames(r);
 }
 
 /* Disconnects the clients of a leader that does not serve clients
@@ -55,25 +55,25 @@ static void close_clients(struct replica *r)
     }
 }
 
-static void lead(struct replica *r)
+static void start_leading(struct replica *r)
 {
     r->role.leading = true;
     r->role.leading_since_ms = r->now_ms;
     r->role.leader_id = r->self_id;
-    if (leads_only(r)) {
+    if (leader_rejects_clients(r)) {
         close_clients(r);
     }
-    owner_begin(r);
+    owner_reset_for_new_leader(r);
     /* Give every session its full timeout, because a new leader does not know
      * which clients are alive. */
     session_touch_all(r->sessions, r->now_ms);
     replica_log(r, REPLICA_INFO, "leading", "epoch=%u zxid=0x%llx sessions=%zu",
                 zab_epoch(r->zab), (unsigned long long)r->zxid_delivered,
                 session_count(r->sessions));
-    members_show(r);
+    members_publish_config(r);
 }
 
-static void append_claim(struct buf *claims, const struct conn *conn)
+static void append_reclaim_entry(struct buf *claims, const struct conn *conn)
 {
     uint8_t *entry = buf_extend(claims, PEER_RECLAIM_SIZE);
 
@@ -82,17 +82,17 @@ static void append_claim(struct buf *claims, const struct conn *conn)
     bytes_store32(entry + 16, (uint32_t)session_timeout_ms(conn->session));
 }
 
-static void send_claims(struct replica *r, struct buf *claims)
+static void send_reclaim_message(struct replica *r, struct buf *claims)
 {
     struct peer_msg *msg = peer_send(r, r->role.leader_id, PEER_RECLAIM);
 
-    peer_payload(r, msg, blob_copy(buf_bytes(claims)));
+    peer_attach_payload(r, msg, blob_copy(buf_bytes(claims)));
     buf_clear(claims);
 }
 
 /* Reports this server's open connections to the new leader in RECLAIM messages,
  * before any of their requests are forwarded. */
-static void reclaim(struct replica *r)
+static void reclaim_open_sessions(struct replica *r)
 {
     struct buf claims = {0};
 
@@ -100,18 +100,18 @@ static void reclaim(struct replica *r)
         if (conn->state != CONN_OPEN || conn_is_local(conn)) {
             continue;
         }
-        append_claim(&claims, conn);
+        append_reclaim_entry(&claims, conn);
         if (claims.len == (size_t)PEER_RECLAIM_MAX * PEER_RECLAIM_SIZE) {
-            send_claims(r, &claims);
+            send_reclaim_message(r, &claims);
         }
     }
     if (claims.len > 0) {
-        send_claims(r, &claims);
+        send_reclaim_message(r, &claims);
     }
     buf_finish(&claims);
 }
 
-static void follow(struct replica *r)
+static void start_following(struct replica *r)
 {
     bool observing = zab_role(r->zab) == ZAB_OBSERVING;
 
@@ -121,51 +121,51 @@ static void follow(struct replica *r)
                 (unsigned long long)server_number(r->role.leader_id),
                 zab_epoch(r->zab), (unsigned long long)r->zxid_delivered,
                 session_count(r->sessions));
-    reclaim(r);
+    reclaim_open_sessions(r);
 }
 
 void role_begin(struct replica *r)
 {
-    status_begin(r);
+    status_reset(r);
     if (zab_role(r->zab) == ZAB_LEADING) {
-        lead(r);
+        start_leading(r);
     } else {
-        follow(r);
+        start_following(r);
     }
     role_set_serving(r, true);
-    locals_begin(r);
+    local_sessions_start_serving(r);
 }
 
 /* Discards the leader's state. The next leader may or may not commit the
  * outstanding proposals. */
-static void lead_end(struct replica *r)
+static void stop_leading(struct replica *r)
 {
     struct session *session = NULL;
 
     prep_abandon(r->prep);
-    session_forget_deadlines(r->sessions);
+    session_clear_deadlines(r->sessions);
     while ((session = session_next(r->sessions, session)) != NULL) {
         session_set_closing(session, false);
     }
     ring_clear(&r->proposals.barriers);
     r->status.disks_low = 0;
-    containers_end(r);
+    containers_clear_candidates(r);
 }
 
-static void close_waiting(struct replica *r)
+static void close_conns_with_requests(struct replica *r)
 {
     for (size_t i = 0; i < r->waits.entries.count; i++) {
-        const struct wait *wait = ring_at(&r->waits.entries, i);
+        const struct forwarded_request *wait = ring_at(&r->waits.entries, i);
         struct conn *conn = NULL;
 
-        if (wait->kind != WAIT_NOBODY) {
+        if (wait->kind != WAIT_NONE) {
             conn = conn_find(r, wait->conn_id);
         }
         if (conn != NULL) {
             conn_close(r, conn, "the leader was lost with a request in flight");
         }
     }
-    waits_drop_all(r);
+    forwarded_drop_all(r);
 }
 
 /* Requests from the old epoch are dropped even if a new leader has already been
@@ -179,13 +179,13 @@ void role_end(struct replica *r)
     }
     r->role = (struct role){0};
     if (led) {
-        lead_end(r);
+        stop_leading(r);
     }
-    feed_end(r, "the feeder has lost its leader");
-    close_waiting(r);
-    locals_end(r);
-    linear_abandon(r);
-    status_begin(r);
+    observer_master_stop(r, "the feeder has lost its leader");
+    close_conns_with_requests(r);
+    local_sessions_stop_serving(r);
+    linear_abandon_round(r);
+    status_reset(r);
     replica_log(r, r->members.removed ? REPLICA_WARN : REPLICA_INFO,
                 "not_serving", "zxid=0x%llx connections=%zu%s",
                 (unsigned long long)r->zxid_delivered,
@@ -194,7 +194,7 @@ void role_end(struct replica *r)
     role_set_serving(r, false);
 }
 
-static void close_handshakes_of(struct replica *r, struct list *waiting)
+static void close_stalled_handshakes_in(struct replica *r, struct list *waiting)
 {
     LIST_EACH (waiting, at, after) {
         struct conn *conn = LIST_ENTRY(at, struct conn, in_inboxes);
@@ -203,7 +203,7 @@ static void close_handshakes_of(struct replica *r, struct list *waiting)
 
         if (conn->state == CONN_NEW &&
             (r->members.removed ||
-             r->now_ms - held->frame.taken_ms > HANDSHAKE_HELD_MS)) {
+             r->now_ms - held->frame.received_ms > HANDSHAKE_HELD_MS)) {
             conn_close(r, conn,
                        r->members.removed ? REMOVED
                                           : "no leader to open a session");
@@ -213,15 +213,15 @@ static void close_handshakes_of(struct replica *r, struct list *waiting)
 
 /* Closes connections whose handshake has waited too long for a leader, so that
  * their clients try another server. */
-static void close_handshakes(struct replica *r)
+static void close_stalled_handshakes(struct replica *r)
 {
-    close_handshakes_of(r, &r->conns.inboxes);
-    close_handshakes_of(r, &r->conns.writers);
+    close_stalled_handshakes_in(r, &r->conns.inboxes);
+    close_stalled_handshakes_in(r, &r->conns.writers);
 }
 
 /* Closes connections once half of their session timeout has passed without a
  * leader, so that the clients have time to find a server that has one. */
-static void close_held(struct replica *r)
+static void close_leaderless_conns(struct replica *r)
 {
     int64_t held_ms = r->now_ms - r->service.leaderless_since_ms;
 
@@ -242,11 +242,11 @@ static void close_held(struct replica *r)
 
 void role_tick(struct replica *r)
 {
-    if (r->service.serving || ++r->service.ticks < LOOK_TICKS) {
+    if (r->service.serving || ++r->service.ticks < CHECK_INTERVAL_TICKS) {
         return;
     }
     r->service.ticks = 0;
     read_only_tick(r);
-    close_handshakes(r);
-    close_held(r);
+    close_stalled_handshakes(r);
+    close_leaderless_conns(r);
 }

@@ -19,7 +19,7 @@ void route_finish(struct replica *r)
     mem_free(r->route.effects.items);
 }
 
-static void route_link(struct replica *r, const struct zab_effect *effect)
+static void route_link_effect(struct replica *r, const struct zab_effect *effect)
 {
     struct replica_effect *out =
         effect_push(r, effect->type == ZAB_CONNECT ? REPLICA_CONNECT_PEER
@@ -35,12 +35,12 @@ static void route_link(struct replica *r, const struct zab_effect *effect)
     }
     for (size_t i = 0; i < MEMBERS_MAX && effect->peers >> i != 0; i++) {
         if (effect->link == PEER_LINK_LEARNER && (effect->peers >> i & 1)) {
-            learner_queue_forget(r, zab_member_id(r->zab, i));
+            learner_queue_discard_link(r, zab_member_id(r->zab, i));
         }
     }
 }
 
-static struct queued_effect *enqueue(struct replica *r,
+static struct queued_effect *enqueue_effect(struct replica *r,
                                      enum zab_effect_type type, uint64_t value)
 {
     struct queued_effect *queued = ring_push(&r->route.queue);
@@ -54,7 +54,7 @@ static size_t payload_size(const struct blob *payload)
     return payload == NULL ? 0 : blob_bytes(payload).len;
 }
 
-struct queued_effect route_take(struct replica *r)
+struct queued_effect route_pop_effect(struct replica *r)
 {
     struct queued_effect queued =
         *(struct queued_effect *)ring_at(&r->route.queue, 0);
@@ -78,32 +78,32 @@ static void route_role(struct replica *r, const struct zab_effect *effect)
                 zab_epoch(r->zab),
                 (unsigned long long)server_number(zab_leader_id(r->zab)),
                 effect->why == NULL ? "" : effect->why);
-    enqueue(r, ZAB_ROLE, (uint64_t)role);
+    enqueue_effect(r, ZAB_ROLE, (uint64_t)role);
     if (role == ZAB_LOOKING) {
         r->route.ends_queued++;
     }
     if (role != ZAB_LEADING) {
-        learner_queue_drop(r);
+        learner_queue_clear(r);
     }
 }
 
-static void route(struct replica *r, const struct zab_effect *effect)
+static void route_effect(struct replica *r, const struct zab_effect *effect)
 {
     switch (effect->type) {
         case ZAB_STORE:
             effect_push(r, REPLICA_STORE)->store = effect->store;
             if (effect->store.type == STORE_APPEND) {
-                slow_appended(r, &effect->store);
+                write_timing_appended(r, &effect->store);
             }
             r->load.tree_outdated |=
                 effect->store.type == STORE_SNAP_END && zab_has_tree(r->zab);
             break;
         case ZAB_SEND:
-            peer_route(r, effect);
+            peer_send_zab_message(r, effect);
             break;
         case ZAB_CONNECT:
         case ZAB_DROP_PEER:
-            route_link(r, effect);
+            route_link_effect(r, effect);
             break;
         case ZAB_FATAL:
             replica_fatal(r, "reason=\"%s\"", effect->why)->log.damage =
@@ -114,12 +114,12 @@ static void route(struct replica *r, const struct zab_effect *effect)
         case ZAB_TREE_CHUNK:
         case ZAB_TREE_END:
             if (effect->type == ZAB_DELIVER) {
-                slow_committed(r, effect->deliver.zxid);
+                write_timing_committed(r, effect->deliver.zxid);
             }
             if (effect->type != ZAB_TREE_CHUNK) {
                 r->route.zxid = effect->deliver.zxid;
             }
-            enqueue(r, effect->type, effect->deliver.zxid)->payload =
+            enqueue_effect(r, effect->type, effect->deliver.zxid)->payload =
                 effect->deliver.payload;
             r->route.queued_bytes += payload_size(effect->deliver.payload);
             break;
@@ -127,35 +127,35 @@ static void route(struct replica *r, const struct zab_effect *effect)
             /* Send the replies to learners now, so that they fall between the
              * COMMITs before and after the barrier. Queue the replies to local
              * clients in order with the deliveries. */
-            learner_queue_answer(r, effect->barrier, r->route.zxid);
+            learner_queue_send_replies(r, effect->barrier, r->route.zxid);
             if (r->proposals.barriers.count > 0) {
-                enqueue(r, effect->type, effect->barrier);
+                enqueue_effect(r, effect->type, effect->barrier);
             }
             break;
         case ZAB_ROLE:
             route_role(r, effect);
             break;
         case ZAB_MEMBERS:
-            members_report(r);
+            members_notify_changed(r);
             break;
     }
 }
 
-void replica_zab(struct replica *r, const struct zab_input *input)
+void replica_step_zab(struct replica *r, const struct zab_input *input)
 {
     struct zab_effects *effects = &r->route.effects;
 
     zab_step(r->zab, input, effects);
     for (size_t i = 0; i < effects->count; i++) {
-        route(r, &effects->items[i]);
+        route_effect(r, &effects->items[i]);
     }
     effects->count = 0;
 }
 
-void peer_broken(struct replica *r, enum peer_link link, uint64_t peer_id,
+void peer_drop_link(struct replica *r, enum peer_link link, uint64_t peer_id,
                  const char *why)
 {
-    replica_zab(r, &(struct zab_input){.type = ZAB_IN_BROKEN,
+    replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_PROTOCOL_ERROR,
                                        .link = link,
                                        .peer_id = peer_id,
                                        .why = why});

@@ -11,7 +11,7 @@
  * leadership is transferred because of a full disk. */
 #define FULL_DISK_MS 5000
 
-void status_begin(struct replica *r)
+void status_reset(struct replica *r)
 {
     buf_clear(&r->status.touched);
     r->status.number++;
@@ -19,12 +19,12 @@ void status_begin(struct replica *r)
     r->status.due = true;
     r->status.lazy = false;
     r->identities.for_status = IDENTITY_NONE;
-    r->digests.leaders.zxid = 0;
+    r->digests.leader_digest.zxid = 0;
 }
 
 /* Encodes the live sessions for a STATUS message. Protocol version 1 carries
  * only the session IDs, without attachments. */
-static struct blob *payload_of(const struct replica *r, struct slice touched)
+static struct blob *encode_status_payload(const struct replica *r, struct slice touched)
 {
     size_t count = touched.len / PEER_STATUS_OWNED_SIZE;
     struct blob *payload;
@@ -43,14 +43,14 @@ static struct blob *payload_of(const struct replica *r, struct slice touched)
 
 /* Returns true if any client may be watching for changes. Attached observers
  * count, because their clients may have watches. */
-static bool is_watched(const struct replica *r)
+static bool may_have_watchers(const struct replica *r)
 {
-    return watch_count(r->watches) > 0 || feed_count(r) > 0;
+    return watch_count(r->watches) > 0 || observer_master_synced_count(r) > 0;
 }
 
-static bool is_lazy(const struct replica *r)
+static bool accepts_delayed_commits(const struct replica *r)
 {
-    return r->config.lazy_after_ms > 0 && !is_watched(r) &&
+    return r->config.lazy_after_ms > 0 && !may_have_watchers(r) &&
            r->now_ms - r->status.watched_ms >= r->config.lazy_after_ms;
 }
 
@@ -59,7 +59,7 @@ static void send_status(struct replica *r)
     size_t size_max = (size_t)PEER_STATUS_MAX * PEER_STATUS_OWNED_SIZE;
     struct slice touched = buf_bytes(&r->status.touched);
 
-    r->status.lazy = is_lazy(r);
+    r->status.lazy = accepts_delayed_commits(r);
     do {
         struct peer_msg *msg = peer_send(r, r->role.leader_id, PEER_STATUS);
         size_t size = min_size(touched.len, size_max);
@@ -69,7 +69,7 @@ static void send_status(struct replica *r)
         msg->status.identity = r->identities.for_status;
         msg->status.owned = size > 0 && r->status.version >= PEER_VERSION_OWNED;
         if (size > 0) {
-            peer_payload(r, msg, payload_of(r, slice_make(touched.ptr, size)));
+            peer_attach_payload(r, msg, encode_status_payload(r, slice_make(touched.ptr, size)));
         }
         touched = slice_after(touched, size);
     } while (touched.len > 0);
@@ -81,49 +81,49 @@ static void send_status(struct replica *r)
     r->status.due = r->server.disk_low;
 }
 
-static void touch_if_unread(struct replica *r, struct conn *conn)
+static void keep_alive_if_stalled(struct replica *r, struct conn *conn)
 {
-    if (conn_unread(r, conn)) {
+    if (conn_input_is_stalled(r, conn)) {
         conn_touch(r, conn);
     }
 }
 
-static void touch_inboxes(struct replica *r, const struct list *conns)
+static void keep_alive_conn_list(struct replica *r, const struct list *conns)
 {
     LIST_EACH (conns, at, after) {
-        touch_if_unread(r, LIST_ENTRY(at, struct conn, in_inboxes));
+        keep_alive_if_stalled(r, LIST_ENTRY(at, struct conn, in_inboxes));
     }
 }
 
-static void touch_lanes(struct replica *r, const struct list *lanes)
+static void keep_alive_fair_queues(struct replica *r, const struct list *queues)
 {
-    LIST_EACH (lanes, at, after) {
-        touch_inboxes(r, &LIST_ENTRY(at, struct turn_lane, link)->conns);
+    LIST_EACH (queues, at, after) {
+        keep_alive_conn_list(r, &LIST_ENTRY(at, struct identity_queue, link)->conns);
     }
 }
 
 /* Marks as alive the clients whose pings are not being read because they are
  * waiting for a frame in their inbox, for their own request, or for the global
  * request limit. */
-static void touch_unread(struct replica *r)
+static void keep_alive_stalled_conns(struct replica *r)
 {
-    touch_inboxes(r, &r->conns.inboxes);
-    touch_inboxes(r, &r->conns.writers);
-    touch_lanes(r, &r->turns.lanes[TURN_READS]);
-    touch_lanes(r, &r->turns.lanes[TURN_WRITES]);
-    touch_lanes(r, &r->turns.full);
+    keep_alive_conn_list(r, &r->conns.inboxes);
+    keep_alive_conn_list(r, &r->conns.writers);
+    keep_alive_fair_queues(r, &r->fair_queue.queues[QUEUE_READS]);
+    keep_alive_fair_queues(r, &r->fair_queue.queues[QUEUE_WRITES]);
+    keep_alive_fair_queues(r, &r->fair_queue.full);
     LIST_EACH (&r->conns.paused, at, after) {
-        touch_if_unread(r, LIST_ENTRY(at, struct conn, in_paused));
+        keep_alive_if_stalled(r, LIST_ENTRY(at, struct conn, in_paused));
     }
     for (size_t i = 0; i < r->waits.entries.count; i++) {
-        const struct wait *wait = ring_at(&r->waits.entries, i);
+        const struct forwarded_request *wait = ring_at(&r->waits.entries, i);
         struct conn *conn = NULL;
 
-        if (wait->kind != WAIT_NOBODY) {
+        if (wait->kind != WAIT_NONE) {
             conn = conn_find(r, wait->conn_id);
         }
         if (conn != NULL) {
-            touch_if_unread(r, conn);
+            keep_alive_if_stalled(r, conn);
         }
     }
 }
@@ -133,7 +133,7 @@ static void touch_unread(struct replica *r)
 static uint64_t first_voter(const struct replica *r, uint64_t members)
 {
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
-        if ((members >> i & 1) != 0 && zab_member_votes(r->zab, i)) {
+        if ((members >> i & 1) != 0 && zab_member_is_voter(r->zab, i)) {
             return zab_member_id(r->zab, i);
         }
     }
@@ -144,10 +144,10 @@ static uint64_t first_voter(const struct replica *r, uint64_t members)
  * form a quorum without this one. A leader applies only what it has stored, so
  * a leader with a nearly full disk must reject writes even if the other servers
  * have space. */
-static void leave_full_disk(struct replica *r)
+static void resign_for_full_disk(struct replica *r)
 {
-    uint64_t roomy = zab_synced_learners(r->zab) & ~r->status.disks_low;
-    uint64_t successor = first_voter(r, roomy);
+    uint64_t with_space = zab_synced_learners(r->zab) & ~r->status.disks_low;
+    uint64_t successor = first_voter(r, with_space);
 
     /* Repeat the leadership transfer at intervals, because zab ignores the
      * request while it is changing the epoch. */
@@ -157,32 +157,32 @@ static void leave_full_disk(struct replica *r)
     }
     if (r->members.joint || successor == 0 ||
         r->now_ms - r->role.leading_since_ms < FULL_DISK_MS ||
-        !zab_is_quorum(r->zab, roomy)) {
+        !zab_is_quorum(r->zab, with_space)) {
         return;
     }
     r->role.left_full_disk_ms = r->now_ms;
     replica_log(r, REPLICA_WARN, "disk_low_hand_over", "to=%llu",
                 (unsigned long long)server_number(successor));
-    replica_zab(
+    replica_step_zab(
         r, &(struct zab_input){.type = ZAB_IN_RESIGN, .peer_id = successor});
 }
 
 bool status_outdated(const struct replica *r)
 {
-    return r->status.lazy && is_watched(r);
+    return r->status.lazy && may_have_watchers(r);
 }
 
-static bool can_send(const struct replica *r)
+static bool can_send_status(const struct replica *r)
 {
     return !r->role.leading && r->role.leader_id != 0 &&
            r->route.ends_queued == 0 && r->service.serving &&
            zab_peer_synced(r->zab, r->role.leader_id);
 }
 
-void status_hurry(struct replica *r)
+void status_send_now(struct replica *r)
 {
     r->status.watched_ms = r->now_ms;
-    if (can_send(r)) {
+    if (can_send_status(r)) {
         send_status(r);
     }
 }
@@ -190,24 +190,24 @@ void status_hurry(struct replica *r)
 void status_tick(struct replica *r)
 {
     if (r->role.leading && r->server.disk_low) {
-        leave_full_disk(r);
+        resign_for_full_disk(r);
     }
-    if (!can_send(r)) {
+    if (!can_send_status(r)) {
         return;
     }
-    if (is_watched(r)) {
+    if (may_have_watchers(r)) {
         r->status.watched_ms = r->now_ms;
     }
     if (++r->status.unread_ticks >= UNREAD_TICKS) {
         r->status.unread_ticks = 0;
-        touch_unread(r);
+        keep_alive_stalled_conns(r);
     }
     if (++r->status.ticks < STATUS_TICKS) {
         return;
     }
     r->status.ticks = 0;
     if (r->status.touched.len > 0 || r->status.due || r->server.disk_low ||
-        r->status.lazy != is_lazy(r) ||
+        r->status.lazy != accepts_delayed_commits(r) ||
         r->identities.for_status != IDENTITY_NONE) {
         send_status(r);
     }
@@ -215,7 +215,7 @@ void status_tick(struct replica *r)
 
 /* Extends a session if the report comes from its current owner. Protocol
  * version 1 identifies only the server, so by_attachment is false for it. */
-static void touch(struct replica *r, const struct origin *origin,
+static void touch_reported_session(struct replica *r, const struct origin *origin,
                   bool by_attachment)
 {
     struct session *session = session_find(r->sessions, origin->session_id);
@@ -226,7 +226,7 @@ static void touch(struct replica *r, const struct origin *origin,
     }
 }
 
-static void note_disk(struct replica *r, uint64_t server_id, bool low)
+static void record_learner_disk_state(struct replica *r, uint64_t server_id, bool low)
 {
     uint64_t bit = UINT64_C(1) << zab_member_index(r->zab, server_id);
 
@@ -242,15 +242,15 @@ static void note_disk(struct replica *r, uint64_t server_id, bool low)
 void status_on_message(struct replica *r, uint64_t server_id,
                        const struct peer_msg *msg)
 {
-    size_t size = peer_status_size(msg);
+    size_t size = peer_status_entry_size(msg);
     struct origin origin = {.id = server_id};
 
-    identities_reported(r, msg->status.identity);
+    identities_record_activity(r, msg->status.identity);
     if (msg->observer == 0) {
-        note_disk(r, server_id, msg->status.disk_low);
-        replica_zab(
+        record_learner_disk_state(r, server_id, msg->status.disk_low);
+        replica_step_zab(
             r, &(struct zab_input){
-                   .type = ZAB_IN_LAZY,
+                   .type = ZAB_IN_ALLOW_COMMIT_DELAY,
                    .peer_id = server_id,
                    .lazy = msg->status.lazy && r->config.commit_wait_ms > 0,
                });
@@ -263,7 +263,7 @@ void status_on_message(struct replica *r, uint64_t server_id,
             if (msg->status.owned) {
                 origin.attachment = bytes_load64(entries.ptr + 8);
             }
-            touch(r, &origin, msg->status.owned);
+            touch_reported_session(r, &origin, msg->status.owned);
         }
     }
 }

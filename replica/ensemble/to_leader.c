@@ -6,7 +6,7 @@
 /* Returns true if this learner can forward another request. It limits its own
  * outstanding requests, because the leader drops the link of a learner that has
  * too many. */
-static bool link_possible(const struct replica *r)
+static bool can_forward_to_leader(const struct replica *r)
 {
     return r->service.serving && r->route.ends_queued == 0 &&
            r->role.leader_id != 0 && r->role.leader_id != r->self_id &&
@@ -16,21 +16,21 @@ static bool link_possible(const struct replica *r)
            r->waits.bytes < WAITS_BYTES_MAX;
 }
 
-bool to_leader_possible(const struct replica *r)
+bool to_leader_can_send(const struct replica *r)
 {
     return r->role.leading
-               ? propose_takes_requests(r) && r->waits.bytes < WAITS_BYTES_MAX
-               : link_possible(r);
+               ? propose_accepts_requests(r) && r->waits.bytes < WAITS_BYTES_MAX
+               : can_forward_to_leader(r);
 }
 
-void leader_take_request(struct replica *r, const struct origin *origin,
+void leader_handle_request(struct replica *r, const struct origin *origin,
                          const struct client_request *request,
                          struct slice frame)
 {
     if (request->op == ZK_OP_RECONFIG && !origin->session_closing) {
         members_reconfig(r, origin, &request->reconfig);
     } else if (request->op == ZK_OP_MEMBERS && !origin->session_closing) {
-        members_ask(r, origin, &request->members);
+        members_handle_request(r, origin, &request->members);
     } else if (request->op == ZK_OP_END_SESSION && !origin->session_closing) {
         expire_by_request(r, origin, request->session.session_id);
     } else if (request->op == ZK_OP_MULTI) {
@@ -46,7 +46,7 @@ void to_leader_request(struct replica *r, const struct origin *origin,
     struct peer_msg *msg;
 
     if (r->role.leading) {
-        leader_take_request(r, origin, request, frame);
+        leader_handle_request(r, origin, request, frame);
         return;
     }
     msg = peer_send(r, r->role.leader_id, PEER_REQUEST);
@@ -58,7 +58,7 @@ void to_leader_request(struct replica *r, const struct origin *origin,
     msg->request.auth =
         auth_copy(origin->auth, origin->auth_count, r->out->bytes);
     msg->request.auth_count = (uint32_t)origin->auth_count;
-    peer_payload(r, msg, blob_copy(frame));
+    peer_attach_payload(r, msg, blob_copy(frame));
 }
 
 void to_leader_sync(struct replica *r, const struct origin *origin)

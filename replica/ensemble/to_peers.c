@@ -7,20 +7,20 @@
  * delayed. */
 #define MERGED_BYTES_MAX ((size_t)256 * 1024)
 
-void peer_note_version(struct replica *r, uint64_t server_id, uint32_t version)
+void peer_record_version(struct replica *r, uint64_t server_id, uint32_t version)
 {
-    r->members.spoke[server_id] = (uint8_t)max_size(version, PEER_VERSION_MIN);
+    r->members.last_versions[server_id] = (uint8_t)max_size(version, PEER_VERSION_MIN);
     r->members.any_older |= version < PEER_VERSION_MAX;
 }
 
 bool peer_is_older(const struct replica *r, uint64_t server_id,
                    uint32_t version)
 {
-    return r->members.spoke[server_id] != 0 &&
-           r->members.spoke[server_id] < version;
+    return r->members.last_versions[server_id] != 0 &&
+           r->members.last_versions[server_id] < version;
 }
 
-bool peers_speak(const struct replica *r, uint32_t version)
+bool peers_support_version(const struct replica *r, uint32_t version)
 {
     for (size_t i = 0; r->members.any_older && i < zab_slots_count(r->zab);
          i++) {
@@ -31,7 +31,7 @@ bool peers_speak(const struct replica *r, uint32_t version)
     return true;
 }
 
-bool leader_knows(const struct replica *r, const struct client_request *request)
+bool leader_supports_request(const struct replica *r, const struct client_request *request)
 {
     if (r->role.leading || r->status.version >= PEER_VERSION_CHECK_STAT) {
         return true;
@@ -50,9 +50,9 @@ bool leader_knows(const struct replica *r, const struct client_request *request)
 
 uint32_t peer_payload_max(const struct replica *r)
 {
-    return (peers_speak(r, PEER_VERSION_LONG) ? PEER_FRAME_SIZE_MAX
+    return (peers_support_version(r, PEER_VERSION_LONG) ? PEER_FRAME_SIZE_MAX
                                               : PEER_FRAME_SIZE_OLD) -
-           PEER_HEAD_ROOM;
+           PEER_HEADER_RESERVE;
 }
 
 struct peer_msg *peer_send(struct replica *r, uint64_t server_id,
@@ -69,7 +69,7 @@ struct peer_msg *peer_send(struct replica *r, uint64_t server_id,
     return &effect->message;
 }
 
-struct peer_msg *peer_send_by(struct replica *r, uint64_t server_id,
+struct peer_msg *peer_send_via(struct replica *r, uint64_t server_id,
                               uint64_t via, enum peer_msg_type type)
 {
     struct peer_msg *msg = peer_send(r, via, type);
@@ -78,7 +78,7 @@ struct peer_msg *peer_send_by(struct replica *r, uint64_t server_id,
     return msg;
 }
 
-void peer_payload(struct replica *r, struct peer_msg *msg, struct blob *payload)
+void peer_attach_payload(struct replica *r, struct peer_msg *msg, struct blob *payload)
 {
     msg->payloads = ARENA_NEW(r->out->bytes, struct blob *, 1);
     msg->payloads[0] = payload;
@@ -87,14 +87,14 @@ void peer_payload(struct replica *r, struct peer_msg *msg, struct blob *payload)
 
 /* Returns the capacity of a payload array with count entries. Capacities are
  * powers of two, so that the array is rarely copied. */
-static size_t payloads_room(size_t count)
+static size_t payloads_capacity(size_t count)
 {
-    size_t room = 1;
+    size_t capacity = 1;
 
-    while (room < count) {
-        room *= 2;
+    while (capacity < count) {
+        capacity *= 2;
     }
-    return room;
+    return capacity;
 }
 
 static size_t payloads_bytes(const struct peer_msg *msg)
@@ -112,14 +112,14 @@ static bool merge_payloads(struct replica *r, struct peer_msg *last,
 {
     size_t bytes = r->out->merge_bytes + payloads_bytes(next);
     size_t count = last->payloads_count;
-    size_t room = payloads_room(count + next->payloads_count);
+    size_t capacity = payloads_capacity(count + next->payloads_count);
 
     if (bytes > MERGED_BYTES_MAX || next->zxid != last->zxid + count ||
         zxid_epoch(next->zxid) != zxid_epoch(last->zxid)) {
         return false;
     }
-    if (room > payloads_room(count)) {
-        struct blob **payloads = ARENA_NEW(r->out->bytes, struct blob *, room);
+    if (capacity > payloads_capacity(count)) {
+        struct blob **payloads = ARENA_NEW(r->out->bytes, struct blob *, capacity);
 
         memcpy(payloads, last->payloads, count * sizeof(struct blob *));
         last->payloads = payloads;
@@ -134,7 +134,7 @@ static bool merge_payloads(struct replica *r, struct peer_msg *last,
 /* Merges a message into the previous one if possible, and returns true on
  * success. ACK and COMMIT are cumulative, and proposals with consecutive zxids
  * can share a message. */
-static bool merge(struct replica *r, const struct zab_effect *effect)
+static bool merge_with_previous_message(struct replica *r, const struct zab_effect *effect)
 {
     const struct peer_msg *next = &effect->message;
     struct replica_effect *last;
@@ -160,12 +160,12 @@ static bool merge(struct replica *r, const struct zab_effect *effect)
     }
 }
 
-void peer_route(struct replica *r, const struct zab_effect *effect)
+void peer_send_zab_message(struct replica *r, const struct zab_effect *effect)
 {
     struct replica_effect *out;
     struct peer_msg *msg;
 
-    if (merge(r, effect)) {
+    if (merge_with_previous_message(r, effect)) {
         return;
     }
     out = effect_push(r, REPLICA_SEND_PEER);
@@ -176,7 +176,7 @@ void peer_route(struct replica *r, const struct zab_effect *effect)
     /* Copy the array, because zab reuses it in its next step. */
     if (msg->payloads_count > 0) {
         msg->payloads = ARENA_NEW(r->out->bytes, struct blob *,
-                                  payloads_room(msg->payloads_count));
+                                  payloads_capacity(msg->payloads_count));
         memcpy(msg->payloads, effect->message.payloads,
                msg->payloads_count * sizeof(struct blob *));
     }

@@ -46,7 +46,7 @@ struct finds {
 };
 
 /* The state of one find request. */
-struct finding {
+struct find_context {
     struct replica *r;
     const struct conn *conn;
     const struct zk_find_request *request;
@@ -71,7 +71,7 @@ void find_init(struct replica *r)
     r->finds = MEM_NEW(struct finds);
 }
 
-static void end(struct find_walk *walk)
+static void walk_end(struct find_walk *walk)
 {
     tree_cursor_close(&walk->cursor);
     walk->conn_id = 0;
@@ -81,7 +81,7 @@ void find_finish(struct replica *r)
 {
     for (size_t i = 0; i < WALKS_MAX; i++) {
         if (r->finds->walks[i].conn_id != 0) {
-            end(&r->finds->walks[i]);
+            walk_end(&r->finds->walks[i]);
         }
     }
     mem_free(r->finds);
@@ -93,14 +93,14 @@ void find_tick(struct replica *r)
         struct find_walk *walk = &r->finds->walks[i];
 
         if (walk->conn_id != 0 && conn_find(r, walk->conn_id) == NULL) {
-            end(walk);
+            walk_end(walk);
         }
     }
 }
 
 /* Returns the connection's walk with this ID, or NULL if the walk has ended or
  * belongs to another connection. */
-static struct find_walk *resume(struct replica *r, const struct conn *conn,
+static struct find_walk *resume_walk(struct replica *r, const struct conn *conn,
                                 int64_t id)
 {
     for (size_t i = 0; i < WALKS_MAX; i++) {
@@ -111,11 +111,11 @@ static struct find_walk *resume(struct replica *r, const struct conn *conn,
              * above it since the last request. */
             if (!walk->cursor.lost &&
                 (walk->cursor.next == NULL || !fences_exist(r->fences.table) ||
-                 fence_lets(r, conn, znode_path(walk->cursor.root, r->arena),
+                 fence_permits(r, conn, znode_path(walk->cursor.root, r->arena),
                             ZK_PERM_READ))) {
                 return walk;
             }
-            end(walk);
+            walk_end(walk);
         }
     }
     return NULL;
@@ -123,7 +123,7 @@ static struct find_walk *resume(struct replica *r, const struct conn *conn,
 
 /* Starts a walk at root. Returns NULL if all slots are in use and none is idle
  * enough to evict. */
-static struct find_walk *begin(struct replica *r, const struct conn *conn,
+static struct find_walk *begin_walk(struct replica *r, const struct conn *conn,
                                const struct znode *root)
 {
     struct find_walk *walk = &r->finds->walks[0];
@@ -139,7 +139,7 @@ static struct find_walk *begin(struct replica *r, const struct conn *conn,
         if (r->now_ms - walk->used_ms < IDLE_MS) {
             return NULL;
         }
-        end(walk);
+        walk_end(walk);
     }
     *walk =
         (struct find_walk){.conn_id = conn_id(conn), .id = r->finds->requests};
@@ -147,7 +147,7 @@ static struct find_walk *begin(struct replica *r, const struct conn *conn,
     return walk;
 }
 
-static bool may_read(struct finding *finding, const struct znode *node)
+static bool may_read(struct find_context *finding, const struct znode *node)
 {
     uint32_t acl_id = znode_acl_id(node);
 
@@ -158,10 +158,10 @@ static bool may_read(struct finding *finding, const struct znode *node)
             read_allowed(finding->r, finding->conn, acl_id, ZK_PERM_READ);
     }
     return finding->acl_allows &&
-           fence_lets_into(finding->r, finding->conn, node);
+           fence_permits_descent(finding->r, finding->conn, node);
 }
 
-static void spend(struct finding *finding, size_t units)
+static void charge_search_work(struct find_context *finding, size_t units)
 {
     finding->units -= min_size(units, finding->units);
 }
@@ -169,7 +169,7 @@ static void spend(struct finding *finding, size_t units)
 /* Rechecks the ancestors of the current znode, because ACLs may have changed
  * since the last request. Skips any subtree that the client may no longer
  * list. */
-static void check_parents(struct finding *finding)
+static void recheck_ancestor_acls(struct find_context *finding)
 {
     struct tree_cursor *cursor = &finding->walk->cursor;
     const struct znode *closed = NULL;
@@ -183,14 +183,14 @@ static void check_parents(struct finding *finding)
             closed = node;
         }
     }
-    spend(finding, cursor->depth / PARENTS_PER_UNIT);
+    charge_search_work(finding, cursor->depth / PARENTS_PER_UNIT);
     if (closed != NULL) {
         finding->unreadable++;
-        tree_cursor_leave(cursor, closed);
+        tree_cursor_skip_subtree(cursor, closed);
     }
 }
 
-static enum zk_find_kind kind_of(const struct znode *node)
+static enum zk_find_kind find_kind_of_znode(const struct znode *node)
 {
     switch (zk_owner_kind(znode_owner(node))) {
         case ZK_NODE_EPHEMERAL:
@@ -205,11 +205,11 @@ static enum zk_find_kind kind_of(const struct znode *node)
     return ZK_FIND_PERSISTENT;
 }
 
-enum search { SEARCH_FOUND, SEARCH_NOT_FOUND, SEARCH_GOES_ON };
+enum search { SEARCH_FOUND, SEARCH_NOT_FOUND, SEARCH_INCOMPLETE };
 
 /* Searches a znode's data for the requested text, as far as the request's
  * remaining work allows. */
-static enum search search_data(struct finding *finding,
+static enum search search_data(struct find_context *finding,
                                const struct znode *node)
 {
     struct find_walk *walk = finding->walk;
@@ -227,7 +227,7 @@ static enum search search_data(struct finding *finding,
     part.len =
         min_size(part.len, max_size(finding->units, 1) * SEARCHED_PER_UNIT +
                                finding->request->text.len);
-    spend(finding, part.len / SEARCHED_PER_UNIT);
+    charge_search_work(finding, part.len / SEARCHED_PER_UNIT);
     if (find_has_text(finding->request, part)) {
         return SEARCH_FOUND;
     }
@@ -237,24 +237,24 @@ static enum search search_data(struct finding *finding,
     walk->searching = node;
     walk->mzxid = znode_mzxid(node);
     walk->searched = from + part.len - finding->request->text.len + 1;
-    return SEARCH_GOES_ON;
+    return SEARCH_INCOMPLETE;
 }
 
 /* Returns true if the request also asks for the total length of the names. Each
  * sum in the reply is then followed by an entry with that length. */
-static bool sums_names(const struct zk_find_request *request)
+static bool wants_name_lengths(const struct zk_find_request *request)
 {
     return (request->kinds & ZK_FIND_NAME_BYTES) != 0;
 }
 
 /* Adds an entry for the znode to the reply and returns it, or returns NULL if
  * the reply is full. */
-static struct zk_found *add(struct finding *finding, const struct znode *node)
+static struct zk_found *add_result_entry(struct find_context *finding, const struct znode *node)
 {
     size_t max = min_size(REPLY_MAX, finding->r->config.reply_size_max / 2);
     struct slice path = tree_path(finding->r->tree, node, finding->r->arena);
     struct zk_found *found = &finding->found[finding->count];
-    size_t entries = sums_names(finding->request) ? 2 : 1;
+    size_t entries = wants_name_lengths(finding->request) ? 2 : 1;
 
     if (finding->count + entries > FOUND_MAX ||
         (finding->count > 0 && finding->bytes + entries * path.len > max)) {
@@ -265,10 +265,10 @@ static struct zk_found *add(struct finding *finding, const struct znode *node)
     if (entries == 2) {
         found[1] = (struct zk_found){.path = path, .kind = ZK_FIND_NAME_BYTES};
     }
-    spend(finding, finding->walk->cursor.depth / PARENTS_PER_UNIT);
+    charge_search_work(finding, finding->walk->cursor.depth / PARENTS_PER_UNIT);
     *found = (struct zk_found){.path = path};
     if (may_read(finding, node)) {
-        found->kind = (int32_t)kind_of(node);
+        found->kind = (int32_t)find_kind_of_znode(node);
         znode_stat(node, &found->stat);
     }
     return found;
@@ -276,19 +276,19 @@ static struct zk_found *add(struct finding *finding, const struct znode *node)
 
 /* Records a matching znode, either as its own entry or in its group's total.
  * Returns false if the reply is full. */
-static bool take(struct finding *finding, const struct znode *node)
+static bool record_match(struct find_context *finding, const struct znode *node)
 {
     bool sums = finding->request->depth >= 0;
     struct zk_found *found = finding->sum;
 
     if (found == NULL) {
-        found = add(finding, sums ? finding->group : node);
+        found = add_result_entry(finding, sums ? finding->group : node);
         if (found == NULL) {
             return false;
         }
         finding->sum = sums ? found : NULL;
     }
-    if (sums_names(finding->request)) {
+    if (wants_name_lengths(finding->request)) {
         found[1].bytes += (int64_t)znode_name(node).len;
     }
     found->nodes++;
@@ -298,7 +298,7 @@ static bool take(struct finding *finding, const struct znode *node)
 
 /* Examines the next znode and advances the cursor. Returns false if the next
  * request must continue with the same znode. */
-static bool visit(struct finding *finding)
+static bool visit_next_znode(struct find_context *finding)
 {
     const struct zk_find_request *request = finding->request;
     struct tree_cursor *cursor = &finding->walk->cursor;
@@ -313,28 +313,28 @@ static bool visit(struct finding *finding)
         finding->sum = NULL;
     }
     znode_stat(node, &stat);
-    spend(finding, 1 + request->name.len * min_size(name.len, FIND_NAME_MAX) /
+    charge_search_work(finding, 1 + request->name.len * min_size(name.len, FIND_NAME_MAX) /
                            COMPARED_PER_UNIT);
-    if (find_matches(request, name, kind_of(node), readable ? &stat : NULL)) {
+    if (find_matches(request, name, find_kind_of_znode(node), readable ? &stat : NULL)) {
         search = search_data(finding, node);
-        if (search == SEARCH_GOES_ON ||
-            (search == SEARCH_FOUND && !take(finding, node))) {
+        if (search == SEARCH_INCOMPLETE ||
+            (search == SEARCH_FOUND && !record_match(finding, node))) {
             return false;
         }
     }
     finding->visited++;
     finding->unreadable += !readable;
-    tree_cursor_move(cursor, readable);
+    tree_cursor_advance(cursor, readable);
     return true;
 }
 
-static void walk(struct finding *finding)
+static void continue_walk(struct find_context *finding)
 {
     struct tree_cursor *cursor = &finding->walk->cursor;
     const struct budget *budget = &finding->r->budget;
-    uint64_t end;
+    uint64_t walk_end;
 
-    check_parents(finding);
+    recheck_ancestor_acls(finding);
     if (cursor->next != NULL && finding->request->depth >= 0) {
         finding->group = cursor->next;
         for (size_t i = cursor->depth; i > (size_t)finding->request->depth;
@@ -342,33 +342,33 @@ static void walk(struct finding *finding)
             finding->group = znode_parent(finding->group);
         }
     }
-    end = budget_spent(budget) + finding->r->config.slice_units;
+    walk_end = budget_spent(budget) + finding->r->config.slice_units;
     while (cursor->next != NULL && finding->units > 0 &&
-           budget_spent(budget) < end && visit(finding)) {
+           budget_spent(budget) < walk_end && visit_next_znode(finding)) {
     }
 }
 
-enum zk_code read_found(struct replica *r, struct conn *conn,
+enum zk_code find_handle_request(struct replica *r, struct conn *conn,
                         const struct zk_find_request *request,
                         struct zk_find_response *reply)
 {
-    struct finding finding = {.r = r,
+    struct find_context finding = {.r = r,
                               .conn = conn,
                               .request = request,
-                              .units = max_size(nodes_per_slice(r), 1)};
+                              .units = max_size(max_znodes_per_step(r), 1)};
     const struct znode *root;
     enum zk_code code;
 
     if (!find_request_valid(request)) {
         return ZK_BAD_ARGUMENTS;
     }
-    code = read_find_readable(r, conn, request->path, &root);
+    code = read_lookup_checked(r, conn, request->path, &root);
     r->finds->requests++;
     if (request->walk != 0 && request->walk != FIND_WALK_WAITS) {
-        finding.walk = resume(r, conn, request->walk);
+        finding.walk = resume_walk(r, conn, request->walk);
         code = finding.walk == NULL ? ZK_OPERATION_TIMEOUT : ZK_OK;
     } else if (code == ZK_OK) {
-        finding.walk = begin(r, conn, root);
+        finding.walk = begin_walk(r, conn, root);
     }
     if (code != ZK_OK) {
         return code;
@@ -379,8 +379,8 @@ enum zk_code read_found(struct replica *r, struct conn *conn,
     }
     finding.walk->used_ms = r->now_ms;
     finding.found = ARENA_NEW(r->arena, struct zk_found, FOUND_MAX);
-    walk(&finding);
-    budget_charge(&r->budget, (nodes_per_slice(r) - finding.units +
+    continue_walk(&finding);
+    budget_charge(&r->budget, (max_znodes_per_step(r) - finding.units +
                                finding.count * FOUND_COST) /
                                   NODES_PER_BUDGET);
     *reply = (struct zk_find_response){.walk = finding.walk->id,
@@ -390,7 +390,7 @@ enum zk_code read_found(struct replica *r, struct conn *conn,
                                        .nodes_count = finding.count};
     if (finding.walk->cursor.next == NULL) {
         reply->walk = 0;
-        end(finding.walk);
+        walk_end(finding.walk);
     }
     return ZK_OK;
 }

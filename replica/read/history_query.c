@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
-static enum zk_code check(struct replica *r, struct conn *conn,
+static enum zk_code authorize_history_request(struct replica *r, struct conn *conn,
                           const struct zk_history_request *request)
 {
     if (!history_request_valid(request)) {
@@ -16,9 +16,9 @@ static enum zk_code check(struct replica *r, struct conn *conn,
     if (request->question == ZK_HISTORY_CHAPTERS) {
         return ZK_OK;
     }
-    if (!fence_admits_read(r, conn, request->path) ||
+    if (!fence_authorize_read(r, conn, request->path) ||
         (request->question == ZK_HISTORY_FORGET &&
-         !access_to_forget(r, conn, request))) {
+         !access_may_redact(r, conn, request))) {
         return ZK_NO_AUTH;
     }
     return ZK_OK;
@@ -42,80 +42,80 @@ static enum frame_outcome finish_redaction(struct replica *r, struct conn *conn,
     conn->redaction = NULL;
     reply.op = ZK_OP_HISTORY;
     reply.zxid = r->zxid_delivered;
-    answer_reply(r, conn, &reply, r->now_ms);
+    replies_send_in_order(r, conn, &reply, r->now_ms);
     blob_unref(state->reply);
     mem_free(state);
-    return FRAME_TAKEN;
+    return FRAME_HANDLED;
 }
 
-enum frame_outcome history_take(struct replica *r, struct conn *conn,
+enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
                                 const struct client_frame *frame)
 {
-    struct history_question question = {.conn_id = conn_id(conn),
+    struct history_client_query question = {.conn_id = conn_id(conn),
                                         .frame = frame->bytes,
                                         .auth = conn->auth.items,
                                         .auth_count = conn->auth.count,
                                         .now = r->zxid_delivered};
     struct client_request request;
     struct client_reply reply = {.code = ZK_MARSHALLING_ERROR};
-    struct history_question *copy;
+    struct history_client_query *copy;
 
-    if (!conn_idle(conn) || conn->output >= r->config.output_mark) {
+    if (!conn_reply_queue_is_empty(conn) || conn->output >= r->config.output_mark) {
         return FRAME_DEFERRED;
     }
     if (conn->redaction != NULL) {
         return finish_redaction(r, conn, frame);
     }
     question.administers =
-        access_administers(r, question.auth, question.auth_count);
+        access_is_admin(r, question.auth, question.auth_count);
     if (client_request_decode(frame->bytes, r->arena, &request) == 0) {
-        reply.code = check(r, conn, &request.history);
+        reply.code = authorize_history_request(r, conn, &request.history);
         if (request.history.question == ZK_HISTORY_FORGET &&
             !slice_is_absent(r->config.audit_user)) {
-            struct blob *kept = audit_keep(r, conn, frame->bytes);
+            struct blob *kept = audit_save_request(r, conn, frame->bytes);
 
-            audit_answer(r, kept, &reply);
+            audit_log_reply(r, kept, &reply);
             blob_unref(kept);
         }
     }
     if (reply.code != ZK_OK) {
-        answer_refusal(r, conn, frame, reply.code);
-        return FRAME_TAKEN;
+        replies_send_error(r, conn, frame, reply.code);
+        return FRAME_HANDLED;
     }
     /* The ID stays zero if the server has none. */
     (void)zab_cluster_id(r->zab, question.cluster_id);
-    copy = ARENA_NEW(r->out->bytes, struct history_question, 1);
-    *copy = history_question_copy(&question, r->out->bytes);
-    effect_push(r, REPLICA_ASK_HISTORY)->question = copy;
-    conn->asks_history = true;
+    copy = ARENA_NEW(r->out->bytes, struct history_client_query, 1);
+    *copy = history_client_query_copy(&question, r->out->bytes);
+    effect_push(r, REPLICA_QUERY_HISTORY)->question = copy;
+    conn->history_in_flight = true;
     if (request.history.question != ZK_HISTORY_FORGET) {
-        return FRAME_TAKEN;
+        return FRAME_HANDLED;
     }
     conn->redaction = MEM_NEW(struct conn_redaction);
     conn->redaction->now = r->zxid_delivered;
     return FRAME_DEFERRED;
 }
 
-void history_answered(struct replica *r, struct conn *conn, struct slice packet)
+void history_query_complete(struct replica *r, struct conn *conn, struct slice packet)
 {
     struct client_reply reply = {.xid = (int32_t)bytes_load32(packet.ptr + 4),
                                  .op = ZK_OP_HISTORY,
                                  .zxid = r->zxid_delivered};
 
-    conn->asks_history = false;
-    r->conns.inboxes_wake = inboxes_hold(r);
+    conn->history_in_flight = false;
+    r->conns.inboxes_wake = any_inbox_has_frames(r);
     if (conn->redaction != NULL) {
         conn->redaction->reply = blob_copy(packet);
         return;
     }
     if (packet.len > r->config.reply_size_max) {
         r->reading = (struct slice){NULL, 0};
-        reply_too_big(r, conn, packet.len, &reply);
+        reply_reject_oversized(r, conn, packet.len, &reply);
         reply_send(r, conn, &reply);
     } else {
         reply_send_packet(r, conn, packet);
     }
     /* Count the reply with zero latency, because slow history queries would
      * distort the server's statistics. */
-    count_answer(r, conn, ZK_OP_HISTORY, reply.xid, r->now_ms);
+    count_reply(r, conn, ZK_OP_HISTORY, reply.xid, r->now_ms);
 }

@@ -59,7 +59,7 @@ void job_finish(struct replica *r)
     arena_destroy(r->job.arena);
 }
 
-static enum job_type type_of(enum zk_op op)
+static enum job_type job_type_for_op(enum zk_op op)
 {
     switch ((int)op) {
         case ZK_OP_CHILDREN_PAGE:
@@ -81,7 +81,7 @@ static enum job_type type_of(enum zk_op op)
     }
 }
 
-static struct list_version version_of(const struct replica *r,
+static struct list_version list_version_of(const struct replica *r,
                                       const struct znode *node)
 {
     return (struct list_version){znode_czxid(node), znode_pzxid(node),
@@ -115,10 +115,10 @@ bool job_is_current(const struct replica *r)
         return true;
     }
     if (!lists_children(job) ||
-        read_find(r, read_path(&job->request), &node) != ZK_OK) {
+        read_lookup_znode(r, read_request_path(&job->request), &node) != ZK_OK) {
         return false;
     }
-    now = version_of(r, node);
+    now = list_version_of(r, node);
     return now.czxid == job->version.czxid && now.pzxid == job->version.pzxid &&
            now.aversion == job->version.aversion &&
            now.fence_changes == job->version.fence_changes;
@@ -136,12 +136,12 @@ void read_job_begin(struct replica *r, struct conn *conn,
     arena_reset(r->job.arena);
     job->conn = conn;
     job->frame = blob_ref(held);
-    job->taken_ms = frame->taken_ms;
+    job->received_ms = frame->received_ms;
     err = client_request_decode(frame->bytes, r->job.arena, &job->request);
     /* The frame was decoded successfully when it was classified as a long
      * read. */
     CHECK(err == 0);
-    job->type = type_of(job->request.op);
+    job->type = job_type_for_op(job->request.op);
     job->zxid = r->zxid_delivered;
     job->exclusive = !lists_children(job);
     job->root = NULL;
@@ -152,9 +152,9 @@ void read_job_begin(struct replica *r, struct conn *conn,
     buf_clear(&job->bytes);
     if (job->type == JOB_NAMES || job->type == JOB_COUNT ||
         job->type == JOB_PAGE) {
-        CHECK(read_find(r, read_path(&job->request), &node) == ZK_OK);
+        CHECK(read_lookup_znode(r, read_request_path(&job->request), &node) == ZK_OK);
         job->root = node;
-        job->version = version_of(r, node);
+        job->version = list_version_of(r, node);
         job->at = job->type == JOB_COUNT ? node : NULL;
     }
     if (job->type == JOB_NAMES || job->type == JOB_EPHEMERALS ||
@@ -164,22 +164,22 @@ void read_job_begin(struct replica *r, struct conn *conn,
     memset(buf_extend(&job->bytes, head), 0, head);
 }
 
-static bool slice(struct replica *r, struct job *job)
+static bool continue_job_by_type(struct replica *r, struct job *job)
 {
     switch (job->type) {
         case JOB_CHECKPOINT:
-            return checkpoint_slice(r, job);
+            return checkpoint_continue(r, job);
         case JOB_NAMES:
         case JOB_EPHEMERALS:
-            return read_list_slice(r, job);
+            return read_list_continue(r, job);
         case JOB_PAGE:
-            return read_page_slice(r, job);
+            return read_page_continue(r, job);
         case JOB_COUNT:
-            return read_count_slice(r, job);
+            return read_count_continue(r, job);
         case JOB_MULTI_READ:
-            return read_multi_slice(r, job);
+            return read_multi_continue(r, job);
         case JOB_SET_WATCHES:
-            return read_set_watches_slice(r, job);
+            return read_set_watches_continue(r, job);
         case JOB_NONE:
             break;
     }
@@ -187,7 +187,7 @@ static bool slice(struct replica *r, struct job *job)
 }
 
 /* Completes the reply that the job has built in job->bytes and sends it. */
-static void answer_bytes(struct replica *r, struct job *job)
+static void send_collected_reply(struct replica *r, struct job *job)
 {
     struct jute_writer writer;
     struct zk_stat stat;
@@ -216,27 +216,27 @@ static void answer_bytes(struct replica *r, struct job *job)
         znode_stat(job->root, &stat);
         writer.at = buf_extend(&job->bytes, ZK_STAT_SIZE + 4);
         client_write_stat(&writer, &stat);
-        jute_write_int(&writer, (int32_t)(job->page.behind - job->count));
+        jute_write_int(&writer, (int32_t)(job->page.after_count - job->count));
     }
     writer.at = job->bytes.data;
     jute_write_int(&writer, (int32_t)(job->bytes.len - 4));
     client_write_reply_header(&writer, job->request.xid, r->zxid_delivered,
                               ZK_OK);
     if (job->bytes.capacity > KEPT_MAX) { /* Avoid copying a large reply. */
-        reply_give_packet(r, job->conn, &job->bytes);
+        reply_send_owned_packet(r, job->conn, &job->bytes);
     } else {
         reply_send_packet(r, job->conn, buf_bytes(&job->bytes));
     }
 }
 
-static void answer(struct replica *r, struct job *job)
+static void send_job_reply(struct replica *r, struct job *job)
 {
     struct client_reply reply = {.xid = job->request.xid,
                                  .op = job->request.op,
                                  .zxid = r->zxid_delivered};
 
-    r->reading = read_path(&job->request);
-    count_answer(r, job->conn, reply.op, reply.xid, job->taken_ms);
+    r->reading = read_request_path(&job->request);
+    count_reply(r, job->conn, reply.op, reply.xid, job->received_ms);
     activity_long_read(r, job->conn, r->reading, job->bytes.len);
     switch (job->type) {
         case JOB_COUNT:
@@ -250,14 +250,14 @@ static void answer(struct replica *r, struct job *job)
         case JOB_EPHEMERALS:
         case JOB_MULTI_READ:
             if (job->failed) {
-                reply_too_big(r, job->conn, job->bytes.len, &reply);
+                reply_reject_oversized(r, job->conn, job->bytes.len, &reply);
                 reply_send(r, job->conn, &reply);
             } else {
-                answer_bytes(r, job);
+                send_collected_reply(r, job);
             }
             break;
         case JOB_PAGE:
-            answer_bytes(r, job);
+            send_collected_reply(r, job);
             break;
         case JOB_CHECKPOINT:
         case JOB_NONE:
@@ -265,17 +265,17 @@ static void answer(struct replica *r, struct job *job)
     }
 }
 
-bool job_slice(struct replica *r)
+bool job_continue(struct replica *r)
 {
     struct job *job = &r->job;
 
-    if (!slice(r, job)) {
+    if (!continue_job_by_type(r, job)) {
         budget_yield(&r->budget);
         return false;
     }
     budget_charge(&r->budget, r->config.slice_units / 4);
     if (job->type != JOB_CHECKPOINT) {
-        answer(r, job);
+        send_job_reply(r, job);
     }
     job_end(r);
     return true;

@@ -62,7 +62,7 @@ struct job_page {
     size_t heap_count, count, capacity;
     size_t bytes; /* The encoded size of the names in the heap. */
     /* The number of children that sort after the requested name. */
-    size_t behind;
+    size_t after_count;
     bool full; /* True once a name has been evicted from the heap. */
 };
 /* Identifies the state that a list of children was read from. */
@@ -76,7 +76,7 @@ struct job {
     enum job_type type;
     struct conn *conn;  /* the connection that sent this read */
     struct blob *frame; /* The request frame of a read. */
-    int64_t taken_ms;
+    int64_t received_ms;
     /* Decoded from frame, and allocated in arena. */
     struct client_request request;
     /* The pointers to znodes in a job are valid only while job_is_current()
@@ -130,39 +130,39 @@ struct route {
 void route_init(struct replica *r);
 void route_finish(struct replica *r);
 /* Removes and returns the oldest queued effect. The caller owns its payload. */
-struct queued_effect route_take(struct replica *r);
+struct queued_effect route_pop_effect(struct replica *r);
 /* Passes an input to zab and routes the resulting effects. */
-void replica_zab(struct replica *r, const struct zab_input *input);
+void replica_step_zab(struct replica *r, const struct zab_input *input);
 /* Drops the link to a peer that has violated the protocol, if the link is still
  * up. */
-void peer_broken(struct replica *r, enum peer_link link, uint64_t peer_id,
+void peer_drop_link(struct replica *r, enum peer_link link, uint64_t peer_id,
                  const char *why);
 
 /* ---- authorize.c */
 /* Looks up a znode and checks that the client has READ permission on it. */
-enum zk_code read_find_readable(const struct replica *r,
+enum zk_code read_lookup_checked(const struct replica *r,
                                 const struct conn *conn, struct slice path,
                                 const struct znode **node);
 /* Returns true if the credentials belong to an administrator: the superuser,
  * the operator or an identity in config.administrators. If the ACL of "/" is
  * restricted, identities with all permissions on "/" are administrators too. */
-bool access_administers(const struct replica *r, const struct zk_auth *auth,
+bool access_is_admin(const struct replica *r, const struct zk_auth *auth,
                         size_t auth_count);
 /* Returns true if the client may back up the whole tree. It must be an
  * administrator that every subtree ACL allows to read. A client that is an
  * administrator only through the ACL of "/" must also be able to read every
  * znode. */
-bool access_to_backup(const struct replica *r, const struct conn *conn);
+bool access_may_backup(const struct replica *r, const struct conn *conn);
 /* Returns true if the client may replace the tree. The rules are those for a
  * backup, except that only a superuser may restore while subtree ACLs are
  * enforced, because a restore removes them. */
-bool access_to_restore(const struct replica *r, const struct conn *conn);
-bool access_to_forget(const struct replica *r, const struct conn *conn,
+bool access_may_restore(const struct replica *r, const struct conn *conn);
+bool access_may_redact(const struct replica *r, const struct conn *conn,
                       const struct zk_history_request *request);
 /* Returns the path of a request that reads a single znode, so that the caller
  * can check it against the subtree ACLs. Returns an absent slice for any other
  * request. */
-struct slice read_path(const struct client_request *request);
+struct slice read_request_path(const struct client_request *request);
 
 /* ---- list.c, page.c, watches.c
  *
@@ -170,16 +170,16 @@ struct slice read_path(const struct client_request *request);
 enum read_status { READ_ANSWER, READ_LONG };
 /* The following functions try to complete a read in one step. They fill in
  * *reply and return READ_ANSWER, or return READ_LONG. */
-enum read_status read_names(struct replica *r, struct conn *conn,
+enum read_status read_children(struct replica *r, struct conn *conn,
                             const struct client_request *request,
                             struct client_reply *reply);
-enum read_status read_page(struct replica *r, struct conn *conn,
+enum read_status read_children_page(struct replica *r, struct conn *conn,
                            const struct client_request *request,
                            struct client_reply *reply);
 enum read_status read_ephemerals(struct replica *r, struct conn *conn,
                                  const struct client_request *request,
                                  struct client_reply *reply);
-enum read_status read_count(struct replica *r, struct conn *conn,
+enum read_status read_descendant_count(struct replica *r, struct conn *conn,
                             const struct client_request *request,
                             struct client_reply *reply);
 enum read_status read_multi(struct replica *r, struct conn *conn,
@@ -194,11 +194,11 @@ enum zk_code read_check_watches(struct replica *r, struct conn *conn,
                                 const struct client_request *request);
 /* The following functions continue a job until the budget is exhausted, and
  * return true if it has finished. */
-bool read_list_slice(struct replica *r, struct job *job);
-bool read_page_slice(struct replica *r, struct job *job);
-bool read_count_slice(struct replica *r, struct job *job);
-bool read_multi_slice(struct replica *r, struct job *job);
-bool read_set_watches_slice(struct replica *r, struct job *job);
+bool read_list_continue(struct replica *r, struct job *job);
+bool read_page_continue(struct replica *r, struct job *job);
+bool read_count_continue(struct replica *r, struct job *job);
+bool read_multi_continue(struct replica *r, struct job *job);
+bool read_set_watches_continue(struct replica *r, struct job *job);
 /* Returns true if the znode has too many children to list in one step. */
 bool read_list_is_long(const struct replica *r, const struct znode *node);
 
@@ -207,7 +207,7 @@ void find_init(struct replica *r);
 void find_finish(struct replica *r);
 /* Ends the walks that belong to closed connections. */
 void find_tick(struct replica *r);
-enum zk_code read_found(struct replica *r, struct conn *conn,
+enum zk_code find_handle_request(struct replica *r, struct conn *conn,
                         const struct zk_find_request *request,
                         struct zk_find_response *reply);
 
@@ -228,7 +228,7 @@ void job_finish(struct replica *r);
 void read_job_begin(struct replica *r, struct conn *conn,
                     const struct client_frame *frame, struct blob *held);
 /* Runs the job for one step. Returns true if it has finished. */
-bool job_slice(struct replica *r);
+bool job_continue(struct replica *r);
 /* Returns true if transactions may be applied, which is the case when there is
  * no job or the job is not exclusive. */
 bool job_allows_delivery(const struct replica *r);
@@ -246,7 +246,7 @@ void deliver_finish(struct replica *r);
 void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload);
 /* Continues applying the current transaction. Returns true if it has
  * finished. */
-bool deliver_slice(struct replica *r);
+bool deliver_continue(struct replica *r);
 void load_begin(struct replica *r);
 /* Loads one chunk of checkpoint records. Takes ownership of payload. */
 void load_chunk(struct replica *r, struct blob *payload);

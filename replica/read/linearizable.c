@@ -5,7 +5,7 @@
  * leader sees a round as a sync from one of the waiting connections. */
 #include "replica/replica_internal.h"
 
-uint64_t linear_round(const struct replica *r, const struct conn *conn)
+uint64_t linear_required_round(const struct replica *r, const struct conn *conn)
 {
     if (!r->config.linearizable_reads || conn->state == CONN_READ_ONLY) {
         return 0;
@@ -19,16 +19,16 @@ void linear_wait(struct replica *r, struct conn *conn)
     list_push_back(&r->linear.waiters, &conn->in_waiters);
 }
 
-bool linear_due(const struct replica *r)
+bool linear_round_due(const struct replica *r)
 {
     return !r->linear.out && !list_empty(&r->linear.waiters) &&
-           to_leader_possible(r);
+           to_leader_can_send(r);
 }
 
 /* Returns the first waiting connection that is open, or NULL. Connections whose
  * session has closed are released without a round, because their closeSession
  * followed their reads and has already been applied. */
-static const struct conn *first_open(struct replica *r)
+static const struct conn *first_open_waiter(struct replica *r)
 {
     while (!list_empty(&r->linear.waiters)) {
         struct conn *conn =
@@ -37,14 +37,14 @@ static const struct conn *first_open(struct replica *r)
         if (conn->state == CONN_OPEN) {
             return conn;
         }
-        conn_wait_turn(r, conn);
+        conn_defer_reads(r, conn);
     }
     return NULL;
 }
 
-void linear_begin(struct replica *r)
+void linear_begin_round(struct replica *r)
 {
-    const struct conn *conn = first_open(r);
+    const struct conn *conn = first_open_waiter(r);
     struct origin origin;
 
     if (conn == NULL) {
@@ -53,7 +53,7 @@ void linear_begin(struct replica *r)
     origin = conn_origin(r, conn);
     r->linear.begun++;
     r->linear.out = true;
-    origin.request = wait_add(r, &(struct wait){.taken_ms = r->now_ms,
+    origin.request = forwarded_add(r, &(struct forwarded_request){.received_ms = r->now_ms,
                                                 .op = ZK_OP_SYNC,
                                                 .kind = WAIT_READS});
     to_leader_sync(r, &origin);
@@ -62,7 +62,7 @@ void linear_begin(struct replica *r)
 /* The leader rejects a round if the session that sent the sync has moved or
  * ended. That connection is about to be closed, so it moves to the back and
  * another connection sends the next sync. */
-void linear_end(struct replica *r, bool confirmed)
+void linear_end_round(struct replica *r, bool confirmed)
 {
     r->linear.out = false;
     if (list_empty(&r->linear.waiters)) {
@@ -75,12 +75,12 @@ void linear_end(struct replica *r, bool confirmed)
     }
     r->linear.done = r->linear.begun;
     while (!list_empty(&r->linear.waiters)) {
-        conn_wait_turn(
+        conn_defer_reads(
             r, LIST_ENTRY(r->linear.waiters.next, struct conn, in_waiters));
     }
 }
 
-void linear_abandon(struct replica *r)
+void linear_abandon_round(struct replica *r)
 {
     r->linear.out = false;
 }

@@ -8,19 +8,19 @@
 
 /* The overhead of a multi reply: the length prefix, the reply header and the
  * end marker. */
-#define MULTI_AROUND ((size_t)(4 + ZK_REPLY_HEADER_SIZE + 9))
+#define MULTI_REPLY_OVERHEAD ((size_t)(4 + ZK_REPLY_HEADER_SIZE + 9))
 /* The number of znodes visited per budget unit, at about 100 ns each. */
 #define NAMES_PER_UNIT 2
 
 bool read_list_is_long(const struct replica *r, const struct znode *node)
 {
-    return znode_children_count(node) > names_at_once(r) ||
-           tree_list_bytes(r->tree, node) > bytes_at_once(r);
+    return znode_children_count(node) > max_names_per_step(r) ||
+           tree_child_list_bytes(r->tree, node) > max_bytes_per_step(r);
 }
 
 /* Fills list with the names of the znode's children, and returns the total
  * length of the names. */
-static size_t fill_names(struct replica *r, const struct znode *node,
+static size_t collect_child_names(struct replica *r, const struct znode *node,
                          struct zk_strings_response *list)
 {
     size_t count = znode_children_count(node);
@@ -39,7 +39,7 @@ static size_t fill_names(struct replica *r, const struct znode *node,
     return bytes;
 }
 
-enum read_status read_names(struct replica *r, struct conn *conn,
+enum read_status read_children(struct replica *r, struct conn *conn,
                             const struct client_request *request,
                             struct client_reply *reply)
 {
@@ -47,12 +47,12 @@ enum read_status read_names(struct replica *r, struct conn *conn,
     const struct znode *node;
     struct zk_strings_response list;
 
-    reply->code = read_find_readable(r, conn, path, &node);
+    reply->code = read_lookup_checked(r, conn, path, &node);
     if (reply->code != ZK_OK) {
         return READ_ANSWER;
     }
-    if (znode_children_count(node) > names_at_once(r) ||
-        fill_names(r, node, &list) > bytes_at_once(r)) {
+    if (znode_children_count(node) > max_names_per_step(r) ||
+        collect_child_names(r, node, &list) > max_bytes_per_step(r)) {
         return READ_LONG;
     }
     if (request->path_watch.watch) {
@@ -70,7 +70,7 @@ enum read_status read_names(struct replica *r, struct conn *conn,
 
 /* Returns the path prefix of a getEphemerals request. As in ZooKeeper, an empty
  * or blank prefix matches everything, like "/". */
-static struct slice prefix_of(const struct client_request *request)
+static struct slice ephemerals_prefix(const struct client_request *request)
 {
     struct slice trimmed = slice_trim(request->path.path);
 
@@ -79,23 +79,23 @@ static struct slice prefix_of(const struct client_request *request)
                : request->path.path;
 }
 
-static bool is_listed(const struct replica *r, const struct conn *conn,
+static bool should_list_ephemeral(const struct replica *r, const struct conn *conn,
                       struct slice path, struct slice prefix)
 {
     return slice_starts_with(path, prefix) &&
-           fence_lets(r, conn, path, ZK_PERM_READ);
+           fence_permits(r, conn, path, ZK_PERM_READ);
 }
 
 enum read_status read_ephemerals(struct replica *r, struct conn *conn,
                                  const struct client_request *request,
                                  struct client_reply *reply)
 {
-    struct slice prefix = prefix_of(request);
+    struct slice prefix = ephemerals_prefix(request);
     size_t count = tree_ephemeral_count(r->tree, conn->session_id);
     const struct znode *node = NULL;
     struct slice *paths;
 
-    if (count > nodes_per_slice(r) ||
+    if (count > max_znodes_per_step(r) ||
         tree_ephemeral_bytes(r->tree, conn->session_id) >
             (size_t)r->config.slice_units * BUDGET_PATH_BYTES_PER_UNIT) {
         return READ_LONG;
@@ -108,7 +108,7 @@ enum read_status read_ephemerals(struct replica *r, struct conn *conn,
            NULL) {
         struct slice path = tree_path(r->tree, node, r->arena);
 
-        if (is_listed(r, conn, path, prefix)) {
+        if (should_list_ephemeral(r, conn, path, prefix)) {
             paths[reply->names.names_count++] = path;
         }
     }
@@ -117,16 +117,16 @@ enum read_status read_ephemerals(struct replica *r, struct conn *conn,
 
 /* Returns the next znode to count. A znode that a subtree ACL hides is counted,
  * because its parent lists it, but its descendants are skipped. */
-static const struct znode *count_next(const struct replica *r,
+static const struct znode *next_znode_to_count(const struct replica *r,
                                       const struct conn *conn,
                                       const struct znode *root,
                                       const struct znode *at)
 {
-    return fence_lets_into(r, conn, at) ? znode_walk_next(root, at)
-                                        : znode_walk_past(root, at);
+    return fence_permits_descent(r, conn, at) ? znode_walk_next(root, at)
+                                        : znode_walk_skip_subtree(root, at);
 }
 
-enum read_status read_count(struct replica *r, struct conn *conn,
+enum read_status read_descendant_count(struct replica *r, struct conn *conn,
                             const struct client_request *request,
                             struct client_reply *reply)
 {
@@ -134,7 +134,7 @@ enum read_status read_count(struct replica *r, struct conn *conn,
     uint64_t end = budget_spent(&r->budget) + r->config.slice_units;
     size_t count = 0;
 
-    reply->code = read_find_readable(r, conn, request->path.path, &root);
+    reply->code = read_lookup_checked(r, conn, request->path.path, &root);
     if (reply->code != ZK_OK) {
         return READ_ANSWER;
     }
@@ -145,9 +145,9 @@ enum read_status read_count(struct replica *r, struct conn *conn,
         return READ_ANSWER;
     }
     node = root;
-    while ((node = count_next(r, conn, root, node)) != NULL) {
+    while ((node = next_znode_to_count(r, conn, root, node)) != NULL) {
         budget_charge(&r->budget, ++count % NAMES_PER_UNIT == 0);
-        if (count > nodes_per_slice(r) || budget_spent(&r->budget) > end) {
+        if (count > max_znodes_per_step(r) || budget_spent(&r->budget) > end) {
             return READ_LONG;
         }
     }
@@ -157,7 +157,7 @@ enum read_status read_count(struct replica *r, struct conn *conn,
 
 /* Runs one operation of a multiRead. Returns the number of bytes of data or
  * names in the result. */
-static size_t part_run(struct replica *r, struct conn *conn,
+static size_t run_multi_read_op(struct replica *r, struct conn *conn,
                        const struct client_request *op,
                        struct client_reply *part)
 {
@@ -165,14 +165,14 @@ static size_t part_run(struct replica *r, struct conn *conn,
 
     budget_charge(&r->budget, COST_MULTI_READ_OP);
     *part = (struct client_reply){.op = op->op};
-    part->code = fence_admits_read(r, conn, op->path_watch.path)
-                     ? read_find_readable(r, conn, op->path_watch.path, &node)
+    part->code = fence_authorize_read(r, conn, op->path_watch.path)
+                     ? read_lookup_checked(r, conn, op->path_watch.path, &node)
                      : ZK_NO_AUTH;
     if (part->code != ZK_OK) {
         return 0;
     }
     if (op->op != ZK_OP_GET_DATA) {
-        return fill_names(r, node, &part->names);
+        return collect_child_names(r, node, &part->names);
     }
     part->data.data = znode_data(node);
     znode_stat(node, &part->data.stat);
@@ -193,10 +193,10 @@ enum read_status read_multi(struct replica *r, struct conn *conn,
         const struct znode *node;
 
         if (op->op == ZK_OP_GET_CHILDREN &&
-            read_find(r, op->path_watch.path, &node) == ZK_OK) {
+            read_lookup_znode(r, op->path_watch.path, &node) == ZK_OK) {
             names += znode_children_count(node);
         }
-        if (i + 1 > nodes_per_slice(r) || names > names_at_once(r)) {
+        if (i + 1 > max_znodes_per_step(r) || names > max_names_per_step(r)) {
             return READ_LONG;
         }
     }
@@ -205,8 +205,8 @@ enum read_status read_multi(struct replica *r, struct conn *conn,
      * child names, plus a margin. */
     end = budget_spent(&r->budget) + (uint64_t)3 * r->config.slice_units;
     for (size_t i = 0; i < count; i++) {
-        bytes += part_run(r, conn, &request->multi.ops[i], &parts[i]);
-        if (bytes > bytes_at_once(r) || budget_spent(&r->budget) > end) {
+        bytes += run_multi_read_op(r, conn, &request->multi.ops[i], &parts[i]);
+        if (bytes > max_bytes_per_step(r) || budget_spent(&r->budget) > end) {
             return READ_LONG;
         }
     }
@@ -229,7 +229,7 @@ static void append_name(struct replica *r, struct job *job, struct slice name)
 
 /* Appends children of job->root until the budget is exhausted. Returns true if
  * the list is complete or too large. */
-static bool names_some(struct replica *r, struct job *job)
+static bool append_child_names(struct replica *r, struct job *job)
 {
     do {
         job->at = znode_child_next(job->root, job->at);
@@ -241,9 +241,9 @@ static bool names_some(struct replica *r, struct job *job)
     return job->failed;
 }
 
-static bool ephemerals_some(struct replica *r, struct job *job)
+static bool append_ephemeral_paths(struct replica *r, struct job *job)
 {
-    struct slice prefix = prefix_of(&job->request);
+    struct slice prefix = ephemerals_prefix(&job->request);
 
     do {
         struct slice path;
@@ -254,23 +254,23 @@ static bool ephemerals_some(struct replica *r, struct job *job)
         }
         budget_charge(&r->budget, 1);
         path = tree_path(r->tree, job->at, r->arena);
-        if (is_listed(r, job->conn, path, prefix)) {
+        if (should_list_ephemeral(r, job->conn, path, prefix)) {
             append_name(r, job, path);
         }
     } while (!job->failed && !budget_exhausted(&r->budget));
     return job->failed;
 }
 
-bool read_list_slice(struct replica *r, struct job *job)
+bool read_list_continue(struct replica *r, struct job *job)
 {
-    return job->type == JOB_NAMES ? names_some(r, job)
-                                  : ephemerals_some(r, job);
+    return job->type == JOB_NAMES ? append_child_names(r, job)
+                                  : append_ephemeral_paths(r, job);
 }
 
-bool read_count_slice(struct replica *r, struct job *job)
+bool read_count_continue(struct replica *r, struct job *job)
 {
     do {
-        job->at = count_next(r, job->conn, job->root, job->at);
+        job->at = next_znode_to_count(r, job->conn, job->root, job->at);
         if (job->at == NULL) {
             return true;
         }
@@ -280,8 +280,8 @@ bool read_count_slice(struct replica *r, struct job *job)
 }
 
 /* Appends the result of one multiRead operation to the reply. For a long list
- * of children, appends only the header and leaves the names to names_some(). */
-static void part_append(struct replica *r, struct job *job,
+ * of children, appends only the header and leaves the names to append_child_names(). */
+static void append_multi_read_result(struct replica *r, struct job *job,
                         const struct client_request *op)
 {
     struct client_reply part;
@@ -293,9 +293,9 @@ static void part_append(struct replica *r, struct job *job,
     size_t size;
 
     if (op->op == ZK_OP_GET_CHILDREN &&
-        read_find_readable(r, job->conn, op->path_watch.path, &node) == ZK_OK &&
+        read_lookup_checked(r, job->conn, op->path_watch.path, &node) == ZK_OK &&
         read_list_is_long(r, node) &&
-        fence_lets(r, job->conn, op->path_watch.path, ZK_PERM_READ)) {
+        fence_permits(r, job->conn, op->path_watch.path, ZK_PERM_READ)) {
         writer.at = buf_extend(&job->bytes, 4 + 1 + 4 + 4);
         jute_write_int(&writer, ZK_OP_GET_CHILDREN);
         jute_write_bool(&writer, false);
@@ -305,7 +305,7 @@ static void part_append(struct replica *r, struct job *job,
         job->at = NULL;
         return;
     }
-    budget_charge_bytes(&r->budget, 2 * part_run(r, job->conn, op, &part));
+    budget_charge_bytes(&r->budget, 2 * run_multi_read_op(r, job->conn, op, &part));
     size = client_reply_size(&one);
     if (job->bytes.len + size > r->config.reply_size_max) {
         job->failed = true;
@@ -314,21 +314,21 @@ static void part_append(struct replica *r, struct job *job,
     packet = arena_alloc(r->arena, size, 1);
     client_reply_write(&one, packet);
     buf_append(&job->bytes, slice_make(packet + 4 + ZK_REPLY_HEADER_SIZE,
-                                       size - MULTI_AROUND));
+                                       size - MULTI_REPLY_OVERHEAD));
 }
 
 /* Appends the results of a multiRead until the budget is exhausted. Returns
  * true if the reply is complete or too large. */
-bool read_multi_slice(struct replica *r, struct job *job)
+bool read_multi_continue(struct replica *r, struct job *job)
 {
     do {
         if (job->root != NULL) {
-            if (!names_some(r, job)) {
+            if (!append_child_names(r, job)) {
                 return false;
             }
             job->root = NULL;
         } else if (job->index < job->request.multi.count) {
-            part_append(r, job, &job->request.multi.ops[job->index++]);
+            append_multi_read_result(r, job, &job->request.multi.ops[job->index++]);
         } else {
             return true;
         }

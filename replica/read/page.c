@@ -11,7 +11,7 @@
 /* Pages are large because every page scans all children. */
 #define PAGE_SIZE_MAX ((size_t)4 * 1024 * 1024)
 /* The size of the reply, excluding the names. */
-#define AROUND ((size_t)(ZK_REPLY_HEADER_SIZE + 4 + ZK_STAT_SIZE + 4))
+#define REPLY_OVERHEAD ((size_t)(ZK_REPLY_HEADER_SIZE + 4 + ZK_STAT_SIZE + 4))
 /* The cost of a heap operation relative to scanning one child. It is high
  * because the operation makes many comparisons. */
 #define COST_HEAP 20
@@ -20,17 +20,17 @@
  * names. */
 #define SAMPLES 16
 
-enum read_status read_page(struct replica *r, struct conn *conn,
+enum read_status read_children_page(struct replica *r, struct conn *conn,
                            const struct client_request *request,
                            struct client_reply *reply)
 {
     const struct znode *node;
 
-    reply->code = read_find_readable(r, conn, request->page.path, &node);
+    reply->code = read_lookup_checked(r, conn, request->page.path, &node);
     return reply->code == ZK_OK ? READ_LONG : READ_ANSWER;
 }
 
-static struct slice guess_common(const struct znode *parent)
+static struct slice guess_common_prefix(const struct znode *parent)
 {
     const struct znode *last = znode_child_last(parent), *node = NULL;
     struct slice common = last == NULL ? SLICE_LITERAL("") : znode_name(last);
@@ -52,7 +52,7 @@ static struct slice guess_common(const struct znode *parent)
 /* Returns a sort key made of the eight bytes after the common prefix. The key
  * decides most comparisons, which avoids the cache misses of reading the
  * names. */
-static uint64_t key_of(const struct job_page *page, struct slice name)
+static uint64_t make_sort_key(const struct job_page *page, struct slice name)
 {
     size_t skipped = min_size(page->common.len, name.len);
     int order = slice_compare(slice_make(name.ptr, skipped), page->common);
@@ -68,14 +68,14 @@ static uint64_t key_of(const struct job_page *page, struct slice name)
     return key;
 }
 
-static bool is_less(const struct page_child *a, const struct page_child *b)
+static bool child_sorts_before(const struct page_child *a, const struct page_child *b)
 {
     return a->key != b->key
                ? a->key < b->key
                : slice_compare(znode_name(a->node), znode_name(b->node)) < 0;
 }
 
-static void swap(struct job_page *page, size_t a, size_t b)
+static void heap_swap(struct job_page *page, size_t a, size_t b)
 {
     struct page_child child = page->items[a];
 
@@ -83,7 +83,7 @@ static void swap(struct job_page *page, size_t a, size_t b)
     page->items[b] = child;
 }
 
-static void push(struct job_page *page, const struct page_child *child)
+static void heap_push(struct job_page *page, const struct page_child *child)
 {
     size_t at = page->heap_count++;
 
@@ -91,30 +91,30 @@ static void push(struct job_page *page, const struct page_child *child)
                            sizeof(*page->items));
     page->items[at] = *child;
     page->bytes += jute_size_bytes(znode_name(child->node));
-    while (at > 0 && is_less(&page->items[(at - 1) / 2], &page->items[at])) {
-        swap(page, (at - 1) / 2, at);
+    while (at > 0 && child_sorts_before(&page->items[(at - 1) / 2], &page->items[at])) {
+        heap_swap(page, (at - 1) / 2, at);
         at = (at - 1) / 2;
     }
 }
 
 /* Removes the largest item from the heap and leaves it in the array just after
  * the heap's end. */
-static void pop(struct job_page *page)
+static void heap_pop(struct job_page *page)
 {
     size_t last = --page->heap_count, at = 0;
 
-    swap(page, 0, last);
+    heap_swap(page, 0, last);
     for (;;) {
         size_t child = 2 * at + 1;
 
         if (child + 1 < last &&
-            is_less(&page->items[child], &page->items[child + 1])) {
+            child_sorts_before(&page->items[child], &page->items[child + 1])) {
             child++;
         }
-        if (child >= last || !is_less(&page->items[at], &page->items[child])) {
+        if (child >= last || !child_sorts_before(&page->items[at], &page->items[child])) {
             break;
         }
-        swap(page, at, child);
+        heap_swap(page, at, child);
         at = child;
     }
     page->bytes -= jute_size_bytes(znode_name(page->items[last].node));
@@ -122,16 +122,16 @@ static void pop(struct job_page *page)
 
 /* Scans the next child, and adds it to the heap if it belongs on the page.
  * Returns the cost. */
-static size_t scan(struct replica *r, struct job *job)
+static size_t scan_next_child(struct replica *r, struct job *job)
 {
     struct job_page *page = &job->page;
-    size_t max = r->config.reply_size_max - AROUND;
+    size_t max = r->config.reply_size_max - REPLY_OVERHEAD;
     size_t cost = COST_HEAP;
     struct page_child child;
     struct slice name;
 
     if (job->at == NULL) {
-        page->common = guess_common(job->root);
+        page->common = guess_common_prefix(job->root);
     }
     max = min_size(max, PAGE_SIZE_MAX);
     job->at = znode_child_next(job->root, job->at);
@@ -145,16 +145,16 @@ static size_t scan(struct replica *r, struct job *job)
     if (slice_compare(name, job->request.page.after) <= 0) {
         return 1;
     }
-    page->behind++;
-    child = (struct page_child){key_of(page, name), job->at};
-    if (page->full && is_less(&page->items[0], &child)) {
+    page->after_count++;
+    child = (struct page_child){make_sort_key(page, name), job->at};
+    if (page->full && child_sorts_before(&page->items[0], &child)) {
         return 1;
     }
-    push(page, &child);
+    heap_push(page, &child);
     /* Always keep at least one name, however long it is, so that the next
      * request makes progress. */
     while (page->bytes > max && page->heap_count > 1) {
-        pop(page);
+        heap_pop(page);
         page->full = true;
         cost += COST_HEAP;
     }
@@ -162,7 +162,7 @@ static size_t scan(struct replica *r, struct job *job)
     return cost;
 }
 
-static size_t sort(struct replica *r, struct job_page *page)
+static size_t heap_sort_step(struct replica *r, struct job_page *page)
 {
     if (page->heap_count == 0) {
         page->phase = PAGE_WRITES;
@@ -170,7 +170,7 @@ static size_t sort(struct replica *r, struct job_page *page)
     }
     budget_charge_bytes(&r->budget,
                         COST_HEAP * znode_name(page->items[0].node).len);
-    pop(page);
+    heap_pop(page);
     return COST_HEAP;
 }
 
@@ -189,7 +189,7 @@ static void write_name(struct replica *r, struct job *job)
     budget_charge_bytes(&r->budget, name.len);
 }
 
-bool read_page_slice(struct replica *r, struct job *job)
+bool read_page_continue(struct replica *r, struct job *job)
 {
     struct job_page *page = &job->page;
     /* Work not yet charged, measured in scanned children. */
@@ -200,10 +200,10 @@ bool read_page_slice(struct replica *r, struct job *job)
 
         switch (page->phase) {
             case PAGE_SCANS:
-                cost = scan(r, job);
+                cost = scan_next_child(r, job);
                 break;
             case PAGE_SORTS:
-                cost = sort(r, page);
+                cost = heap_sort_step(r, page);
                 break;
             case PAGE_WRITES:
                 write_name(r, job);

@@ -4,12 +4,12 @@
 #include "replica/read/report.h"
 #include "replica/replica_internal.h"
 
-static enum zk_code get_data(struct replica *r, struct conn *conn,
+static enum zk_code handle_get_data(struct replica *r, struct conn *conn,
                              const struct client_request *request,
                              struct client_reply *reply)
 {
     const struct znode *node;
-    enum zk_code code = read_find(r, request->path_watch.path, &node);
+    enum zk_code code = read_lookup_znode(r, request->path_watch.path, &node);
 
     if (code != ZK_OK) {
         return code;
@@ -28,13 +28,13 @@ static enum zk_code get_data(struct replica *r, struct conn *conn,
 
 /* Handles exists. Unlike other reads, it sets its watch even if the znode does
  * not exist. */
-static enum zk_code exists(struct replica *r, struct conn *conn,
+static enum zk_code handle_exists(struct replica *r, struct conn *conn,
                            const struct client_request *request,
                            struct client_reply *reply)
 {
     struct slice path = request->path_watch.path;
     const struct znode *node;
-    enum zk_code code = read_find(r, path, &node);
+    enum zk_code code = read_lookup_znode(r, path, &node);
 
     if (code == ZK_MARSHALLING_ERROR) {
         return code;
@@ -59,12 +59,12 @@ static enum zk_code exists(struct replica *r, struct conn *conn,
     return code;
 }
 
-static enum zk_code get_acl(struct replica *r, struct conn *conn,
+static enum zk_code handle_get_acl(struct replica *r, struct conn *conn,
                             const struct client_request *request,
                             struct client_reply *reply)
 {
     const struct znode *node;
-    enum zk_code code = read_find(r, request->path.path, &node);
+    enum zk_code code = read_lookup_znode(r, request->path.path, &node);
     uint32_t acl_id;
     bool admin;
 
@@ -77,7 +77,7 @@ static enum zk_code get_acl(struct replica *r, struct conn *conn,
         return ZK_NO_AUTH;
     }
     reply->acl.acl = tree_acl(r->tree, acl_id, &reply->acl.acl_count);
-    if (!admin || !fence_lets(r, conn, request->path.path, ZK_PERM_ADMIN)) {
+    if (!admin || !fence_permits(r, conn, request->path.path, ZK_PERM_ADMIN)) {
         budget_charge(&r->budget, reply->acl.acl_count / 4);
         reply->acl.acl =
             acl_mask_digests(reply->acl.acl, reply->acl.acl_count, r->arena);
@@ -88,7 +88,7 @@ static enum zk_code get_acl(struct replica *r, struct conn *conn,
 
 /* Handles whoAmI. A superuser gets an additional "super" entry without a name,
  * after the ID that it authenticated with. */
-static void who_am_i(struct replica *r, const struct conn *conn,
+static void handle_who_am_i(struct replica *r, const struct conn *conn,
                      struct client_reply *reply)
 {
     struct zk_client_info *infos =
@@ -104,32 +104,32 @@ static void who_am_i(struct replica *r, const struct conn *conn,
     reply->infos.infos_count = conn->auth.count;
 }
 
-static enum read_status read_op(struct replica *r, struct conn *conn,
+static enum read_status dispatch_read(struct replica *r, struct conn *conn,
                                 const struct client_request *request,
                                 struct client_reply *reply)
 {
     switch ((int)request->op) {
         case ZK_OP_GET_DATA:
-            reply->code = get_data(r, conn, request, reply);
+            reply->code = handle_get_data(r, conn, request, reply);
             break;
         case ZK_OP_EXISTS:
-            reply->code = exists(r, conn, request, reply);
+            reply->code = handle_exists(r, conn, request, reply);
             break;
         case ZK_OP_GET_CHILDREN:
         case ZK_OP_GET_CHILDREN2:
-            return read_names(r, conn, request, reply);
+            return read_children(r, conn, request, reply);
         case ZK_OP_CHILDREN_PAGE:
-            return read_page(r, conn, request, reply);
+            return read_children_page(r, conn, request, reply);
         case ZK_OP_FIND:
-            reply->code = read_found(r, conn, &request->find, &reply->find);
+            reply->code = find_handle_request(r, conn, &request->find, &reply->find);
             break;
         case ZK_OP_GET_ACL:
-            reply->code = get_acl(r, conn, request, reply);
+            reply->code = handle_get_acl(r, conn, request, reply);
             break;
         case ZK_OP_GET_EPHEMERALS:
             return read_ephemerals(r, conn, request, reply);
         case ZK_OP_GET_ALL_CHILDREN_NUMBER:
-            return read_count(r, conn, request, reply);
+            return read_descendant_count(r, conn, request, reply);
         case ZK_OP_MULTI_READ:
             return read_multi(r, conn, request, reply);
         case ZK_OP_SET_WATCHES:
@@ -144,7 +144,7 @@ static enum read_status read_op(struct replica *r, struct conn *conn,
             reply->code = read_check_watches(r, conn, request);
             break;
         case ZK_OP_WHO_AM_I:
-            who_am_i(r, conn, reply);
+            handle_who_am_i(r, conn, reply);
             break;
         case ZK_OP_SESSIONS:
         case ZK_OP_LOAD:
@@ -169,10 +169,10 @@ bool read_may_be_long(struct replica *r, const struct client_frame *frame)
         case ZK_OP_GET_CHILDREN:
         case ZK_OP_GET_CHILDREN2:
             return request_decode(r, frame->bytes, &request) == 0 &&
-                   read_find(r, request.path_watch.path, &node) == ZK_OK &&
+                   read_lookup_znode(r, request.path_watch.path, &node) == ZK_OK &&
                    (read_list_is_long(r, node) ||
                     znode_children_count(node) >
-                        names_at_once(r) / SHORT_LISTS_AT_ONCE);
+                        max_names_per_step(r) / SHORT_LISTS_AT_ONCE);
         case ZK_OP_CHILDREN_PAGE:
         case ZK_OP_GET_EPHEMERALS:
         case ZK_OP_GET_ALL_CHILDREN_NUMBER:
@@ -200,15 +200,15 @@ bool read_run(struct replica *r, struct conn *conn,
     reply.zxid = r->zxid_delivered;
     r->reading = (struct slice){NULL, 0};
     if (reply.code == ZK_OK) {
-        r->reading = read_path(&request);
+        r->reading = read_request_path(&request);
         if (!slice_is_absent(r->reading) &&
-            !fence_admits_read(r, conn, r->reading)) {
+            !fence_authorize_read(r, conn, r->reading)) {
             reply.code = ZK_NO_AUTH;
-        } else if (read_op(r, conn, &request, &reply) == READ_LONG) {
+        } else if (dispatch_read(r, conn, &request, &reply) == READ_LONG) {
             return false;
         }
     }
     reply_send(r, conn, &reply);
-    count_answer(r, conn, request.op, request.xid, frame->taken_ms);
+    count_reply(r, conn, request.op, request.xid, frame->received_ms);
     return true;
 }

@@ -12,20 +12,20 @@
 
 /* Returns true if read-only mode can start now. A server without committed data
  * never enters it. */
-static bool may_begin(const struct replica *r)
+static bool can_enter_read_only(const struct replica *r)
 {
     return r->config.read_only && !r->service.serving && !r->load.active &&
            !r->load.tree_outdated && zab_has_tree(r->zab) &&
-           zab_tree_is_sure(r->zab) && zab_epoch(r->zab) != 0 &&
+           zab_tree_is_committed(r->zab) && zab_epoch(r->zab) != 0 &&
            r->now_ms - r->service.leaderless_since_ms >= AFTER_MS;
 }
 
 /* Closes read-only connections that have been idle for their session timeout,
  * because there is no leader to expire them. */
-static void close_silent(struct replica *r)
+static void close_timed_out_conns(struct replica *r)
 {
     CONNS_EACH (r, conn, after) {
-        if (conn->read_only_ms > 0 && !conn_unread(r, conn) &&
+        if (conn->read_only_ms > 0 && !conn_input_is_stalled(r, conn) &&
             r->now_ms - conn->touched_ms > conn->read_only_ms) {
             conn_close(r, conn, "session expired");
         }
@@ -35,10 +35,10 @@ static void close_silent(struct replica *r)
 void read_only_tick(struct replica *r)
 {
     if (r->service.read_only) {
-        close_silent(r);
-    } else if (may_begin(r)) {
+        close_timed_out_conns(r);
+    } else if (can_enter_read_only(r)) {
         r->service.read_only = true;
-        r->conns.inboxes_wake = inboxes_hold(r);
+        r->conns.inboxes_wake = any_inbox_has_frames(r);
         effect_push(r, REPLICA_SERVING)->serving = true;
         replica_log(r, REPLICA_WARN, "read_only_begins", "zxid=0x%llx",
                     (unsigned long long)r->zxid_delivered);
@@ -63,13 +63,13 @@ void read_only_end(struct replica *r)
     }
 }
 
-void read_only_refuse(struct replica *r, struct conn *conn,
+void read_only_reject_request(struct replica *r, struct conn *conn,
                       const struct client_frame *frame)
 {
     if (frame->header.type == ZK_OP_CLOSE_SESSION &&
         session_find(r->sessions, conn->session_id) == NULL) {
-        local_close(r, conn, frame);
+        local_session_close(r, conn, frame);
     } else {
-        answer_refusal(r, conn, frame, ZK_NOT_READ_ONLY);
+        replies_send_error(r, conn, frame, ZK_NOT_READ_ONLY);
     }
 }

@@ -24,7 +24,7 @@ static const struct report {
     {ZK_OP_LOAD, "", true, EVERYONE, 1, activity_report},
 };
 
-static bool matches(const struct report *report,
+static bool report_matches_request(const struct report *report,
                     const struct client_request *request)
 {
     struct slice name = slice_from_text(report->name);
@@ -44,11 +44,11 @@ enum zk_code report_read(struct replica *r, const struct conn *conn,
         .conn = conn, .after = request->report.after, .lines = &r->scratch};
     enum zk_code code;
 
-    while (!matches(report, request)) {
+    while (!report_matches_request(report, request)) {
         report++;
     }
     if ((report->readers == ADMINISTRATORS &&
-         !access_administers(r, auth->items, auth->count)) ||
+         !access_is_admin(r, auth->items, auth->count)) ||
         (report->readers == SUPERUSERS &&
          !acl_is_super(auth->items, auth->count))) {
         return ZK_NO_AUTH;

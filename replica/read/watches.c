@@ -8,7 +8,7 @@
 #define AUTH_BYTES_PER_WATCH 2048
 
 static const struct slice *
-list_of(const struct zk_set_watches2_request *request, enum watch_list which,
+get_watch_paths(const struct zk_set_watches2_request *request, enum watch_list which,
         size_t *count)
 {
     switch (which) {
@@ -33,7 +33,7 @@ list_of(const struct zk_set_watches2_request *request, enum watch_list which,
     UNREACHABLE();
 }
 
-static void set_one(struct replica *r, struct conn *conn, enum watch_list which,
+static void restore_watch(struct replica *r, struct conn *conn, enum watch_list which,
                     struct slice path, zxid_t zxid_seen, struct buf *verdicts)
 {
     budget_charge(&r->budget, COST_WATCH);
@@ -49,17 +49,17 @@ static void set_one(struct replica *r, struct conn *conn, enum watch_list which,
 
 /* Sets the watch at this position of the concatenated lists. Returns false if
  * the position is past their end. */
-static bool set_at(struct replica *r, struct conn *conn,
+static bool restore_watch_at_index(struct replica *r, struct conn *conn,
                    const struct zk_set_watches2_request *request, size_t index,
                    struct buf *verdicts)
 {
     for (int which = 0; which < LISTS_COUNT; which++) {
         size_t count;
         const struct slice *paths =
-            list_of(request, (enum watch_list)which, &count);
+            get_watch_paths(request, (enum watch_list)which, &count);
 
         if (index < count) {
-            set_one(r, conn, (enum watch_list)which, paths[index],
+            restore_watch(r, conn, (enum watch_list)which, paths[index],
                     request->relative_zxid, verdicts);
             return true;
         }
@@ -68,9 +68,9 @@ static bool set_at(struct replica *r, struct conn *conn,
     return false;
 }
 
-bool read_set_watches_slice(struct replica *r, struct job *job)
+bool read_set_watches_continue(struct replica *r, struct job *job)
 {
-    while (set_at(r, job->conn, &job->request.set_watches, job->index++,
+    while (restore_watch_at_index(r, job->conn, &job->request.set_watches, job->index++,
                   &job->verdicts)) {
         if (budget_exhausted(&r->budget)) {
             return false;
@@ -79,7 +79,7 @@ bool read_set_watches_slice(struct replica *r, struct job *job)
     return true;
 }
 
-static bool has_null(const struct client_request *request)
+static bool has_null_path(const struct client_request *request)
 {
     int lists =
         request->op == ZK_OP_SET_WATCHES2 ? LISTS_COUNT : LIST_PERSISTENT;
@@ -87,7 +87,7 @@ static bool has_null(const struct client_request *request)
     for (int which = 0; which < lists; which++) {
         size_t count;
         const struct slice *paths =
-            list_of(&request->set_watches, (enum watch_list)which, &count);
+            get_watch_paths(&request->set_watches, (enum watch_list)which, &count);
 
         if (paths == NULL) {
             return true;
@@ -111,16 +111,16 @@ enum read_status read_set_watches(struct replica *r, struct conn *conn,
 
     /* Reject null paths before setting any watch. ZooKeeper returns the same
      * error. */
-    if (has_null(request)) {
+    if (has_null_path(request)) {
         reply->code = ZK_MARSHALLING_ERROR;
         return READ_ANSWER;
     }
     if (count * (1 + conn->auth_bytes / AUTH_BYTES_PER_WATCH) >
-        nodes_per_slice(r)) {
+        max_znodes_per_step(r)) {
         return READ_LONG;
     }
     for (size_t i = 0; i < count; i++) {
-        (void)set_at(r, conn, set, i, NULL);
+        (void)restore_watch_at_index(r, conn, set, i, NULL);
     }
     return READ_ANSWER;
 }

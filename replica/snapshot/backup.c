@@ -31,25 +31,25 @@ void backup_finish(struct replica *r)
     mem_free(r->backups);
 }
 
-uint64_t disk_wait(struct replica *r, struct conn *conn,
+uint64_t disk_add_pending_request(struct replica *r, struct conn *conn,
                    const struct client_frame *frame)
 {
     uint64_t request =
-        wait_add(r, &(struct wait){.conn_id = conn_id(conn),
-                                   .taken_ms = r->now_ms,
+        forwarded_add(r, &(struct forwarded_request){.conn_id = conn_id(conn),
+                                   .received_ms = r->now_ms,
                                    .xid = frame->header.xid,
                                    .bytes = (uint32_t)frame->bytes.len,
                                    .op = frame->op->op,
                                    .kind = WAIT_DISK});
 
-    reply_queue_push_waiting(conn_order(r, conn), request);
-    conn_outstanding(r, conn);
+    reply_queue_push_waiting(conn_reply_queue(r, conn), request);
+    conn_inc_outstanding(r, conn);
     return request;
 }
 
 /* Returns the connection's backup, or NULL. A conn_id of 0 finds a free
  * slot. */
-static struct backup *find(struct replica *r, uint64_t conn_id)
+static struct backup *find_backup(struct replica *r, uint64_t conn_id)
 {
     for (size_t i = 0; i < BACKUPS_MAX; i++) {
         if (r->backups[i].conn_id == conn_id) {
@@ -59,24 +59,24 @@ static struct backup *find(struct replica *r, uint64_t conn_id)
     return NULL;
 }
 
-static void end(struct replica *r, struct backup *backup)
+static void close_backup(struct replica *r, struct backup *backup)
 {
     struct store_op op = {.type = STORE_READ_CLOSE,
                           .reader_id = backup->conn_id};
 
-    disk_ask(r, &op);
+    disk_submit_op(r, &op);
     backup->conn_id = 0;
 }
 
 /* Validates a request for a part, and sets *backup to the connection's existing
  * or newly started backup. */
-static enum zk_code begin(struct replica *r, struct conn *conn,
+static enum zk_code find_or_start_backup(struct replica *r, struct conn *conn,
                           const struct zk_backup_request *request,
                           struct backup **backup)
 {
-    struct backup *own = find(r, conn_id(conn));
+    struct backup *own = find_backup(r, conn_id(conn));
 
-    if (own != NULL && wait_find(r, own->request) != NULL) {
+    if (own != NULL && forwarded_find(r, own->request) != NULL) {
         return ZK_BAD_ARGUMENTS; /* Only one part may be requested at a time. */
     }
     *backup = own;
@@ -86,9 +86,9 @@ static enum zk_code begin(struct replica *r, struct conn *conn,
                    : ZK_BAD_ARGUMENTS;
     }
     if (own != NULL) {
-        end(r, own);
+        close_backup(r, own);
     }
-    *backup = find(r, 0);
+    *backup = find_backup(r, 0);
     if (*backup == NULL) {
         return ZK_THROTTLED_OP;
     }
@@ -98,7 +98,7 @@ static enum zk_code begin(struct replica *r, struct conn *conn,
     return ZK_OK;
 }
 
-enum frame_outcome backup_take(struct replica *r, struct conn *conn,
+enum frame_outcome backup_handle_request(struct replica *r, struct conn *conn,
                                const struct client_frame *frame)
 {
     struct client_request request;
@@ -107,12 +107,12 @@ enum frame_outcome backup_take(struct replica *r, struct conn *conn,
     enum zk_code code;
 
     if (client_request_decode(frame->bytes, r->arena, &request) != 0) {
-        answer_refusal(r, conn, frame, ZK_MARSHALLING_ERROR);
-        return FRAME_TAKEN;
+        replies_send_error(r, conn, frame, ZK_MARSHALLING_ERROR);
+        return FRAME_HANDLED;
     }
-    if (request.backup.number == 1 && !access_to_backup(r, conn)) {
-        answer_refusal(r, conn, frame, ZK_NO_AUTH);
-        return FRAME_TAKEN;
+    if (request.backup.number == 1 && !access_may_backup(r, conn)) {
+        replies_send_error(r, conn, frame, ZK_NO_AUTH);
+        return FRAME_HANDLED;
     }
     if (request.backup.number == 1 && (r->checkpoint.zxid < conn->zxid_sent ||
                                        r->checkpoint.zxid < conn->zxid_seen)) {
@@ -120,21 +120,21 @@ enum frame_outcome backup_take(struct replica *r, struct conn *conn,
          * everything that the client has seen. */
         return FRAME_DEFERRED;
     }
-    code = begin(r, conn, &request.backup, &backup);
+    code = find_or_start_backup(r, conn, &request.backup, &backup);
     if (code != ZK_OK) {
-        answer_refusal(r, conn, frame, code);
-        return FRAME_TAKEN;
+        replies_send_error(r, conn, frame, code);
+        return FRAME_HANDLED;
     }
     op.reader_id = conn_id(conn);
     backup->number = request.backup.number;
     backup->asked_ms = r->now_ms;
-    backup->request = disk_wait(r, conn, frame);
-    disk_ask(r, &op);
+    backup->request = disk_add_pending_request(r, conn, frame);
+    disk_submit_op(r, &op);
     backup->seq = r->checkpoint.store_seq;
-    return FRAME_TAKEN;
+    return FRAME_HANDLED;
 }
 
-static void put_part(const struct replica *r, struct backup *backup,
+static void encode_backup_part(const struct replica *r, struct backup *backup,
                      const struct store_result *result, struct buf *bytes)
 {
     if (backup->number == 1) {
@@ -152,20 +152,20 @@ static void put_part(const struct replica *r, struct backup *backup,
     }
 }
 
-void backup_result(struct replica *r, const struct store_result *result)
+void backup_on_store_result(struct replica *r, const struct store_result *result)
 {
-    struct backup *backup = find(r, result->reader_id);
+    struct backup *backup = find_backup(r, result->reader_id);
     struct client_reply reply = {.op = ZK_OP_BACKUP, .zxid = r->zxid_delivered};
     struct buf bytes = {0};
     uint64_t request;
-    struct wait wait;
+    struct forwarded_request wait;
 
     if (backup == NULL || result->seq != backup->seq) {
         return; /* The client has disconnected or started another backup. */
     }
     request = backup->request;
     if (result->err == 0) {
-        put_part(r, backup, result, &bytes);
+        encode_backup_part(r, backup, result, &bytes);
         reply.backup.last = result->last;
         reply.backup.bytes = buf_bytes(&bytes);
     } else {
@@ -177,9 +177,9 @@ void backup_result(struct replica *r, const struct store_result *result)
         backup->conn_id = 0;
     }
     r->reading = SLICE_LITERAL("");
-    if (wait_take(r, request, &wait)) {
+    if (forwarded_take(r, request, &wait)) {
         reply.xid = wait.xid;
-        answer_waiting(r, request, &wait, &reply);
+        replies_complete_request(r, request, &wait, &reply);
     }
     buf_finish(&bytes);
 }
@@ -191,7 +191,7 @@ void backup_tick(struct replica *r)
 
         if (backup->conn_id != 0 && (conn_find(r, backup->conn_id) == NULL ||
                                      r->now_ms - backup->asked_ms > IDLE_MS)) {
-            end(r, backup);
+            close_backup(r, backup);
         }
     }
 }

@@ -14,7 +14,7 @@
  * builder. */
 #define BUCKET_MS 2000
 
-struct copy {
+struct snapshot_builder {
     struct tree *tree;
     struct session_table *sessions;
     /* The next records to encode. All sessions precede the znodes. */
@@ -25,89 +25,89 @@ struct copy {
     struct buf path;     /* The path of the current record. */
 };
 
-struct copy *copy_create(uint64_t hash_seed)
+struct snapshot_builder *snapshot_builder_create(uint64_t hash_seed)
 {
-    struct copy *copy = MEM_NEW(struct copy);
+    struct snapshot_builder *builder = MEM_NEW(struct snapshot_builder);
 
-    copy->tree = tree_create(hash_seed);
-    copy->sessions = session_table_create(hash_seed, BUCKET_MS);
-    copy->arena = arena_create(ARENA_SIZE);
-    tree_load_begin(copy->tree);
-    return copy;
+    builder->tree = tree_create(hash_seed);
+    builder->sessions = session_table_create(hash_seed, BUCKET_MS);
+    builder->arena = arena_create(ARENA_SIZE);
+    tree_load_begin(builder->tree);
+    return builder;
 }
 
-void copy_destroy(struct copy *copy)
+void snapshot_builder_destroy(struct snapshot_builder *builder)
 {
-    if (copy == NULL) {
+    if (builder == NULL) {
         return;
     }
-    tree_destroy(copy->tree);
-    session_table_destroy(copy->sessions);
-    arena_destroy(copy->arena);
-    buf_finish(&copy->path);
-    mem_free(copy);
+    tree_destroy(builder->tree);
+    session_table_destroy(builder->sessions);
+    arena_destroy(builder->arena);
+    buf_finish(&builder->path);
+    mem_free(builder);
 }
 
-int copy_session(struct copy *copy, const struct session_record *session)
+int snapshot_builder_add_session(struct snapshot_builder *builder, const struct session_record *session)
 {
-    return session_load(copy->sessions, session);
+    return session_load(builder->sessions, session);
 }
 
-int copy_znode(struct copy *copy, const struct znode_record *znode)
+int snapshot_builder_add_znode(struct snapshot_builder *builder, const struct znode_record *znode)
 {
-    return tree_load(copy->tree, znode);
+    return tree_load(builder->tree, znode);
 }
 
-void copy_loaded(struct copy *copy)
+void snapshot_builder_end_records(struct snapshot_builder *builder)
 {
-    tree_load_end(copy->tree);
+    tree_load_end(builder->tree);
 }
 
-static void apply_session(struct copy *copy, zxid_t zxid, const struct txn *txn)
+static void apply_session(struct snapshot_builder *builder, zxid_t zxid, const struct txn *txn)
 {
-    struct session *session = session_find(copy->sessions, txn->session_id);
+    struct session *session = session_find(builder->sessions, txn->session_id);
 
     if (txn->op == ZK_OP_CREATE_SESSION && session == NULL) {
-        (void)session_add(copy->sessions, txn->session_id,
+        (void)session_add(builder->sessions, txn->session_id,
                           txn->create_session.timeout_ms,
                           txn->create_session.password,
-                          session_begin_zxid(txn->origin_id, zxid));
+                          session_creation_zxid(txn->origin_id, zxid));
     } else if (txn->op == ZK_OP_CLOSE_SESSION && session != NULL) {
-        session_remove(copy->sessions, session);
+        session_remove(builder->sessions, session);
     }
 }
 
-void copy_txn(struct copy *copy, zxid_t zxid, const struct txn *txn)
+void snapshot_builder_apply_txn(struct snapshot_builder *builder, zxid_t zxid, const struct txn *txn)
 {
-    arena_reset(copy->arena);
+    arena_reset(builder->arena);
     if (txn->op != ZK_OP_CREATE_SESSION) {
-        tree_replay(copy->tree, zxid, txn, copy->arena);
+        tree_replay(builder->tree, zxid, txn, builder->arena);
     }
-    apply_session(copy, zxid, txn);
+    apply_session(builder, zxid, txn);
 }
 
 /* ---- records ---- */
 
-static void put_marker(const struct copy *copy, zxid_t zxid, struct buf *list)
+static void put_marker(const struct snapshot_builder *builder, zxid_t zxid, struct buf *list)
 {
     struct marker_record marker = {
         .zxid = zxid,
-        .tree_digest = tree_digest(copy->tree),
-        .session_digest = session_digest(copy->sessions),
+        .tree_digest = tree_digest(builder->tree),
+        .session_digest = session_digest(builder->sessions),
         /* tree_count() counts the root twice. */
-        .znode_count = tree_count(copy->tree) - 1,
-        .session_count = session_count(copy->sessions),
+        .znode_count = tree_count(builder->tree) - 1,
+        .session_count = session_count(builder->sessions),
     };
 
     record_put_marker(list, &marker);
 }
 
-static void put_znode(struct copy *copy, const struct znode *node,
+static void put_znode(struct snapshot_builder *builder, const struct znode *node,
                       struct buf *list)
 {
     struct znode_record record;
 
-    tree_record(copy->tree, node, &copy->path, &record);
+    tree_record(builder->tree, node, &builder->path, &record);
     record_put_znode(list, &record);
 }
 
@@ -121,23 +121,23 @@ static void put_session(const struct session *session, struct buf *list)
     record_put_session(list, &record);
 }
 
-bool copy_take(struct copy *copy, zxid_t zxid, struct buf *list)
+bool snapshot_builder_next_chunk(struct snapshot_builder *builder, zxid_t zxid, struct buf *list)
 {
-    const struct znode *root = tree_find(copy->tree, SLICE_LITERAL("/"));
+    const struct znode *root = tree_find(builder->tree, SLICE_LITERAL("/"));
 
-    if (!copy->begun) {
-        copy->begun = true;
-        copy->session = session_next(copy->sessions, NULL);
-        copy->znode = root;
-        put_marker(copy, zxid, list);
+    if (!builder->begun) {
+        builder->begun = true;
+        builder->session = session_next(builder->sessions, NULL);
+        builder->znode = root;
+        put_marker(builder, zxid, list);
     }
-    while (copy->session != NULL && list->len < CHUNK_BYTES) {
-        put_session(copy->session, list);
-        copy->session = session_next(copy->sessions, copy->session);
+    while (builder->session != NULL && list->len < CHUNK_BYTES) {
+        put_session(builder->session, list);
+        builder->session = session_next(builder->sessions, builder->session);
     }
-    while (copy->znode != NULL && list->len < CHUNK_BYTES) {
-        put_znode(copy, copy->znode, list);
-        copy->znode = znode_walk_next(root, copy->znode);
+    while (builder->znode != NULL && list->len < CHUNK_BYTES) {
+        put_znode(builder, builder->znode, list);
+        builder->znode = znode_walk_next(root, builder->znode);
     }
-    return copy->znode == NULL;
+    return builder->znode == NULL;
 }

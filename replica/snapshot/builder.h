@@ -8,25 +8,25 @@
 #include "proto/record.h"
 #include "proto/txn.h"
 
-struct copy;
+struct snapshot_builder;
 
-struct copy *copy_create(uint64_t hash_seed);
+struct snapshot_builder *snapshot_builder_create(uint64_t hash_seed);
 /* Frees the builder, which may be NULL. */
-void copy_destroy(struct copy *copy);
+void snapshot_builder_destroy(struct snapshot_builder *builder);
 
 /* These functions add a session or a znode. Parents must be added before their
  * children. They return ERR_CORRUPT if a record is a duplicate or has no
  * parent. */
-int copy_session(struct copy *copy, const struct session_record *session);
-int copy_znode(struct copy *copy, const struct znode_record *znode);
-/* Finishes adding records. Transactions can then be replayed with copy_txn().
+int snapshot_builder_add_session(struct snapshot_builder *builder, const struct session_record *session);
+int snapshot_builder_add_znode(struct snapshot_builder *builder, const struct znode_record *znode);
+/* Finishes adding records. Transactions can then be replayed with snapshot_builder_apply_txn().
  * The records may already include some of the transactions, as far as
  * tree_replay() allows. */
-void copy_loaded(struct copy *copy);
-void copy_txn(struct copy *copy, zxid_t zxid, const struct txn *txn);
+void snapshot_builder_end_records(struct snapshot_builder *builder);
+void snapshot_builder_apply_txn(struct snapshot_builder *builder, zxid_t zxid, const struct txn *txn);
 
 /* Appends about 256 kB of checkpoint records for zxid to list. Returns true if
  * these are the last records. */
-bool copy_take(struct copy *copy, zxid_t zxid, struct buf *list);
+bool snapshot_builder_next_chunk(struct snapshot_builder *builder, zxid_t zxid, struct buf *list);
 
 #endif

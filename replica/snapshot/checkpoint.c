@@ -53,7 +53,7 @@ bool checkpoint_due(const struct replica *r)
 
 /* Throttles writers to the speed of the disk. Otherwise, each checkpoint would
  * be larger than the previous one. */
-bool checkpoint_behind(const struct replica *r)
+bool checkpoint_needs_backpressure(const struct replica *r)
 {
     return r->checkpoint.seq != 0 &&
            tree_dirty_bytes(r->tree) >= DIRTY_BYTES_MAX;
@@ -67,7 +67,7 @@ void checkpoint_start(struct replica *r)
     job->type = JOB_CHECKPOINT;
     job->exclusive = true;
     buf_clear(&job->bytes);
-    r->checkpoint.taking = r->zxid_delivered;
+    r->checkpoint.pending_zxid = r->zxid_delivered;
     r->checkpoint.started_ms = r->now_ms;
     r->checkpoint.txns = 0;
     r->checkpoint.txn_bytes = 0;
@@ -80,7 +80,7 @@ bool checkpoint_waits_for_disk(const struct replica *r)
            r->checkpoint.parts_unwritten >= PARTS_UNWRITTEN_MAX;
 }
 
-void disk_ask(struct replica *r, struct store_op *op)
+void disk_submit_op(struct replica *r, struct store_op *op)
 {
     op->owner = STORE_FOR_REPLICA;
     op->seq = ++r->checkpoint.store_seq;
@@ -113,20 +113,20 @@ static void send_part(struct replica *r, struct slice records, bool last)
             RECORD_BYTES * (tree_count(r->tree) + session_count(r->sessions)),
     };
 
-    disk_ask(r, &op);
+    disk_submit_op(r, &op);
     r->checkpoint.parts_unwritten++;
     if (last) {
         r->checkpoint.seq = r->checkpoint.store_seq;
     }
 }
 
-bool checkpoint_slice(struct replica *r, struct job *job)
+bool checkpoint_continue(struct replica *r, struct job *job)
 {
     bool last =
-        session_dirty_take(r->sessions, nodes_per_slice(r), &job->bytes) &&
-        tree_dirty_take(r->tree, nodes_per_slice(r), &job->bytes);
+        session_encode_dirty(r->sessions, max_znodes_per_step(r), &job->bytes) &&
+        tree_encode_dirty(r->tree, max_znodes_per_step(r), &job->bytes);
 
-    CHECK(r->checkpoint.taking == r->zxid_delivered);
+    CHECK(r->checkpoint.pending_zxid == r->zxid_delivered);
     if (last) {
         put_marker(r, &job->bytes);
     } else if (job->bytes.len <
@@ -145,13 +145,13 @@ bool checkpoint_slice(struct replica *r, struct job *job)
 
 static void report_to_zab(struct replica *r, const struct zab_input *input)
 {
-    replica_zab(r, input);
-    feed_disk(r, input);
+    replica_step_zab(r, input);
+    observer_master_on_disk_event(r, input);
 }
 
 /* Handles a completed checkpoint write or log purge. Failures never get here,
  * because a disk error terminates the process. */
-void checkpoint_result(struct replica *r, const struct store_result *result)
+void checkpoint_on_store_result(struct replica *r, const struct store_result *result)
 {
     struct store_op op = {.type = STORE_PURGE};
 
@@ -168,7 +168,7 @@ void checkpoint_result(struct replica *r, const struct store_result *result)
         return;
     }
     r->checkpoint.seq = 0;
-    r->checkpoint.zxid = r->checkpoint.taking;
+    r->checkpoint.zxid = r->checkpoint.pending_zxid;
     r->checkpoint.wall_ms = r->wall_ms;
     count_checkpoint(r, r->now_ms - r->checkpoint.started_ms);
     if (r->load.tree_outdated) {
@@ -184,14 +184,14 @@ void checkpoint_result(struct replica *r, const struct store_result *result)
                                                 session_count(r->sessions)}});
     /* Keep the log entries that are still being sent to a learner. A later
      * purge removes them. */
-    op.zxid = zab_purge_max(r->zab);
-    if (op.zxid > feed_purge_max(r)) {
-        op.zxid = feed_purge_max(r);
+    op.zxid = zab_max_purgeable_zxid(r->zab);
+    if (op.zxid > observer_master_purge_limit(r)) {
+        op.zxid = observer_master_purge_limit(r);
     }
     if (op.zxid > r->checkpoint.zxid) {
         op.zxid = r->checkpoint.zxid;
     }
     if (op.zxid > 0) {
-        disk_ask(r, &op);
+        disk_submit_op(r, &op);
     }
 }

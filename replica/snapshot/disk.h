@@ -16,7 +16,7 @@ struct checkpoint {
     uint64_t seq;
     /* Parts sent to the disk thread but not yet written. */
     unsigned parts_unwritten;
-    zxid_t taking;      /* The zxid of the checkpoint in progress. */
+    zxid_t pending_zxid;      /* The zxid of the checkpoint in progress. */
     int64_t started_ms; /* When the checkpoint in progress was started. */
     zxid_t zxid;        /* The zxid of the last durable checkpoint. */
     /* When the last checkpoint became durable, or 0 if that was before
@@ -34,36 +34,36 @@ struct checkpoint {
 bool checkpoint_due(const struct replica *r);
 /* Returns true if transactions must wait for the current checkpoint to be
  * written. */
-bool checkpoint_behind(const struct replica *r);
+bool checkpoint_needs_backpressure(const struct replica *r);
 void checkpoint_start(struct replica *r);
 /* Encodes the next batch of changed records. Returns true once the checkpoint
  * has been collected completely. */
-bool checkpoint_slice(struct replica *r, struct job *job);
+bool checkpoint_continue(struct replica *r, struct job *job);
 /* Returns true if the job is a checkpoint that must wait for the disk
  * thread. */
 bool checkpoint_waits_for_disk(const struct replica *r);
-void checkpoint_result(struct replica *r, const struct store_result *result);
+void checkpoint_on_store_result(struct replica *r, const struct store_result *result);
 /* Submits a store operation on behalf of the replica instead of zab. Its
  * sequence number is left in checkpoint.store_seq. */
-void disk_ask(struct replica *r, struct store_op *op);
+void disk_submit_op(struct replica *r, struct store_op *op);
 
 /* ---- backup.c */
 void backup_init(struct replica *r);
 void backup_finish(struct replica *r);
 /* Registers a client request that is waiting for the local disk, and returns
  * its request ID. */
-uint64_t disk_wait(struct replica *r, struct conn *conn,
+uint64_t disk_add_pending_request(struct replica *r, struct conn *conn,
                    const struct client_frame *frame);
-enum frame_outcome backup_take(struct replica *r, struct conn *conn,
+enum frame_outcome backup_handle_request(struct replica *r, struct conn *conn,
                                const struct client_frame *frame);
-void backup_result(struct replica *r, const struct store_result *result);
+void backup_on_store_result(struct replica *r, const struct store_result *result);
 void backup_tick(struct replica *r);
 
 /* ---- restore.c */
 void restore_init(struct replica *r);
-enum frame_outcome restore_take(struct replica *r, struct conn *conn,
+enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
                                 const struct client_frame *frame);
-void restore_result(struct replica *r, const struct store_result *result);
+void restore_on_store_result(struct replica *r, const struct store_result *result);
 void restore_tick(struct replica *r);
 void restore_finish(struct replica *r);
 

@@ -14,7 +14,7 @@
 
 /* Returns the czxid of /zookeeper/config, which is the zxid at which the tree
  * was last restored from a backup (see restore.c). */
-static zxid_t restored(const struct replica *r)
+static zxid_t last_restore_zxid(const struct replica *r)
 {
     struct zk_stat stat;
 
@@ -46,7 +46,7 @@ void load_begin(struct replica *r)
     r->checkpoint.dirty_since_ms = 0;
     r->checkpoint.txns = 0;
     r->checkpoint.txn_bytes = 0;
-    r->load.restored = restored(r);
+    r->load.restored = last_restore_zxid(r);
     tree_load_begin(r->tree);
     session_load_begin(r->sessions);
 }
@@ -72,7 +72,7 @@ static int load_entry(struct replica *r, const struct record_entry *entry)
             err = record_get_marker(entry, &r->load.marker);
             /* The marker precedes the znodes, so the tree can be presized. */
             if (err == 0) {
-                tree_load_expect(r->tree, r->load.marker.znode_count);
+                tree_load_reserve(r->tree, r->load.marker.znode_count);
             }
             return err;
         /* The membership record, which zab reads from the disk separately. */
@@ -160,10 +160,10 @@ void load_end(struct replica *r, zxid_t zxid)
                     (unsigned long long)zxid, tree_count(r->tree),
                     session_count(r->sessions));
     }
-    if (restored(r) != r->load.restored) {
-        locals_drop(r);
+    if (last_restore_zxid(r) != r->load.restored) {
+        local_sessions_drop_all(r);
     }
     if (r->members.record.payload != NULL) {
-        members_report(r);
+        members_notify_changed(r);
     }
 }

@@ -45,18 +45,18 @@ void restore_finish(struct replica *r)
     mem_free(r->restore);
 }
 
-static void ask(struct replica *r, enum store_op_type type, struct slice list)
+static void submit_staging_op(struct replica *r, enum store_op_type type, struct slice list)
 {
     struct store_op op = {.type = type};
 
     if (type == STORE_SNAP_CHUNK) {
         op.payload = blob_copy(list);
     }
-    disk_ask(r, &op);
+    disk_submit_op(r, &op);
     r->restore->seq = r->checkpoint.store_seq;
 }
 
-static enum zk_code begin(struct replica *r, const struct conn *conn)
+static enum zk_code begin_restore(struct replica *r, const struct conn *conn)
 {
     struct restore *restore = r->restore;
 
@@ -74,13 +74,13 @@ static enum zk_code begin(struct replica *r, const struct conn *conn)
     buf_clear(&restore->rest);
     restore->conn_id = conn_id(conn);
     restore->last = 0;
-    ask(r, STORE_SNAP_BEGIN, (struct slice){0});
+    submit_staging_op(r, STORE_SNAP_BEGIN, (struct slice){0});
     replica_log(r, REPLICA_INFO, "restore_begins", "session=0x%llx",
                 (unsigned long long)conn->session_id);
     return ZK_OK;
 }
 
-static size_t whole_records(struct slice bytes)
+static size_t complete_records_length(struct slice bytes)
 {
     size_t at = 0;
 
@@ -110,7 +110,7 @@ static int add_record(struct replica *r, const struct record_entry *entry,
 
     if (entry->key.len == 0 || entry->key.ptr[0] != 'n' ||
         slice_is_absent(entry->value) ||
-        record_open(entry->key,
+        record_verify_value(entry->key,
                     slice_make(entry->value.ptr, entry->value.len + CRC_SIZE),
                     &value) != 0 ||
         record_get_znode(entry, r->arena, &znode) != 0 ||
@@ -152,7 +152,7 @@ static bool add_records(struct replica *r, struct slice list)
         list = rest;
     }
     if (err == ERR_NOT_FOUND) {
-        ask(r, STORE_SNAP_CHUNK, buf_bytes(&staged));
+        submit_staging_op(r, STORE_SNAP_CHUNK, buf_bytes(&staged));
     }
     buf_finish(&staged);
     return err == ERR_NOT_FOUND;
@@ -160,10 +160,10 @@ static bool add_records(struct replica *r, struct slice list)
 
 /* Adds the received bytes to the restore. A trailing incomplete record is kept
  * for the next request. */
-static enum zk_code add(struct replica *r, struct slice bytes)
+static enum zk_code append_restore_data(struct replica *r, struct slice bytes)
 {
     struct restore *restore = r->restore;
-    struct slice whole;
+    struct slice complete;
 
     if (status_disk_low(r)) {
         return ZK_QUOTA_EXCEEDED;
@@ -172,13 +172,13 @@ static enum zk_code add(struct replica *r, struct slice bytes)
         return ZK_BAD_ARGUMENTS;
     }
     buf_append(&restore->rest, bytes);
-    whole = buf_bytes(&restore->rest);
-    whole.len = whole_records(whole);
-    if (!add_records(r, whole)) {
+    complete = buf_bytes(&restore->rest);
+    complete.len = complete_records_length(complete);
+    if (!add_records(r, complete)) {
         return ZK_BAD_ARGUMENTS;
     }
-    restore->rest.len -= whole.len;
-    memmove(restore->rest.data, restore->rest.data + whole.len,
+    restore->rest.len -= complete.len;
+    memmove(restore->rest.data, restore->rest.data + complete.len,
             restore->rest.len);
     /* Handle only one request per step, as load.c does with chunks. */
     budget_yield(&r->budget);
@@ -188,7 +188,7 @@ static enum zk_code add(struct replica *r, struct slice bytes)
 /* Adds this ensemble's /zookeeper/config znode to the new tree. The znode is
  * created at the restore's zxid, so its czxid shows whether and when a restore
  * took place. */
-static void put_config(struct replica *r, zxid_t zxid, struct buf *list)
+static void add_config_znode(struct replica *r, zxid_t zxid, struct buf *list)
 {
     const struct znode *node = tree_find(r->tree, CONFIG_PATH);
     struct znode_record record = {.path = CONFIG_PATH,
@@ -206,22 +206,22 @@ static void put_config(struct replica *r, zxid_t zxid, struct buf *list)
     (void)tree_load(r->restore->tree, &record);
 }
 
-static void audit(struct replica *r, const struct conn *conn,
+static void audit_restore(struct replica *r, const struct conn *conn,
                   const struct client_frame *frame,
                   const struct client_reply *reply)
 {
     struct blob *kept;
 
     if (!slice_is_absent(r->config.audit_user)) {
-        kept = audit_keep(r, conn, frame->bytes);
-        audit_answer(r, kept, reply);
+        kept = audit_save_request(r, conn, frame->bytes);
+        audit_log_reply(r, kept, reply);
         blob_unref(kept);
     }
 }
 
 /* Completes the staged checkpoint, replies to the client, and tells zab to
  * replace the tree. */
-static enum frame_outcome end(struct replica *r, struct conn *conn,
+static enum frame_outcome commit_restore(struct replica *r, struct conn *conn,
                               const struct client_frame *frame)
 {
     struct restore *restore = r->restore;
@@ -238,11 +238,11 @@ static enum frame_outcome end(struct replica *r, struct conn *conn,
         /* Skip ahead to a later epoch, because the source ensemble may have
          * kept running for many epochs, and its zxids may have been used as
          * fencing tokens. */
-        replica_zab(
+        replica_step_zab(
             r, &(struct zab_input){.type = ZAB_IN_RAISE, .epoch = skipped});
         return FRAME_DEFERRED;
     }
-    put_config(r, zxid, &list);
+    add_config_znode(r, zxid, &list);
     redactions_record(r, restore->tree, &list);
     members_record_store(r, &list);
     marker = (struct marker_record){
@@ -252,7 +252,7 @@ static enum frame_outcome end(struct replica *r, struct conn *conn,
         .znode_count = tree_count(restore->tree) - 1,
     };
     record_put_marker(&list, &marker);
-    ask(r, STORE_SNAP_CHUNK, buf_bytes(&list));
+    submit_staging_op(r, STORE_SNAP_CHUNK, buf_bytes(&list));
     buf_finish(&list);
     replica_log(r, REPLICA_WARN, "restore",
                 "session=0x%llx zxid=0x%llx znodes=%llu znodes_before=%zu",
@@ -262,30 +262,30 @@ static enum frame_outcome end(struct replica *r, struct conn *conn,
     reply.restore.leader = (int32_t)server_number(r->self_id);
     reply.restore.done = true;
     reply.restore.zxid = zxid;
-    audit(r, conn, frame, &reply);
-    answer_reply(r, conn, &reply, frame->taken_ms);
+    audit_restore(r, conn, frame, &reply);
+    replies_send_in_order(r, conn, &reply, frame->received_ms);
     restore->conn_id = 0;
     /* restore_tick() frees the discarded znodes. */
     tree_load_begin(restore->tree);
-    replica_zab(r, &(struct zab_input){.type = ZAB_IN_REPLACE});
-    return FRAME_TAKEN;
+    replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_REPLACE});
+    return FRAME_HANDLED;
 }
 
 /* Aborts the restore and discards the received records. Only a leader may
  * discard the staged checkpoint, because on a learner it holds the leader's
  * snapshot. */
-static void drop(struct replica *r)
+static void abort_restore(struct replica *r)
 {
     r->restore->conn_id = 0;
     tree_load_begin(r->restore->tree);
     buf_finish(&r->restore->rest);
     if (r->role.leading && zab_role(r->zab) == ZAB_LEADING &&
         !r->load.tree_outdated) {
-        ask(r, STORE_SNAP_BEGIN, (struct slice){0});
+        submit_staging_op(r, STORE_SNAP_BEGIN, (struct slice){0});
     }
 }
 
-enum frame_outcome restore_take(struct replica *r, struct conn *conn,
+enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
                                 const struct client_frame *frame)
 {
     struct restore *restore = r->restore;
@@ -294,15 +294,15 @@ enum frame_outcome restore_take(struct replica *r, struct conn *conn,
     enum zk_code code = ZK_BAD_ARGUMENTS;
 
     if (client_request_decode(frame->bytes, r->arena, &request) != 0) {
-        answer_refusal(r, conn, frame, ZK_MARSHALLING_ERROR);
-        return FRAME_TAKEN;
+        replies_send_error(r, conn, frame, ZK_MARSHALLING_ERROR);
+        return FRAME_HANDLED;
     }
-    if (!access_to_restore(r, conn)) {
+    if (!access_may_restore(r, conn)) {
         struct client_reply refused = {.code = ZK_NO_AUTH};
 
-        audit(r, conn, frame, &refused);
-        answer_refusal(r, conn, frame, ZK_NO_AUTH);
-        return FRAME_TAKEN;
+        audit_restore(r, conn, frame, &refused);
+        replies_send_error(r, conn, frame, ZK_NO_AUTH);
+        return FRAME_HANDLED;
     }
     if (!r->role.leading) {
         struct client_reply reply = {.xid = frame->header.xid,
@@ -310,8 +310,8 @@ enum frame_outcome restore_take(struct replica *r, struct conn *conn,
                                      .zxid = r->zxid_delivered};
 
         reply.restore.leader = (int32_t)server_number(r->role.leader_id);
-        answer_reply(r, conn, &reply, frame->taken_ms);
-        return FRAME_TAKEN;
+        replies_send_in_order(r, conn, &reply, frame->received_ms);
+        return FRAME_HANDLED;
     }
     if (!propose_possible(r)) {
         /* Wait, because a staged tree may be replacing the current one, or this
@@ -319,37 +319,37 @@ enum frame_outcome restore_take(struct replica *r, struct conn *conn,
          * snapshot. */
         return FRAME_DEFERRED;
     }
-    if (ours && wait_find(r, restore->request) != NULL) {
+    if (ours && forwarded_find(r, restore->request) != NULL) {
         /* Only one request may be pending at a time. */
         code = ZK_BAD_ARGUMENTS;
     } else if (request.restore.step == ZK_RESTORE_BEGIN) {
-        code = begin(r, conn);
+        code = begin_restore(r, conn);
     } else if (ours && request.restore.step == ZK_RESTORE_RECORDS) {
-        code = add(r, request.restore.records);
+        code = append_restore_data(r, request.restore.records);
     } else if (ours && request.restore.step == ZK_RESTORE_END &&
                restore->rest.len == 0) {
-        return end(r, conn, frame);
+        return commit_restore(r, conn, frame);
     }
     if (code == ZK_OK) {
-        restore->request = disk_wait(r, conn, frame);
-        return FRAME_TAKEN;
+        restore->request = disk_add_pending_request(r, conn, frame);
+        return FRAME_HANDLED;
     }
     if (ours) {
-        drop(r);
+        abort_restore(r);
     }
-    answer_refusal(r, conn, frame, code);
-    return FRAME_TAKEN;
+    replies_send_error(r, conn, frame, code);
+    return FRAME_HANDLED;
 }
 
-void restore_result(struct replica *r, const struct store_result *result)
+void restore_on_store_result(struct replica *r, const struct store_result *result)
 {
     struct restore *restore = r->restore;
     struct client_reply reply = {.op = ZK_OP_RESTORE,
                                  .zxid = r->zxid_delivered};
-    struct wait wait;
+    struct forwarded_request wait;
 
     if (result->seq != restore->seq || restore->conn_id == 0 ||
-        !wait_take(r, restore->request, &wait)) {
+        !forwarded_take(r, restore->request, &wait)) {
         return;
     }
     reply.xid = wait.xid;
@@ -357,9 +357,9 @@ void restore_result(struct replica *r, const struct store_result *result)
     reply.restore.done = true;
     if (result->err != 0) {
         reply.code = ZK_SYSTEM_ERROR;
-        drop(r);
+        abort_restore(r);
     }
-    answer_waiting(r, restore->request, &wait, &reply);
+    replies_complete_request(r, restore->request, &wait, &reply);
 }
 
 void restore_tick(struct replica *r)
@@ -368,13 +368,13 @@ void restore_tick(struct replica *r)
 
     if (restore->conn_id != 0 &&
         (!r->role.leading || conn_find(r, restore->conn_id) == NULL)) {
-        drop(r);
+        abort_restore(r);
     }
     if (restore->tree == NULL || restore->conn_id != 0) {
         return;
     }
     for (int i = 0; i < SLICES_PER_TICK; i++) {
-        if (tree_load_free(restore->tree)) {
+        if (tree_free_old_znodes(restore->tree)) {
             tree_destroy(restore->tree);
             restore->tree = NULL;
             return;

@@ -17,7 +17,7 @@ static struct activity_period *current_period(struct activity *activity)
     return &activity->periods[(activity->periods_begun - 1) % ACTIVITY_PERIODS];
 }
 
-static struct activity_totals totals_of(const struct counts *counts)
+static struct activity_totals snapshot_totals(const struct counts *counts)
 {
     struct activity_totals totals = {.reads = counts->answers[ZK_OP_READ],
                                      .writes = counts->answers[ZK_OP_WRITE]};
@@ -30,7 +30,7 @@ static struct activity_totals totals_of(const struct counts *counts)
 struct activity_totals activity_since(const struct replica *r,
                                       const struct activity_totals *before)
 {
-    struct activity_totals since = totals_of(&r->counts);
+    struct activity_totals since = snapshot_totals(&r->counts);
 
     for (size_t i = 0; i < CLIENT_OPS_COUNT; i++) {
         since.ops[i] -= before->ops[i];
@@ -45,7 +45,7 @@ struct activity_totals activity_since(const struct replica *r,
 
 /* Rounds to a tenth of a millisecond, because the histogram is no more precise
  * than that. */
-static double rounded(double ms)
+static double round_to_tenth(double ms)
 {
     return (double)(uint64_t)(ms * 10 + 0.5) / 10;
 }
@@ -54,8 +54,8 @@ struct activity_latency activity_latency(const struct histogram *times)
 {
     return (struct activity_latency){
         .count = histogram_count(times),
-        .p50_ms = rounded(histogram_quantile(times, 0.5)),
-        .p99_ms = rounded(histogram_quantile(times, 0.99)),
+        .p50_ms = round_to_tenth(histogram_quantile(times, 0.5)),
+        .p99_ms = round_to_tenth(histogram_quantile(times, 0.99)),
     };
 }
 
@@ -89,7 +89,7 @@ static void begin_period(struct replica *r)
     activity->periods_begun++;
     samples_finish(&current_period(activity)->kept);
     *current_period(activity) = (struct activity_period){
-        .begin_ms = r->now_ms, .before = totals_of(&r->counts)};
+        .begin_ms = r->now_ms, .before = snapshot_totals(&r->counts)};
 }
 
 static void end_period(struct replica *r)
@@ -110,7 +110,7 @@ static void end_period(struct replica *r)
     activity->points_made++;
 }
 
-static int64_t this_minute(const struct replica *r)
+static int64_t current_minute(const struct replica *r)
 {
     return r->now_ms / 60000 + 1;
 }
@@ -133,7 +133,7 @@ void activity_tick(struct replica *r)
         end_period(r);
         begin_period(r);
     }
-    if (minute_at(activity, this_minute(r))->number != this_minute(r)) {
+    if (minute_at(activity, current_minute(r))->number != current_minute(r)) {
         activity->slow_over_ms = 0;
     }
 }
@@ -157,7 +157,7 @@ void activity_finish(struct replica *r)
 
 /* ---- clients and subtrees ------------------------------------------------ */
 
-static struct slice address_of(const struct conn *conn)
+static struct slice client_address(const struct conn *conn)
 {
     for (size_t i = 0; i < conn->auth.count; i++) {
         if (slice_equal_text(conn->auth.items[i].scheme, "ip")) {
@@ -167,7 +167,7 @@ static struct slice address_of(const struct conn *conn)
     return SLICE_LITERAL("");
 }
 
-static size_t append(char text[IDENTITY_MAX], size_t len, struct slice more)
+static size_t append_truncated(char text[IDENTITY_MAX], size_t len, struct slice more)
 {
     size_t size = min_size(more.len, IDENTITY_MAX - len);
 
@@ -179,7 +179,7 @@ static size_t append(char text[IDENTITY_MAX], size_t len, struct slice more)
 
 /* Formats the client's identity, such as "digest:app", into text and returns
  * it. The result is empty if the client has not authenticated. */
-static struct slice identity_of(const struct conn *conn,
+static struct slice format_identity(const struct conn *conn,
                                 char text[IDENTITY_MAX])
 {
     const struct zk_auth *auth =
@@ -189,16 +189,16 @@ static struct slice identity_of(const struct conn *conn,
     if (auth != NULL && !slice_equal_text(auth->scheme, "ip")) {
         struct slice user = auth_user(auth);
 
-        len = append(text, len, auth->scheme);
-        len = append(text, len, slice_make(":", user.len > 0));
-        len = append(text, len, user);
+        len = append_truncated(text, len, auth->scheme);
+        len = append_truncated(text, len, slice_make(":", user.len > 0));
+        len = append_truncated(text, len, user);
     }
     return slice_make(text, len);
 }
 
 /* Returns the path of a request, or of the first operation of a multi, without
  * fully decoding it. Returns an empty slice if there is no path. */
-static struct slice path_of(const struct client_frame *frame)
+static struct slice peek_request_path(const struct client_frame *frame)
 {
     bool nested = frame->header.type == ZK_OP_MULTI ||
                   frame->header.type == ZK_OP_MULTI_READ;
@@ -220,7 +220,7 @@ static struct slice path_of(const struct client_frame *frame)
 }
 
 /* Returns the first two components of the path, such as "/app/locks". */
-static struct slice subtree_of(struct slice path)
+static struct slice top_level_subtree(struct slice path)
 {
     size_t slashes = 0;
 
@@ -233,32 +233,32 @@ static struct slice subtree_of(struct slice path)
     return path;
 }
 
-static void add(struct replica *r, const struct conn *conn, struct slice path,
+static void count_top_talkers(struct replica *r, const struct conn *conn, struct slice path,
                 uint64_t requests, uint64_t bytes)
 {
-    struct heavy_hitters *loudest = current_period(r->activity)->loudest;
+    struct heavy_hitters *top_talkers = current_period(r->activity)->top_talkers;
     char identity[IDENTITY_MAX];
 
-    heavy_hitters_add(&loudest[ACTIVITY_ADDRESSES], address_of(conn), requests,
+    heavy_hitters_add(&top_talkers[ACTIVITY_ADDRESSES], client_address(conn), requests,
                       bytes);
-    heavy_hitters_add(&loudest[ACTIVITY_IDENTITIES],
-                      identity_of(conn, identity), requests, bytes);
-    heavy_hitters_add(&loudest[ACTIVITY_SUBTREES], subtree_of(path), requests,
+    heavy_hitters_add(&top_talkers[ACTIVITY_IDENTITIES],
+                      format_identity(conn, identity), requests, bytes);
+    heavy_hitters_add(&top_talkers[ACTIVITY_SUBTREES], top_level_subtree(path), requests,
                       bytes);
 }
 
-static void keep(struct replica *r, const struct conn *conn,
+static void store_sample(struct replica *r, const struct conn *conn,
                  const struct client_frame *frame, struct slice path)
 {
     struct samples *kept = &current_period(r->activity)->kept;
     char identity[IDENTITY_MAX];
 
-    if (path.len > 0 && !question_is(frame) &&
+    if (path.len > 0 && !is_admin_query(frame) &&
         !samples_skip(kept, r->activity->gap)) {
-        samples_keep(
+        samples_add(
             kept, &(struct sample){.path = path,
-                                   .identity = identity_of(conn, identity),
-                                   .address = address_of(conn),
+                                   .identity = format_identity(conn, identity),
+                                   .address = client_address(conn),
                                    .session_id = conn->session_id,
                                    .requests = r->activity->gap,
                                    .writes = frame->op->kind == ZK_OP_WRITE});
@@ -271,11 +271,11 @@ void activity_sample(struct replica *r, const struct conn *conn,
                      const struct client_frame *frame, uint64_t sent)
 {
     struct activity *activity = r->activity;
-    struct slice path = path_of(frame);
+    struct slice path = peek_request_path(frame);
 
-    add(r, conn, path, activity->gap,
+    count_top_talkers(r, conn, path, activity->gap,
         activity->gap * (frame->bytes.len + sent));
-    keep(r, conn, frame, path);
+    store_sample(r, conn, frame, path);
     activity->gap =
         ++current_period(activity)->samples < SAMPLED_FIRST
             ? 1
@@ -286,7 +286,7 @@ void activity_sample(struct replica *r, const struct conn *conn,
 void activity_long_read(struct replica *r, const struct conn *conn,
                         struct slice path, uint64_t sent)
 {
-    add(r, conn, path, 0, sent);
+    count_top_talkers(r, conn, path, 0, sent);
 }
 
 /* ---- slow requests ------------------------------------------------------- */
@@ -303,7 +303,7 @@ static uint8_t copy_text(char *to, size_t size, struct slice text)
 
 /* Returns the entry to use for a new slow request, which is a free entry or
  * else the fastest one of the minute. */
-static struct activity_slow *place_in(struct activity_minute *minute)
+static struct activity_slow *choose_slow_entry(struct activity_minute *minute)
 {
     struct activity_slow *fastest = &minute->slow[0];
 
@@ -318,7 +318,7 @@ static struct activity_slow *place_in(struct activity_minute *minute)
 
 /* Returns the latency that a request must exceed to be among the slowest of
  * this minute. */
-static int64_t fastest_of(const struct activity_minute *minute)
+static int64_t slow_threshold_ms(const struct activity_minute *minute)
 {
     int64_t ms = minute->slow[0].ms;
 
@@ -328,30 +328,30 @@ static int64_t fastest_of(const struct activity_minute *minute)
     return minute->count < ACTIVITY_SLOW_MAX ? 0 : ms;
 }
 
-void activity_slow(struct replica *r, const struct conn *conn,
-                   const struct client_op *op, int64_t taken_ms)
+void activity_record_slow(struct replica *r, const struct conn *conn,
+                   const struct client_op *op, int64_t received_ms)
 {
-    struct activity_minute *minute = minute_at(r->activity, this_minute(r));
+    struct activity_minute *minute = minute_at(r->activity, current_minute(r));
     struct activity_slow *slow;
     char identity[IDENTITY_MAX];
 
-    if (minute->number != this_minute(r)) {
-        *minute = (struct activity_minute){.number = this_minute(r)};
+    if (minute->number != current_minute(r)) {
+        *minute = (struct activity_minute){.number = current_minute(r)};
     }
-    slow = place_in(minute);
+    slow = choose_slow_entry(minute);
     *slow = (struct activity_slow){
         .at_ms = r->now_ms,
-        .ms = r->now_ms - taken_ms,
+        .ms = r->now_ms - received_ms,
         .op = op,
         .session_id = conn->session_id,
-        .steps = slow_steps(r, taken_ms),
+        .steps = write_timing_stages(r, received_ms),
     };
     slow->path_len =
         copy_text(slow->path, sizeof(slow->path),
-                  op->kind == ZK_OP_READ ? r->reading : slow_path(r));
+                  op->kind == ZK_OP_READ ? r->reading : write_timing_path(r));
     slow->address_len =
-        copy_text(slow->address, sizeof(slow->address), address_of(conn));
+        copy_text(slow->address, sizeof(slow->address), client_address(conn));
     slow->identity_len = copy_text(slow->identity, sizeof(slow->identity),
-                                   identity_of(conn, identity));
-    r->activity->slow_over_ms = fastest_of(minute);
+                                   format_identity(conn, identity));
+    r->activity->slow_over_ms = slow_threshold_ms(minute);
 }

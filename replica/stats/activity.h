@@ -39,7 +39,7 @@ struct activity_period {
     int64_t begin_ms;
     struct activity_totals before; /* The totals at the start of the period. */
     uint32_t samples;
-    struct heavy_hitters loudest[ACTIVITY_KINDS];
+    struct heavy_hitters top_talkers[ACTIVITY_KINDS];
     struct samples kept; /* Samples of the requests that have a path. */
 };
 
@@ -61,7 +61,7 @@ struct activity_slow {
     int64_t at_ms, ms;
     const struct client_op *op;
     uint64_t session_id;
-    struct slow_steps steps;
+    struct write_stages steps;
     uint8_t path_len, address_len, identity_len;
     char path[200], address[48], identity[IDENTITY_MAX];
 };
@@ -107,8 +107,8 @@ void activity_sample(struct replica *r, const struct conn *conn,
 void activity_long_read(struct replica *r, const struct conn *conn,
                         struct slice path, uint64_t sent);
 /* Records a completed request as one of the slowest of this minute. */
-void activity_slow(struct replica *r, const struct conn *conn,
-                   const struct client_op *op, int64_t taken_ms);
+void activity_record_slow(struct replica *r, const struct conn *conn,
+                   const struct client_op *op, int64_t received_ms);
 /* Returns the number of the oldest period within the last minute. The minute
  * has fewer periods if the process was suspended. */
 uint64_t activity_first_period(const struct replica *r);

@@ -7,7 +7,7 @@
 #include "replica/replica_internal.h"
 #include "replica/stats/activity.h"
 
-#define LOUDEST_MAX 10
+#define TOP_TALKERS_MAX 10
 /* The number of minutes of slow requests to report, unless the query is
  * "history". */
 #define SLOW_MINUTES 5
@@ -27,7 +27,7 @@ static void put_latency(struct json *json, const struct activity_latency *times)
     }
 }
 
-static void put_known(struct json *json, const char *key, int64_t value)
+static void put_int_or_null(struct json *json, const char *key, int64_t value)
 {
     if (value < 0) {
         json_null(json, key);
@@ -36,27 +36,27 @@ static void put_known(struct json *json, const char *key, int64_t value)
     }
 }
 
-static void put_steps(struct json *json, const struct slow_steps *steps)
+static void put_write_stages(struct json *json, const struct write_stages *steps)
 {
-    put_known(json, "queue_ms", steps->queue_ms);
-    put_known(json, "disk_ms", steps->disk_ms);
-    put_known(json, "quorum_ms", steps->quorum_ms);
-    put_known(json, "apply_ms", steps->apply_ms);
+    put_int_or_null(json, "queue_ms", steps->queue_ms);
+    put_int_or_null(json, "disk_ms", steps->disk_ms);
+    put_int_or_null(json, "quorum_ms", steps->quorum_ms);
+    put_int_or_null(json, "apply_ms", steps->apply_ms);
 }
 
 /* Returns the average duration of each stage of a write. The histograms measure
  * from the write's arrival, so consecutive averages are subtracted. */
-static struct slow_steps average_steps(const struct activity_totals *totals)
+static struct write_stages average_write_stages(const struct activity_totals *totals)
 {
     int64_t at_ms[INSPECT_STEPS];
-    struct slow_steps steps;
+    struct write_stages steps;
 
     for (size_t i = 0; i < INSPECT_STEPS; i++) {
         const struct histogram *step = &totals->steps[i];
         uint64_t count = histogram_count(step);
 
         if (count == 0) {
-            return (struct slow_steps){-1, -1, -1, -1};
+            return (struct write_stages){-1, -1, -1, -1};
         }
         at_ms[i] = (int64_t)((step->sum + count / 2) / count);
         /* A write can be committed before the local disk has stored it. */
@@ -71,14 +71,14 @@ static struct slow_steps average_steps(const struct activity_totals *totals)
     return steps;
 }
 
-static void put_minute(const struct replica *r, struct json *json)
+static void put_last_minute_stats(const struct replica *r, struct json *json)
 {
     const struct activity_period *first =
         activity_period_at(r->activity, activity_first_period(r));
     struct activity_totals totals = activity_since(r, &first->before);
     struct activity_latency reads = activity_latency(&totals.reads);
     struct activity_latency writes = activity_latency(&totals.writes);
-    struct slow_steps steps = average_steps(&totals);
+    struct write_stages steps = average_write_stages(&totals);
 
     json_int(json, "period_ms", r->now_ms - first->begin_ms);
     json_int(json, "requests", (int64_t)activity_requests(&totals));
@@ -94,11 +94,11 @@ static void put_minute(const struct replica *r, struct json *json)
     json_close(json, '}');
     json_open(json, "writes", '{');
     put_latency(json, &writes);
-    put_steps(json, &steps);
+    put_write_stages(json, &steps);
     json_close(json, '}');
 }
 
-static void put_text(struct json *json, const char *key, struct slice text,
+static void put_text_if_shown(struct json *json, const char *key, struct slice text,
                      bool shown)
 {
     json_slice(json, key, shown && text.len > 0 ? text : (struct slice){0});
@@ -106,14 +106,14 @@ static void put_text(struct json *json, const char *key, struct slice text,
 
 /* Returns true if the report may show the path to this client, or to every
  * client if conn is NULL. */
-static bool may_name(const struct replica *r, const struct conn *conn,
+static bool may_show_path(const struct replica *r, const struct conn *conn,
                      struct slice path)
 {
     return conn == NULL ? inspect_is_public(r, path)
-                        : fence_lets(r, conn, path, ZK_PERM_READ);
+                        : fence_permits(r, conn, path, ZK_PERM_READ);
 }
 
-static void put_slow(const struct replica *r, const struct conn *conn,
+static void put_slow_request(const struct replica *r, const struct conn *conn,
                      const struct activity_slow *slow, bool administers,
                      struct json *json)
 {
@@ -126,17 +126,17 @@ static void put_slow(const struct replica *r, const struct conn *conn,
     json_int(json, "time", r->wall_ms - (r->now_ms - slow->at_ms));
     json_int(json, "ms", slow->ms);
     json_text(json, "operation", slow->op->name);
-    put_text(json, "path", path, administers && may_name(r, conn, path));
-    put_text(json, "address", slice_make(slow->address, slow->address_len),
+    put_text_if_shown(json, "path", path, administers && may_show_path(r, conn, path));
+    put_text_if_shown(json, "address", slice_make(slow->address, slow->address_len),
              administers);
-    put_text(json, "identity", slice_make(slow->identity, slow->identity_len),
+    put_text_if_shown(json, "identity", slice_make(slow->identity, slow->identity_len),
              administers);
     json_text(json, "session", administers ? session : NULL);
-    put_steps(json, &slow->steps);
+    put_write_stages(json, &slow->steps);
     json_close(json, '}');
 }
 
-static void put_slowest(const struct replica *r, const struct conn *conn,
+static void put_slowest_requests(const struct replica *r, const struct conn *conn,
                         int64_t minutes, bool administers, struct json *json)
 {
     int64_t now = r->now_ms / 60000 + 1;
@@ -147,13 +147,13 @@ static void put_slowest(const struct replica *r, const struct conn *conn,
             &r->activity->minutes[number % ACTIVITY_MINUTES];
 
         for (size_t i = 0; minute->number == number && i < minute->count; i++) {
-            put_slow(r, conn, &minute->slow[i], administers, json);
+            put_slow_request(r, conn, &minute->slow[i], administers, json);
         }
     }
     json_close(json, ']');
 }
 
-static void put_loudest(const struct replica *r, const struct conn *conn,
+static void put_top_talkers(const struct replica *r, const struct conn *conn,
                         struct json *json)
 {
     static const struct {
@@ -170,23 +170,23 @@ static void put_loudest(const struct replica *r, const struct conn *conn,
     }
     for (size_t kind = 0; kind < ACTIVITY_KINDS; kind++) {
         const struct heavy_hitters *streams[ACTIVITY_PERIODS];
-        struct heavy_hitter items[LOUDEST_MAX];
+        struct heavy_hitter items[TOP_TALKERS_MAX];
         size_t count = 0;
 
         for (uint64_t i = first; i < r->activity->periods_begun; i++) {
             streams[count++] =
-                &activity_period_at(r->activity, i)->loudest[kind];
+                &activity_period_at(r->activity, i)->top_talkers[kind];
         }
-        count = heavy_hitters_merge(streams, count, items, LOUDEST_MAX);
+        count = heavy_hitters_merge(streams, count, items, TOP_TALKERS_MAX);
         json_open(json, names[kind].list, '[');
         for (size_t i = 0; i < count; i++) {
             struct slice key = heavy_hitter_key(&items[i]);
 
-            if (kind == ACTIVITY_SUBTREES && !may_name(r, conn, key)) {
+            if (kind == ACTIVITY_SUBTREES && !may_show_path(r, conn, key)) {
                 continue;
             }
             json_open(json, NULL, '{');
-            put_text(json, names[kind].key, key, true);
+            put_text_if_shown(json, names[kind].key, key, true);
             json_int(json, "requests", (int64_t)items[i].requests);
             json_int(json, "bytes", (int64_t)items[i].bytes);
             json_close(json, '}');
@@ -232,7 +232,7 @@ enum zk_code activity_report(struct replica *r, struct report_page *page)
     const struct conn *conn = page->conn;
     struct json json = {.out = page->lines};
     bool administers =
-        access_administers(r, conn->auth.items, conn->auth.count);
+        access_is_admin(r, conn->auth.items, conn->auth.count);
     bool public = slice_starts_with(page->query, PUBLIC);
     struct slice query = slice_after(page->query, public ? PUBLIC.len : 0);
     bool history = slice_equal_text(query, "history");
@@ -244,11 +244,11 @@ enum zk_code activity_report(struct replica *r, struct report_page *page)
     json_open(&json, NULL, '{');
     json_int(&json, "time", r->wall_ms);
     json_int(&json, "connections", (int64_t)map_count(&r->conns.by_id));
-    put_minute(r, &json);
-    put_slowest(r, conn, history ? ACTIVITY_MINUTES : SLOW_MINUTES, administers,
+    put_last_minute_stats(r, &json);
+    put_slowest_requests(r, conn, history ? ACTIVITY_MINUTES : SLOW_MINUTES, administers,
                 &json);
     if (administers) {
-        put_loudest(r, conn, &json);
+        put_top_talkers(r, conn, &json);
     } else {
         json_null(&json, "loudest");
     }

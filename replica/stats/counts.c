@@ -29,7 +29,7 @@ static void summary_add(struct inspect_summary *summary, int64_t ms)
 /* Updates the election, synchronization and downtime statistics after each
  * step. An election ends when a leader is known, and synchronization lasts from
  * then until this server starts serving. */
-void counts_note_times(struct replica *r)
+void counts_update_role_times(struct replica *r)
 {
     struct inspect_times *times = &r->counts.times;
     bool looking = zab_leader_id(r->zab) == 0;
@@ -55,7 +55,7 @@ void counts_note_times(struct replica *r)
     }
 }
 
-void count_answer(struct replica *r, struct conn *conn, enum zk_op op,
+void count_reply(struct replica *r, struct conn *conn, enum zk_op op,
                   int32_t xid, int64_t taken_ms)
 {
     struct conn_counts *counts = &conn->counts;
@@ -65,14 +65,14 @@ void count_answer(struct replica *r, struct conn *conn, enum zk_op op,
     uint64_t latency = (uint64_t)(r->now_ms - taken_ms);
 
     if (row->kind == ZK_OP_WRITE) {
-        slow_count(r, taken_ms);
+        write_timing_record(r, taken_ms);
     }
     if (latency >= r->config.slow_request_ms &&
         r->config.slow_request_ms != 0) {
-        slow_answered(r, conn, op, xid, taken_ms);
+        log_slow_request(r, conn, op, xid, taken_ms);
     }
     if (r->now_ms - taken_ms > r->activity->slow_over_ms) {
-        activity_slow(r, conn, row, taken_ms);
+        activity_record_slow(r, conn, row, taken_ms);
     }
     summary_add(&r->counts.latency, r->now_ms - taken_ms);
     histogram_add(&r->counts.answers[row->kind], latency);

@@ -36,16 +36,16 @@ struct counts {
 /* ---- audit.c (used only if config.audit_user is set) */
 /* Saves a write request and its client's identity, so that the write can be
  * audited when its reply is sent. The caller owns the result. */
-struct blob *audit_keep(struct replica *r, const struct conn *conn,
+struct blob *audit_save_request(struct replica *r, const struct conn *conn,
                         struct slice frame);
 /* Writes the audit line for a completed write, or one line per operation for a
  * successful multi. reply is NULL if the leader was lost before it replied. */
-void audit_answer(struct replica *r, const struct blob *kept,
+void audit_log_reply(struct replica *r, const struct blob *kept,
                   const struct client_reply *reply);
 
 /* A committed multi whose audit lines are written over several steps. */
 struct audit_multi {
-    /* The owned result of audit_keep(), or NULL if there are no lines to
+    /* The owned result of audit_save_request(), or NULL if there are no lines to
      * write. */
     struct blob *kept;
     struct client_request request;
@@ -54,8 +54,8 @@ struct audit_multi {
 };
 /* Writes lines until the budget is exhausted. Returns true if all are written.
  */
-bool audit_multi_slice(struct replica *r, struct audit_multi *multi);
-/* Decodes the result of audit_keep(). The request refers to kept and to the
+bool audit_multi_continue(struct replica *r, struct audit_multi *multi);
+/* Decodes the result of audit_save_request(). The request refers to kept and to the
  * arena. */
 bool audit_decode(const struct blob *kept, struct arena *arena,
                   struct client_request *request);
@@ -64,23 +64,23 @@ bool audit_decode(const struct blob *kept, struct arena *arena,
 void audit_ephemeral(struct replica *r, uint64_t session_id, struct slice path);
 
 /* ---- slow.c */
-void slow_init(struct replica *r);
-void slow_finish(struct replica *r);
+void write_timing_init(struct replica *r);
+void write_timing_finish(struct replica *r);
 /* These functions record when a write reaches each stage on this server:
  * appended by zab, stored by the local disk, stored by a quorum, and
  * applied. */
-void slow_appended(struct replica *r, const struct store_op *op);
-void slow_synced(struct replica *r, uint64_t seq);
-void slow_committed(struct replica *r, zxid_t zxid);
-void slow_delivered(struct replica *r, zxid_t zxid, const struct txn *txn);
+void write_timing_appended(struct replica *r, const struct store_op *op);
+void write_timing_synced(struct replica *r, uint64_t seq);
+void write_timing_committed(struct replica *r, zxid_t zxid);
+void write_timing_applied(struct replica *r, zxid_t zxid, const struct txn *txn);
 /* Clears the timings of the applied write after its reply has been sent. */
-void slow_end(struct replica *r);
+void write_timing_clear(struct replica *r);
 /* Adds the stage latencies of the current write to the histograms. Called when
  * its reply is sent. */
-void slow_count(struct replica *r, int64_t taken_ms);
+void write_timing_record(struct replica *r, int64_t taken_ms);
 /* The duration of each stage of the write being answered, in milliseconds. The
  * values are negative if the request was rejected or is not a write. */
-struct slow_steps {
+struct write_stages {
     /* From arrival until the leader's proposal reached this server. */
     int64_t queue_ms;
     /* From the proposal until the local disk stored the write. */
@@ -89,18 +89,18 @@ struct slow_steps {
     int64_t quorum_ms;
     int64_t apply_ms; /* From the commit until the reply. */
 };
-struct slow_steps slow_steps(const struct replica *r, int64_t taken_ms);
+struct write_stages write_timing_stages(const struct replica *r, int64_t taken_ms);
 /* Returns the path of the write being answered, or an empty slice if it is
  * unknown. */
-struct slice slow_path(const struct replica *r);
+struct slice write_timing_path(const struct replica *r);
 /* Logs a request that exceeded slow_request_ms. */
-void slow_answered(struct replica *r, const struct conn *conn, enum zk_op op,
+void log_slow_request(struct replica *r, const struct conn *conn, enum zk_op op,
                    int32_t xid, int64_t taken_ms);
 
 /* ---- counts.c */
 void counts_reset(struct replica *r);
-void counts_note_times(struct replica *r);
-void count_answer(struct replica *r, struct conn *conn, enum zk_op op,
+void counts_update_role_times(struct replica *r);
+void count_reply(struct replica *r, struct conn *conn, enum zk_op op,
                   int32_t xid, int64_t taken_ms);
 void count_checkpoint(struct replica *r, int64_t taken_ms);
 void count_commit(struct replica *r, const struct txn *txn);

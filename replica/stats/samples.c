@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 
-static struct slice copy_to(uint8_t **to, struct slice text)
+static struct slice copy_and_advance(uint8_t **to, struct slice text)
 {
     struct slice copy = slice_make(*to, text.len);
 
@@ -25,15 +25,15 @@ static struct sample *sample_copy(const struct sample *sample)
     uint8_t *texts = (uint8_t *)(copy + 1);
 
     *copy = *sample;
-    copy->path = copy_to(&texts, path);
-    copy->identity = copy_to(&texts, sample->identity);
-    copy->address = copy_to(&texts, sample->address);
+    copy->path = copy_and_advance(&texts, path);
+    copy->identity = copy_and_advance(&texts, sample->identity);
+    copy->address = copy_and_advance(&texts, sample->address);
     return copy;
 }
 
 /* Halves the number of samples and the sampling rate. The first sample of each
  * pair then represents both. */
-static void halve(struct samples *samples)
+static void halve_samples(struct samples *samples)
 {
     for (size_t i = 0; i < SAMPLES_MAX / 2; i++) {
         struct sample *second = samples->items[2 * i + 1];
@@ -64,10 +64,10 @@ bool samples_skip(struct samples *samples, uint64_t requests)
     return true;
 }
 
-void samples_keep(struct samples *samples, const struct sample *sample)
+void samples_add(struct samples *samples, const struct sample *sample)
 {
     if (samples->count == SAMPLES_MAX) {
-        halve(samples);
+        halve_samples(samples);
     }
     samples->items[samples->count++] = sample_copy(sample);
     samples->skipped = 0;

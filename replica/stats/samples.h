@@ -32,8 +32,8 @@ struct samples {
 void samples_finish(struct samples *samples);
 /* Returns true if the next sample should be skipped, and adds its requests to
  * the weight of the last stored sample. Otherwise, the caller must pass the
- * sample to samples_keep(), which copies it. */
+ * sample to samples_add(), which copies it. */
 bool samples_skip(struct samples *samples, uint64_t requests);
-void samples_keep(struct samples *samples, const struct sample *sample);
+void samples_add(struct samples *samples, const struct sample *sample);
 
 #endif

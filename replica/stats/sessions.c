@@ -16,28 +16,28 @@
 #define COST_LINE 8
 /* The cursor holds the IDs of up to this many sessions from the page. The next
  * page continues after the latest of them that still exists. */
-#define PLACES 8
-#define PLACES_SIZE (1 + PLACES * 20)
+#define CURSOR_IDS 8
+#define CURSOR_SIZE (1 + CURSOR_IDS * 20)
 
 /* The position of a page in the session tables. */
-struct scan {
+struct session_scan {
     const struct session_table *table;
     struct session *at; /* The last session visited, or NULL at the start. */
-    uint64_t places[PLACES];
-    size_t places_count;
+    uint64_t cursor_ids[CURSOR_IDS];
+    size_t cursor_ids_count;
     size_t visits;
 };
 
 /* Positions the scan at a cursor. Returns false if the cursor is invalid or
  * none of its sessions exists any longer. */
-static bool find_place(const struct replica *r, struct slice after,
-                       struct scan *scan)
+static bool seek_to_cursor(const struct replica *r, struct slice after,
+                       struct session_scan *scan)
 {
-    char text[PLACES_SIZE + 1];
+    char text[CURSOR_SIZE + 1];
     const char *rest = text;
 
     scan->table = r->sessions;
-    if (after.len == 0 || after.len > PLACES_SIZE) {
+    if (after.len == 0 || after.len > CURSOR_SIZE) {
         return after.len == 0;
     }
     memcpy(text, after.ptr, after.len);
@@ -62,16 +62,16 @@ static bool find_place(const struct replica *r, struct slice after,
 
 /* Returns the cursor for the next page, which lists the latest session first.
  * It is allocated in r->arena. */
-static struct slice name_places(const struct replica *r,
-                                const struct scan *scan)
+static struct slice format_cursor(const struct replica *r,
+                                const struct session_scan *scan)
 {
-    char *text = ARENA_NEW(r->arena, char, PLACES_SIZE + 1);
+    char *text = ARENA_NEW(r->arena, char, CURSOR_SIZE + 1);
     size_t len = 0;
 
     text[len++] = scan->table == r->locals ? 'l' : 'g';
-    for (size_t i = scan->places_count; i > 0; i--) {
-        len += (size_t)snprintf(text + len, PLACES_SIZE + 1 - len,
-                                ",0x%" PRIx64, scan->places[i - 1]);
+    for (size_t i = scan->cursor_ids_count; i > 0; i--) {
+        len += (size_t)snprintf(text + len, CURSOR_SIZE + 1 - len,
+                                ",0x%" PRIx64, scan->cursor_ids[i - 1]);
     }
     return slice_make(text, len);
 }
@@ -79,13 +79,13 @@ static struct slice name_places(const struct replica *r,
 /* Records the current session as the latest entry of the cursor. It normally
  * overwrites the previous entry, and a new entry is started at the given
  * interval. */
-static void note_place(struct scan *scan, size_t every)
+static void record_cursor_entry(struct session_scan *scan, size_t every)
 {
-    if (scan->places_count == 0 ||
-        (scan->visits % every == 0 && scan->places_count < PLACES)) {
-        scan->places_count++;
+    if (scan->cursor_ids_count == 0 ||
+        (scan->visits % every == 0 && scan->cursor_ids_count < CURSOR_IDS)) {
+        scan->cursor_ids_count++;
     }
-    scan->places[scan->places_count - 1] = session_id(scan->at);
+    scan->cursor_ids[scan->cursor_ids_count - 1] = session_id(scan->at);
     scan->visits++;
 }
 
@@ -94,7 +94,7 @@ static void put_connection(const struct replica *r, const struct conn *conn,
 {
     int64_t connected_ms = r->wall_ms - conn->counts.established_wall_ms;
     struct slice address = {0};
-    size_t room = IDS_BYTES_MAX;
+    size_t remaining = IDS_BYTES_MAX;
 
     /* The wall clock may have been set back. */
     connected_ms = connected_ms < 0 ? 0 : connected_ms;
@@ -107,12 +107,12 @@ static void put_connection(const struct replica *r, const struct conn *conn,
             address = auth->id;
             continue;
         }
-        if (room <= auth->scheme.len) {
+        if (remaining <= auth->scheme.len) {
             continue;
         }
-        room -= auth->scheme.len;
-        user.len = min_size(user.len, room);
-        room -= user.len;
+        remaining -= auth->scheme.len;
+        user.len = min_size(user.len, remaining);
+        remaining -= user.len;
         json_open(json, NULL, '{');
         json_slice(json, "scheme", auth->scheme);
         json_slice(json, "id", user);
@@ -132,7 +132,7 @@ static void put_connection(const struct replica *r, const struct conn *conn,
                  : r->now_ms - conn->counts.last_response_ms);
 }
 
-static void put_session(const struct replica *r, const struct scan *scan,
+static void put_session(const struct replica *r, const struct session_scan *scan,
                         const struct conn *conn, struct buf *out)
 {
     struct json json = {.out = out};
@@ -162,13 +162,13 @@ static void put_session(const struct replica *r, const struct scan *scan,
 
 enum zk_code sessions_report(struct replica *r, struct report_page *page)
 {
-    size_t most = nodes_per_slice(r) * 2, cost = 0;
-    struct scan scan = {0};
+    size_t most = max_znodes_per_step(r) * 2, cost = 0;
+    struct session_scan scan = {0};
 
     if (page->query.len > 0) {
         return ZK_BAD_ARGUMENTS;
     }
-    if (!find_place(r, page->after, &scan)) {
+    if (!seek_to_cursor(r, page->after, &scan)) {
         /* The cursor is stale, so the client must start again. */
         return ZK_OPERATION_TIMEOUT;
     }
@@ -180,7 +180,7 @@ enum zk_code sessions_report(struct replica *r, struct report_page *page)
             break;
         }
         scan.at = next;
-        note_place(&scan, most / PLACES / COST_LINE + 1);
+        record_cursor_entry(&scan, most / CURSOR_IDS / COST_LINE + 1);
         conn = conn_find(r, session_conn(next));
         cost++;
         if (conn != NULL || r->role.leading) {
@@ -190,7 +190,7 @@ enum zk_code sessions_report(struct replica *r, struct report_page *page)
     }
     budget_charge(&r->budget, r->config.slice_units / 2);
     if (session_next(scan.table, scan.at) != NULL) {
-        page->next = name_places(r, &scan);
+        page->next = format_cursor(r, &scan);
     } else if (scan.table == r->sessions && session_count(r->locals) > 0) {
         page->next = SLICE_LITERAL("l");
     }

@@ -24,25 +24,25 @@ struct slow {
     struct slow_write delivered;
 };
 
-void slow_init(struct replica *r)
+void write_timing_init(struct replica *r)
 {
     r->slow = MEM_NEW(struct slow);
     ring_init(&r->slow->writes, sizeof(struct slow_write));
 }
 
-void slow_finish(struct replica *r)
+void write_timing_finish(struct replica *r)
 {
     ring_finish(&r->slow->writes);
     mem_free(r->slow);
 }
 
-void slow_appended(struct replica *r, const struct store_op *op)
+void write_timing_appended(struct replica *r, const struct store_op *op)
 {
     *(struct slow_write *)ring_push(&r->slow->writes) = (struct slow_write){
         .zxid = op->zxid, .seq = op->seq, .proposed_ms = r->now_ms};
 }
 
-void slow_synced(struct replica *r, uint64_t seq)
+void write_timing_synced(struct replica *r, uint64_t seq)
 {
     while (r->slow->synced < r->slow->writes.count) {
         struct slow_write *write = ring_at(&r->slow->writes, r->slow->synced);
@@ -55,7 +55,7 @@ void slow_synced(struct replica *r, uint64_t seq)
     }
 }
 
-void slow_committed(struct replica *r, zxid_t zxid)
+void write_timing_committed(struct replica *r, zxid_t zxid)
 {
     while (r->slow->committed < r->slow->writes.count) {
         struct slow_write *write =
@@ -69,7 +69,7 @@ void slow_committed(struct replica *r, zxid_t zxid)
     }
 }
 
-void slow_delivered(struct replica *r, zxid_t zxid, const struct txn *txn)
+void write_timing_applied(struct replica *r, zxid_t zxid, const struct txn *txn)
 {
     const struct slow_write *write;
 
@@ -85,12 +85,12 @@ void slow_delivered(struct replica *r, zxid_t zxid, const struct txn *txn)
     }
 }
 
-void slow_end(struct replica *r)
+void write_timing_clear(struct replica *r)
 {
     r->slow->delivered = (struct slow_write){0};
 }
 
-static void note_step(struct replica *r, enum inspect_step step, int64_t at_ms,
+static void record_stage_latency(struct replica *r, enum inspect_step step, int64_t at_ms,
                       int64_t taken_ms)
 {
     if (at_ms >= taken_ms) { /* at_ms is 0 if the stage was skipped. */
@@ -98,79 +98,79 @@ static void note_step(struct replica *r, enum inspect_step step, int64_t at_ms,
     }
 }
 
-void slow_count(struct replica *r, int64_t taken_ms)
+void write_timing_record(struct replica *r, int64_t taken_ms)
 {
     const struct slow_write *write = &r->slow->delivered;
 
     if (write->zxid != 0) { /* A rejected write has no timings. */
-        note_step(r, INSPECT_PROPOSED, write->proposed_ms, taken_ms);
-        note_step(r, INSPECT_SYNCED, write->synced_ms, taken_ms);
-        note_step(r, INSPECT_COMMITTED, write->committed_ms, taken_ms);
-        note_step(r, INSPECT_ANSWERED, r->now_ms, taken_ms);
+        record_stage_latency(r, INSPECT_PROPOSED, write->proposed_ms, taken_ms);
+        record_stage_latency(r, INSPECT_SYNCED, write->synced_ms, taken_ms);
+        record_stage_latency(r, INSPECT_COMMITTED, write->committed_ms, taken_ms);
+        record_stage_latency(r, INSPECT_ANSWERED, r->now_ms, taken_ms);
     }
 }
 
-static int64_t since(int64_t at_ms, int64_t before_ms)
+static int64_t elapsed_ms(int64_t at_ms, int64_t before_ms)
 {
     return at_ms > before_ms ? at_ms - before_ms : 0;
 }
 
-struct slow_steps slow_steps(const struct replica *r, int64_t taken_ms)
+struct write_stages write_timing_stages(const struct replica *r, int64_t taken_ms)
 {
     const struct slow_write *write = &r->slow->delivered;
     int64_t synced_ms = write->synced_ms;
 
     if (write->proposed_ms == 0) {
-        return (struct slow_steps){-1, -1, -1, -1};
+        return (struct write_stages){-1, -1, -1, -1};
     }
     /* Use the commit time if a quorum stored the write before the local disk
      * did. */
     if (synced_ms == 0) {
         synced_ms = write->committed_ms;
     }
-    return (struct slow_steps){
-        .queue_ms = since(write->proposed_ms, taken_ms),
-        .disk_ms = since(synced_ms, write->proposed_ms),
-        .quorum_ms = since(write->committed_ms, synced_ms),
-        .apply_ms = since(r->now_ms, write->committed_ms > synced_ms
+    return (struct write_stages){
+        .queue_ms = elapsed_ms(write->proposed_ms, taken_ms),
+        .disk_ms = elapsed_ms(synced_ms, write->proposed_ms),
+        .quorum_ms = elapsed_ms(write->committed_ms, synced_ms),
+        .apply_ms = elapsed_ms(r->now_ms, write->committed_ms > synced_ms
                                          ? write->committed_ms
                                          : synced_ms),
     };
 }
 
-struct slice slow_path(const struct replica *r)
+struct slice write_timing_path(const struct replica *r)
 {
     return r->slow->delivered.path;
 }
 
 /* Appends the milliseconds from the request's arrival to a stage, unless the
  * write skipped that stage. */
-static void put_step(struct line *way, const char *name, int64_t at_ms,
+static void append_stage_time(struct line *stages, const char *name, int64_t at_ms,
                      int64_t taken_ms)
 {
     if (at_ms != 0) {
-        line_put(way, " %s=%lld", name, (long long)(at_ms - taken_ms));
+        line_printf(stages, " %s=%lld", name, (long long)(at_ms - taken_ms));
     }
 }
 
-void slow_answered(struct replica *r, const struct conn *conn, enum zk_op op,
+void log_slow_request(struct replica *r, const struct conn *conn, enum zk_op op,
                    int32_t xid, int64_t taken_ms)
 {
     const struct client_op *row = client_op_find(op);
     const struct slow_write *write = &r->slow->delivered;
     bool reads = row != NULL && row->kind == ZK_OP_READ;
     char text[128] = "";
-    struct line way = {.text = text, .size = sizeof(text)};
+    struct line stages = {.text = text, .size = sizeof(text)};
 
     if (!reads) {
-        put_step(&way, "proposed", write->proposed_ms, taken_ms);
-        put_step(&way, "synced", write->synced_ms, taken_ms);
-        put_step(&way, "committed", write->committed_ms, taken_ms);
+        append_stage_time(&stages, "proposed", write->proposed_ms, taken_ms);
+        append_stage_time(&stages, "synced", write->synced_ms, taken_ms);
+        append_stage_time(&stages, "committed", write->committed_ms, taken_ms);
     }
     replica_log(r, REPLICA_WARN, "slow_request",
                 "session=0x%llx cxid=%d op=%s path=%s%s answered=%lld",
                 (unsigned long long)conn->session_id, xid,
                 row == NULL ? "?" : row->name,
-                quoted(r, reads ? r->reading : write->path), text,
+                quote_for_log(r, reads ? r->reading : write->path), text,
                 (long long)(r->now_ms - taken_ms));
 }

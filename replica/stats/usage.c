@@ -14,35 +14,35 @@
 #include "replica/replica_internal.h"
 #include "replica/stats/activity.h"
 
-#define PLACE_DIGITS_MAX 18
+#define CURSOR_DIGITS_MAX 18
 /* The approximate size of a line, excluding its strings. */
 #define LINE_BYTES 48
 #define PATH_BYTES_PER_UNIT 64
 
 /* One session's use of one child of PATH. */
-struct use {
+struct usage_entry {
     struct slice name; /* The name of the child, or absent for PATH itself. */
     uint64_t session_id;
     struct slice identity, address; /* Set only for sampled requests. */
     uint64_t reads, writes, watches;
 };
 
-struct page {
+struct usage_page {
     struct replica *r;
-    const struct conn *asks;
+    const struct conn *requester;
     struct slice path;
-    struct use *uses;
+    struct usage_entry *uses;
     size_t count;
     size_t units; /* The remaining units of work for this page. */
     size_t bytes; /* The approximate number of bytes left in the reply. */
 };
 
-static bool has_room(const struct page *page)
+static bool page_has_capacity(const struct usage_page *page)
 {
     return page->units > 0 && page->bytes > 0;
 }
 
-static void spend(struct page *page, size_t units, size_t bytes)
+static void charge_page_budget(struct usage_page *page, size_t units, size_t bytes)
 {
     page->units -= min_size(units, page->units);
     page->bytes -= min_size(bytes, page->bytes);
@@ -50,7 +50,7 @@ static void spend(struct page *page, size_t units, size_t bytes)
 
 /* Returns true if path is root or a descendant of it. Sets *name to the child
  * of root that contains path, or to an absent slice if path is root. */
-static bool child_of(struct slice root, struct slice path, struct slice *name)
+static bool find_containing_child(struct slice root, struct slice path, struct slice *name)
 {
     *name = (struct slice){0};
     if (slice_equal(path, root)) {
@@ -67,20 +67,20 @@ static bool child_of(struct slice root, struct slice path, struct slice *name)
 
 /* Adds a use of path to the page, if the path is within the report's subtree
  * and the client may read it. */
-static void add(struct page *page, struct slice path, struct use use)
+static void add_usage_entry(struct usage_page *page, struct slice path, struct usage_entry use)
 {
     path.len = min_size(path.len, SAMPLE_PATH_MAX);
-    spend(page, 1 + path.len / PATH_BYTES_PER_UNIT, 0);
-    if (child_of(page->path, path, &use.name) &&
-        fence_lets(page->r, page->asks, path, ZK_PERM_READ)) {
+    charge_page_budget(page, 1 + path.len / PATH_BYTES_PER_UNIT, 0);
+    if (find_containing_child(page->path, path, &use.name) &&
+        fence_permits(page->r, page->requester, path, ZK_PERM_READ)) {
         page->uses[page->count++] = use;
-        spend(page, 0, LINE_BYTES + use.name.len + use.identity.len);
+        charge_page_budget(page, 0, LINE_BYTES + use.name.len + use.identity.len);
     }
 }
 
 /* ---- Report sections. Each function returns the cursor of the next page. */
 
-static struct slice place(struct replica *r, char part, uint64_t number)
+static struct slice format_cursor(struct replica *r, char part, uint64_t number)
 {
     char *text = ARENA_NEW(r->arena, char, 24);
 
@@ -90,7 +90,7 @@ static struct slice place(struct replica *r, char part, uint64_t number)
 
 /* Adds sampled requests to the page. `at` is the starting position, computed as
  * the period number times SAMPLES_MAX plus the sample index. */
-static struct slice add_samples(struct page *page, uint64_t at)
+static struct slice add_samples(struct usage_page *page, uint64_t at)
 {
     const struct activity *activity = page->r->activity;
     uint64_t first = activity_first_period(page->r) * SAMPLES_MAX;
@@ -104,53 +104,53 @@ static struct slice add_samples(struct page *page, uint64_t at)
         if (at % SAMPLES_MAX >= samples->count) {
             continue;
         }
-        if (!has_room(page)) {
-            return place(page->r, 's', at);
+        if (!page_has_capacity(page)) {
+            return format_cursor(page->r, 's', at);
         }
         sample = samples->items[at % SAMPLES_MAX];
-        add(page, sample->path,
-            (struct use){.session_id = sample->session_id,
+        add_usage_entry(page, sample->path,
+            (struct usage_entry){.session_id = sample->session_id,
                          .identity = sample->identity,
                          .address = sample->address,
                          .reads = sample->writes ? 0 : sample->requests,
                          .writes = sample->writes ? sample->requests : 0});
     }
-    return place(page->r, 'w', 0);
+    return format_cursor(page->r, 'w', 0);
 }
 
-static struct slice add_watches(struct page *page, uint64_t at)
+static struct slice add_watches(struct usage_page *page, uint64_t at)
 {
     const struct watch_table *watches = page->r->watches;
 
-    for (; at < watch_slots(watches); at++) {
+    for (; at < watch_slot_count(watches); at++) {
         const struct conn *conn = NULL;
         struct watch_view watch;
 
-        if (!has_room(page)) {
-            return place(page->r, 'w', at);
+        if (!page_has_capacity(page)) {
+            return format_cursor(page->r, 'w', at);
         }
         if (watch_in_slot(watches, at, &watch)) {
             conn = conn_find(page->r, watch.conn_id);
         }
         if (conn == NULL) {
-            spend(page, 1, 0);
+            charge_page_budget(page, 1, 0);
         } else {
-            add(page, watch.path,
-                (struct use){.session_id = conn->session_id, .watches = 1});
+            add_usage_entry(page, watch.path,
+                (struct usage_entry){.session_id = conn->session_id, .watches = 1});
         }
     }
-    return place(page->r, 'f', 0);
+    return format_cursor(page->r, 'f', 0);
 }
 
 /* Writes a line for a subtree ACL if it is on PATH, on an ancestor of PATH or
  * on one of its children. */
-static void put_fence(struct page *page, const struct fence *fence,
+static void put_fence(struct usage_page *page, const struct fence *fence,
                       struct buf *out)
 {
     struct json json = {.out = out};
     struct slice path = fence_path(fence), name = {0};
 
-    spend(page, 1 + path.len / PATH_BYTES_PER_UNIT, 0);
+    charge_page_budget(page, 1 + path.len / PATH_BYTES_PER_UNIT, 0);
     if (!path_is_within(page->path, fence->link.key.bytes)) {
         if (!slice_equal(path_parent(path), page->path)) {
             return;
@@ -162,24 +162,24 @@ static void put_fence(struct page *page, const struct fence *fence,
     json_bool(&json, "fenced", fence->nodes[FENCE_ENFORCED] != NULL);
     json_bool(&json, "trial", fence->nodes[FENCE_TRIAL] != NULL);
     json_bool(&json, "passes",
-              fence_lets(page->r, page->asks, path, ZK_PERM_READ));
+              fence_permits(page->r, page->requester, path, ZK_PERM_READ));
     json_close(&json, '}');
     buf_append_text(out, "\n");
-    spend(page, COST_USAGE_LINE, LINE_BYTES + name.len);
+    charge_page_budget(page, COST_USAGE_LINE, LINE_BYTES + name.len);
 }
 
 /* Writes the subtree ACLs, skipping the first `at` of them, which earlier pages
  * covered. A path would be a more stable cursor, but could reveal a subtree ACL
  * that another one hides. */
-static struct slice put_fences(struct page *page, uint64_t at, struct buf *out)
+static struct slice put_fences(struct usage_page *page, uint64_t at, struct buf *out)
 {
     const struct map *map = &page->r->fences.table->by_path;
     uint64_t number = 0;
 
     for (struct map_link *link = map_first(map); link != NULL;
          link = map_next(map, link), number++) {
-        if (!has_room(page)) {
-            return place(page->r, 'f', number);
+        if (!page_has_capacity(page)) {
+            return format_cursor(page->r, 'f', number);
         }
         if (number >= at) {
             put_fence(page, MAP_ENTRY(link, struct fence, link), out);
@@ -192,7 +192,7 @@ static struct slice put_fences(struct page *page, uint64_t at, struct buf *out)
 
 static int compare_uses(const void *a, const void *b)
 {
-    const struct use *x = a, *y = b;
+    const struct usage_entry *x = a, *y = b;
     int order;
 
     if (x->session_id != y->session_id) {
@@ -202,7 +202,7 @@ static int compare_uses(const void *a, const void *b)
     return order != 0 ? order : slice_compare(x->identity, y->identity);
 }
 
-static void put_use(const struct use *use, struct buf *out)
+static void write_usage_line(const struct usage_entry *use, struct buf *out)
 {
     struct json json = {.out = out};
     char session[24];
@@ -225,18 +225,18 @@ static void put_use(const struct use *use, struct buf *out)
 
 /* Writes one line for each combination of session and child, merging duplicate
  * entries. */
-static void put_uses(struct page *page, struct buf *out)
+static void write_usage_lines(struct usage_page *page, struct buf *out)
 {
     qsort(page->uses, page->count, sizeof(*page->uses), compare_uses);
     for (size_t i = 0; i < page->count; i++) {
-        struct use *use = &page->uses[i];
+        struct usage_entry *use = &page->uses[i];
 
         if (i + 1 < page->count && compare_uses(use, use + 1) == 0) {
             use[1].reads += use->reads;
             use[1].writes += use->writes;
             use[1].watches += use->watches;
         } else {
-            put_use(use, out);
+            write_usage_line(use, out);
             budget_charge(&page->r->budget, COST_USAGE_LINE);
         }
     }
@@ -253,19 +253,19 @@ static void put_period(const struct replica *r, struct buf *out)
 
 /* Parses the position that follows the section letter in a cursor. Returns
  * false if it is invalid. */
-static bool read_place(struct slice after, uint64_t *at)
+static bool parse_cursor(struct slice after, uint64_t *at)
 {
     *at = 0;
     return after.len <= 1 ||
-           (after.len <= 1 + PLACE_DIGITS_MAX &&
+           (after.len <= 1 + CURSOR_DIGITS_MAX &&
             parse_uint(slice_after(after, 1), 10, UINT64_MAX, at));
 }
 
 enum zk_code usage_report(struct replica *r, struct report_page *report)
 {
-    size_t units = max_size(nodes_per_slice(r), 1);
-    struct page page = {.r = r,
-                        .asks = report->conn,
+    size_t units = max_size(max_znodes_per_step(r), 1);
+    struct usage_page page = {.r = r,
+                        .requester = report->conn,
                         .path = report->query,
                         .units = units,
                         .bytes = report->bytes_max};
@@ -275,20 +275,20 @@ enum zk_code usage_report(struct replica *r, struct report_page *report)
 
     if (page.path.len >= SAMPLE_PATH_MAX || !path_is_valid(page.path) ||
         (part != 's' && part != 'w' && part != 'f') ||
-        !read_place(report->after, &at)) {
+        !parse_cursor(report->after, &at)) {
         return ZK_BAD_ARGUMENTS;
     }
-    if (!fence_lets(r, page.asks, page.path, ZK_PERM_READ)) {
+    if (!fence_permits(r, page.requester, page.path, ZK_PERM_READ)) {
         return ZK_NO_AUTH;
     }
-    page.uses = ARENA_NEW(r->arena, struct use, units);
+    page.uses = ARENA_NEW(r->arena, struct usage_entry, units);
     if (report->after.len == 0) {
         put_period(r, lines);
     }
     report->next = part == 's'   ? add_samples(&page, at)
                    : part == 'w' ? add_watches(&page, at)
                                  : put_fences(&page, at, lines);
-    put_uses(&page, lines);
+    write_usage_lines(&page, lines);
     budget_charge(&r->budget, units - page.units);
     return ZK_OK;
 }

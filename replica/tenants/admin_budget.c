@@ -10,7 +10,7 @@
  * that its request and reply cause. */
 #define COST_PART 50
 
-bool question_is(const struct client_frame *frame)
+bool is_admin_query(const struct client_frame *frame)
 {
     switch (frame->header.type) {
         case ZK_OP_FIND:
@@ -22,46 +22,46 @@ bool question_is(const struct client_frame *frame)
     }
 }
 
-void question_wait(struct replica *r, struct conn *conn)
+void admin_query_enqueue(struct replica *r, struct conn *conn)
 {
     list_remove(&conn->in_waiters);
-    list_push_back(&r->questions.waiters, &conn->in_waiters);
+    list_push_back(&r->admin_queries.waiters, &conn->in_waiters);
 }
 
 /* Returns the budget that is currently available for queries. Up to one tick's
  * worth can accumulate, because an idle server wakes up only once per tick. */
-static int64_t budget_now(const struct replica *r)
+static int64_t available_query_budget(const struct replica *r)
 {
     int64_t per_ms = 1 + r->config.slice_units / SHARE;
     int64_t saved =
-        r->questions.budget + (r->now_ms - r->questions.counted_ms) * per_ms;
+        r->admin_queries.budget + (r->now_ms - r->admin_queries.counted_ms) * per_ms;
 
     return saved < per_ms * TICK_MS ? saved : per_ms * TICK_MS;
 }
 
-bool questions_due(const struct replica *r)
+bool admin_query_due(const struct replica *r)
 {
-    return !list_empty(&r->questions.waiters) && budget_now(r) > 0;
+    return !list_empty(&r->admin_queries.waiters) && available_query_budget(r) > 0;
 }
 
-struct conn *questions_begin(struct replica *r)
+struct conn *admin_query_begin(struct replica *r)
 {
     struct conn *conn =
-        LIST_ENTRY(r->questions.waiters.next, struct conn, in_waiters);
+        LIST_ENTRY(r->admin_queries.waiters.next, struct conn, in_waiters);
 
     list_remove(&conn->in_waiters);
-    r->questions.budget = budget_now(r);
-    r->questions.spent_before = budget_spent(&r->budget);
-    r->questions.counted_ms = r->now_ms;
-    r->questions.turn = true;
+    r->admin_queries.budget = available_query_budget(r);
+    r->admin_queries.spent_before = budget_spent(&r->budget);
+    r->admin_queries.counted_ms = r->now_ms;
+    r->admin_queries.turn = true;
     return conn;
 }
 
-void questions_end(struct replica *r)
+void admin_query_end(struct replica *r)
 {
-    r->questions.budget -=
-        (int64_t)(budget_spent(&r->budget) - r->questions.spent_before);
-    r->questions.budget -= 1 + r->config.slice_units / COST_PART;
-    r->questions.turn = false;
+    r->admin_queries.budget -=
+        (int64_t)(budget_spent(&r->budget) - r->admin_queries.spent_before);
+    r->admin_queries.budget -= 1 + r->config.slice_units / COST_PART;
+    r->admin_queries.turn = false;
     budget_yield(&r->budget);
 }

@@ -1,23 +1,23 @@
 /* Implements fair queuing of client requests: round-robin among identities, and
  * then among the connections of each identity. Each identity has one queue
- * (struct turn_lane) for reads and one for writes. A turn is the period in
+ * (struct identity_queue) for reads and one for writes. A turn is the period in
  * which one queue is being served. See fair_queue.h for the design. */
 #include "replica/replica_internal.h"
 
-void turns_init(struct replica *r)
+void fair_queue_init(struct replica *r)
 {
-    for (size_t i = 0; i < TURN_KINDS; i++) {
-        list_init(&r->turns.lanes[i]);
+    for (size_t i = 0; i < QUEUE_KINDS; i++) {
+        list_init(&r->fair_queue.queues[i]);
     }
-    list_init(&r->turns.full);
+    list_init(&r->fair_queue.full);
 }
 
-static enum turn_kind kind_of(const struct client_frame *frame)
+static enum queue_kind queue_kind_of_frame(const struct client_frame *frame)
 {
     return frame->op != NULL && (frame->op->kind == ZK_OP_WRITE ||
                                  frame->op->kind == ZK_OP_SYNC_KIND)
-               ? TURN_WRITES
-               : TURN_READS;
+               ? QUEUE_WRITES
+               : QUEUE_READS;
 }
 
 /* Returns true if the ordering rules allow a request of this kind to be
@@ -29,107 +29,107 @@ static enum turn_kind kind_of(const struct client_frame *frame)
  * It must also wait for pending deliveries, unless the identity has no writes
  * in flight. Without this rule, a stream of new writes could keep the delivery
  * queue from draining and starve all lower-priority work. */
-static bool may_take(const struct replica *r,
+static bool may_process_now(const struct replica *r,
                      const struct client_identity *identity,
-                     enum turn_kind kind, bool in_turn)
+                     enum queue_kind kind, bool in_turn)
 {
-    bool first = list_empty(&identity->lanes[kind].conns);
+    bool first = list_empty(&identity->queues[kind].conns);
 
-    if (kind == TURN_READS) {
+    if (kind == QUEUE_READS) {
         return in_turn || first;
     }
-    return identity_may_write(r, identity) && to_leader_possible(r) &&
-           ((in_turn && r->turns.kind == TURN_WRITES) ||
+    return identity_may_write(r, identity) && to_leader_can_send(r) &&
+           ((in_turn && r->fair_queue.kind == QUEUE_WRITES) ||
             (first && (identity->in_flight == 0 || r->route.queue.count == 0)));
 }
 
-enum frame_outcome turn_take(struct replica *r, struct conn *conn,
+enum frame_outcome fair_queue_process_frame(struct replica *r, struct conn *conn,
                              const struct client_frame *frame)
 {
-    enum turn_kind kind = kind_of(frame);
+    enum queue_kind kind = queue_kind_of_frame(frame);
     uint64_t before = budget_spent(&r->budget);
     enum frame_outcome outcome;
     struct client_identity *identity;
-    struct turn_spent *spent;
+    struct round_usage *spent;
     bool in_turn;
 
     /* Process pings and authentication requests immediately. A client that is
      * still authenticating has not established its identity yet. */
     if (frame->op != NULL && frame->op->kind == ZK_OP_SESSION) {
-        return client_take(r, conn, frame);
+        return client_dispatch_request(r, conn, frame);
     }
-    identity = identity_active(r, conn);
-    if (!identities_several(r)) {
-        return client_take(r, conn, frame);
+    identity = identity_mark_active(r, conn);
+    if (!fair_queue_active(r)) {
+        return client_dispatch_request(r, conn, frame);
     }
-    in_turn = r->turns.identity == identity && r->turns.conn == conn;
-    spent = &identity->lanes[in_turn ? r->turns.kind : kind].spent;
-    if (!spent_has_room(r, spent) || !may_take(r, identity, kind, in_turn)) {
-        return FRAME_OUT_OF_TURN;
+    in_turn = r->fair_queue.identity == identity && r->fair_queue.conn == conn;
+    spent = &identity->queues[in_turn ? r->fair_queue.kind : kind].usage;
+    if (!round_usage_below_limit(r, spent) || !may_process_now(r, identity, kind, in_turn)) {
+        return FRAME_THROTTLED;
     }
-    outcome = client_take(r, conn, frame);
-    spent_add(r, spent, conn_id(conn), kind,
+    outcome = client_dispatch_request(r, conn, frame);
+    round_usage_add(r, spent, conn_id(conn), kind,
               (size_t)(budget_spent(&r->budget) - before));
     return outcome;
 }
 
 /* Queued writes qualify only if no deliveries are pending and the leader can
  * accept requests. */
-bool turns_due(const struct replica *r)
+bool fair_queue_has_work(const struct replica *r)
 {
-    return (!list_empty(&r->turns.lanes[TURN_READS]) ||
-            (!list_empty(&r->turns.lanes[TURN_WRITES]) &&
-             r->route.queue.count == 0 && to_leader_possible(r))) &&
-           !frames_wait(r);
+    return (!list_empty(&r->fair_queue.queues[QUEUE_READS]) ||
+            (!list_empty(&r->fair_queue.queues[QUEUE_WRITES]) &&
+             r->route.queue.count == 0 && to_leader_can_send(r))) &&
+           !frames_must_wait(r);
 }
 
-void turn_wait(struct replica *r, struct conn *conn)
+void fair_queue_enqueue_conn(struct replica *r, struct conn *conn)
 {
-    enum turn_kind kind =
-        kind_of(&LIST_ENTRY(conn->inbox.next, struct held_frame, link)->frame);
-    struct turn_lane *lane = &conn->identity->lanes[kind];
+    enum queue_kind kind =
+        queue_kind_of_frame(&LIST_ENTRY(conn->inbox.next, struct held_frame, link)->frame);
+    struct identity_queue *queue = &conn->identity->queues[kind];
 
     list_remove(&conn->in_inboxes);
-    list_push_back(&lane->conns, &conn->in_inboxes);
-    if (list_empty(&lane->link)) {
-        list_push_back(&r->turns.lanes[kind], &lane->link);
-        r->server.work_left |= turns_due(r);
+    list_push_back(&queue->conns, &conn->in_inboxes);
+    if (list_empty(&queue->link)) {
+        list_push_back(&r->fair_queue.queues[kind], &queue->link);
+        r->server.work_left |= fair_queue_has_work(r);
     }
 }
 
-static bool has_room(const struct replica *r,
+static bool can_serve_queue(const struct replica *r,
                      const struct client_identity *identity,
-                     enum turn_kind kind)
+                     enum queue_kind kind)
 {
-    return spent_has_room(r, &identity->lanes[kind].spent) && !frames_wait(r) &&
-           (kind == TURN_READS || to_leader_possible(r));
+    return round_usage_below_limit(r, &identity->queues[kind].usage) && !frames_must_wait(r) &&
+           (kind == QUEUE_READS || to_leader_can_send(r));
 }
 
 /* A queue moves to the back of the list when its turn starts. If the first
  * queue has used up its budget for this round, every other queue has therefore
  * either had its turn or only just been added, and the search can stop. */
-bool turn_begin(struct replica *r, enum turn_kind kind)
+bool fair_queue_begin_turn(struct replica *r, enum queue_kind kind)
 {
-    struct list *lanes = &r->turns.lanes[kind];
+    struct list *queues = &r->fair_queue.queues[kind];
 
-    while (!list_empty(lanes)) {
-        struct turn_lane *lane =
-            LIST_ENTRY(lanes->next, struct turn_lane, link);
+    while (!list_empty(queues)) {
+        struct identity_queue *queue =
+            LIST_ENTRY(queues->next, struct identity_queue, link);
         struct client_identity *identity =
-            LIST_ENTRY(lane - kind, struct client_identity, lanes);
+            LIST_ENTRY(queue - kind, struct client_identity, queues);
 
-        if (list_empty(&lane->conns)) {
-            list_remove(&lane->link);
-        } else if (kind == TURN_WRITES && !identity_may_write(r, identity)) {
-            list_remove(&lane->link);
-            list_push_back(&r->turns.full, &lane->link);
-            lane->full = true;
-        } else if (has_room(r, identity, kind)) {
-            list_remove(&lane->link);
-            list_push_back(lanes, &lane->link);
+        if (list_empty(&queue->conns)) {
+            list_remove(&queue->link);
+        } else if (kind == QUEUE_WRITES && !identity_may_write(r, identity)) {
+            list_remove(&queue->link);
+            list_push_back(&r->fair_queue.full, &queue->link);
+            queue->full = true;
+        } else if (can_serve_queue(r, identity, kind)) {
+            list_remove(&queue->link);
+            list_push_back(queues, &queue->link);
             identity->refs++;
-            r->turns.identity = identity;
-            r->turns.kind = kind;
+            r->fair_queue.identity = identity;
+            r->fair_queue.kind = kind;
             return true;
         } else {
             break;
@@ -138,23 +138,23 @@ bool turn_begin(struct replica *r, enum turn_kind kind)
     return false;
 }
 
-struct conn *turn_next(struct replica *r)
+struct conn *fair_queue_next_conn(struct replica *r)
 {
-    const struct client_identity *identity = r->turns.identity;
-    const struct list *conns = &identity->lanes[r->turns.kind].conns;
+    const struct client_identity *identity = r->fair_queue.identity;
+    const struct list *conns = &identity->queues[r->fair_queue.kind].conns;
     struct conn *conn;
 
-    if (list_empty(conns) || !has_room(r, identity, r->turns.kind) ||
-        (r->turns.kind == TURN_WRITES && !identity_may_write(r, identity))) {
+    if (list_empty(conns) || !can_serve_queue(r, identity, r->fair_queue.kind) ||
+        (r->fair_queue.kind == QUEUE_WRITES && !identity_may_write(r, identity))) {
         return NULL;
     }
     conn = LIST_ENTRY(conns->next, struct conn, in_inboxes);
-    r->turns.conn = conn;
+    r->fair_queue.conn = conn;
     return conn;
 }
 
-void turn_end(struct replica *r)
+void fair_queue_end_turn(struct replica *r)
 {
-    identity_unref(r, r->turns.identity);
-    r->turns.identity = NULL;
+    identity_unref(r, r->fair_queue.identity);
+    r->fair_queue.identity = NULL;
 }

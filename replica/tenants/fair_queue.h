@@ -23,10 +23,10 @@
 
 /* Reads and writes are queued separately, so that reads can proceed while
  * writes wait for the leader. A sync counts as a write. */
-enum turn_kind { TURN_READS, TURN_WRITES, TURN_KINDS };
+enum queue_kind { QUEUE_READS, QUEUE_WRITES, QUEUE_KINDS };
 
 /* The work done in the most recent round that had any, in budget units. */
-struct turn_spent {
+struct round_usage {
     uint64_t round;
     uint64_t conn_id; /* The connection that sent the latest request. */
     size_t units;
@@ -34,12 +34,12 @@ struct turn_spent {
 
 /* A queue of one identity's connections whose next waiting frame is of the same
  * kind (read or write). */
-struct turn_lane {
+struct identity_queue {
     struct list conns; /* The connections, linked by conn.in_inboxes. */
     /* Links the queue into turns.lanes or turns.full while it has
      * connections. */
     struct list link;
-    struct turn_spent spent;
+    struct round_usage usage;
     bool full; /* True while the queue is in turns.full. */
 };
 
@@ -47,9 +47,9 @@ struct client_identity {
     /* Keyed by the hash of the identity's name, which is the same on all
      * servers. */
     struct map_link by_hash;
-    struct turn_lane lanes[TURN_KINDS];
+    struct identity_queue queues[QUEUE_KINDS];
     /* The work spent on replying to this identity's writes. */
-    struct turn_spent answers;
+    struct round_usage answers;
     /* The total weight of this identity's writes in flight. */
     uint32_t in_flight;
     /* References held by connections, pending requests and the current turn. */
@@ -61,7 +61,7 @@ struct identities {
     struct map by_hash;
     /* The only active identity, whose requests bypass fair queuing until the
      * next tick, or NULL. */
-    const struct client_identity *alone;
+    const struct client_identity *sole_identity;
     /* The hash of the most recently active identity, on this server or on a
      * learner. */
     uint64_t last;
@@ -69,7 +69,7 @@ struct identities {
     /* The identity that was active here since the last STATUS message: a hash,
      * IDENTITY_NONE or IDENTITY_SEVERAL. */
     uint64_t for_status;
-    int64_t several_until_ms;
+    int64_t fair_queue_until_ms;
     /* The lowest recent write latency, and the lowest in the period that began
      * at period_ms. */
     uint32_t fastest_ms, period_fastest_ms;
@@ -77,10 +77,10 @@ struct identities {
 };
 
 /* The state of the round-robin scheduling (fair_queue.c). */
-struct turns {
+struct fair_queue {
     /* The waiting queues of each kind, in the order in which they will be
      * served. */
-    struct list lanes[TURN_KINDS];
+    struct list queues[QUEUE_KINDS];
     /* Write queues whose identity has reached its limit of writes in flight. */
     struct list full;
     uint64_t round;
@@ -88,7 +88,7 @@ struct turns {
      * turns. */
     struct client_identity *identity;
     const struct conn *conn;
-    enum turn_kind kind;
+    enum queue_kind kind;
 };
 
 /* ---- identities.c */
@@ -98,51 +98,51 @@ void identities_init(struct replica *r, uint64_t seed);
 void identities_finish(struct replica *r);
 void identities_tick(struct replica *r);
 /* Marks the connection's identity as active and returns it. */
-struct client_identity *identity_active(struct replica *r, struct conn *conn);
+struct client_identity *identity_mark_active(struct replica *r, struct conn *conn);
 /* Records activity of an identity, on this server or reported by a learner, and
  * activates fair queuing if several are active. hash may be an IDENTITY_
  * constant. */
-void identities_reported(struct replica *r, uint64_t hash);
+void identities_record_activity(struct replica *r, uint64_t hash);
 /* Activates fair queuing on a learner because the leader has reported that
  * several identities are active. */
-void identities_told_several(struct replica *r);
+void identities_on_leader_hint(struct replica *r);
 /* Clears the connection's cached identity, which may have changed because the
  * client has authenticated. */
-void identity_changed(struct replica *r, struct conn *conn);
+void identity_invalidate(struct replica *r, struct conn *conn);
 /* Releases a reference to identity, which may be NULL. */
 void identity_unref(struct replica *r, struct client_identity *identity);
 /* Returns true if the work done in this round is within the per-identity
  * limit. */
-bool spent_has_room(const struct replica *r, const struct turn_spent *spent);
+bool round_usage_below_limit(const struct replica *r, const struct round_usage *spent);
 /* Charges the fixed cost of a request plus the given number of units. */
-void spent_add(const struct replica *r, struct turn_spent *spent,
-               uint64_t conn_id, enum turn_kind kind, size_t units);
+void round_usage_add(const struct replica *r, struct round_usage *spent,
+               uint64_t conn_id, enum queue_kind kind, size_t units);
 bool identity_may_write(const struct replica *r,
                         const struct client_identity *identity);
 /* Counts a write toward its identity's in-flight limit until
  * identity_write_ended() is called. */
 void identity_write_sent(struct replica *r, const struct conn *conn,
-                         struct wait *wait);
-void identity_write_ended(struct replica *r, const struct wait *wait);
+                         struct forwarded_request *wait);
+void identity_write_ended(struct replica *r, const struct forwarded_request *wait);
 
 /* ---- fair_queue.c */
-void turns_init(struct replica *r);
-/* Processes a frame with client_take() if fair queuing allows it. Otherwise,
- * returns FRAME_OUT_OF_TURN. */
-enum frame_outcome turn_take(struct replica *r, struct conn *conn,
+void fair_queue_init(struct replica *r);
+/* Processes a frame with client_dispatch_request() if fair queuing allows it. Otherwise,
+ * returns FRAME_THROTTLED. */
+enum frame_outcome fair_queue_process_frame(struct replica *r, struct conn *conn,
                              const struct client_frame *frame);
 /* Adds the connection to its identity's queue after the first frame in its
- * inbox returned FRAME_OUT_OF_TURN. */
-void turn_wait(struct replica *r, struct conn *conn);
+ * inbox returned FRAME_THROTTLED. */
+void fair_queue_enqueue_conn(struct replica *r, struct conn *conn);
 /* Returns true if queued requests can be served in the next round. */
-bool turns_due(const struct replica *r);
+bool fair_queue_has_work(const struct replica *r);
 /* Starts the turn of the next identity that has queued requests of this kind.
- * Returns false if no turn can start in this round. Otherwise, turn_next()
+ * Returns false if no turn can start in this round. Otherwise, fair_queue_next_conn()
  * returns the identity's connections one at a time, and NULL when the turn is
  * over. The caller must remove each connection from its queue, and finally call
- * turn_end(). */
-bool turn_begin(struct replica *r, enum turn_kind kind);
-struct conn *turn_next(struct replica *r);
-void turn_end(struct replica *r);
+ * fair_queue_end_turn(). */
+bool fair_queue_begin_turn(struct replica *r, enum queue_kind kind);
+struct conn *fair_queue_next_conn(struct replica *r);
+void fair_queue_end_turn(struct replica *r);
 
 #endif

@@ -27,13 +27,13 @@ struct refusals {
     struct heavy_hitters clients;
 };
 
-void fences_begin(struct replica *r, uint64_t hash_seed)
+void fence_stats_init(struct replica *r, uint64_t hash_seed)
 {
     r->fences = (struct replica_fences){.table = tree_fences(r->tree)};
     map_init(&r->fences.refusals, hash_seed);
 }
 
-static void drop_unwanted(struct map *map)
+static void sweep_unmarked_refusals(struct map *map)
 {
     struct map_link *link = map_first(map);
 
@@ -50,9 +50,9 @@ static void drop_unwanted(struct map *map)
     }
 }
 
-void fences_end(struct replica *r)
+void fence_stats_finish(struct replica *r)
 {
-    drop_unwanted(&r->fences.refusals);
+    sweep_unmarked_refusals(&r->fences.refusals);
     map_finish(&r->fences.refusals);
 }
 
@@ -98,7 +98,7 @@ static struct slice client_name(struct replica *r,
         r->arena, slice_make(text->data, min_size(text->len, IDENTITY_MAX)));
 }
 
-static bool is_new(const struct heavy_hitters *clients, struct slice client)
+static bool is_new_client(const struct heavy_hitters *clients, struct slice client)
 {
     for (size_t i = 0; i < clients->count; i++) {
         if (slice_equal(heavy_hitter_key(&clients->items[i]), client)) {
@@ -108,7 +108,7 @@ static bool is_new(const struct heavy_hitters *clients, struct slice client)
     return true;
 }
 
-static bool may_log(struct replica *r, bool new_client)
+static bool log_rate_limit_allows(struct replica *r, bool new_client)
 {
     struct replica_fences *fences = &r->fences;
 
@@ -139,18 +139,18 @@ static const char *perm_name(enum zk_perm perm)
     }
 }
 
-/* Quotes text for the log and copies it to the arena, because quoted() reuses
+/* Quotes text for the log and copies it to the arena, because quote_for_log() reuses
  * one buffer and a log line needs three strings. */
-static const char *kept_quoted(struct replica *r, struct slice text)
+static const char *quote_to_arena(struct replica *r, struct slice text)
 {
-    const char *line = quoted(r, text);
+    const char *line = quote_for_log(r, text);
 
     return (const char *)arena_copy(r->arena,
                                     slice_make(line, strlen(line) + 1))
         .ptr;
 }
 
-static void count(struct replica *r, const struct fence *fence,
+static void record_refusal(struct replica *r, const struct fence *fence,
                   enum fence_kind kind, const struct fence_request *request)
 {
     const struct znode *node = fence->nodes[kind];
@@ -162,66 +162,66 @@ static void count(struct replica *r, const struct fence *fence,
                        (uint64_t)(uintptr_t)node);
         refusals = refusals_find(r, node);
     }
-    if (may_log(r, is_new(&refusals->clients, client))) {
+    if (log_rate_limit_allows(r, is_new_client(&refusals->clients, client))) {
         replica_log(r, REPLICA_WARN,
                     kind == FENCE_TRIAL ? "fence_would_refuse"
                                         : "fence_refused",
                     "fence=%s client=%s permission=%s path=%s",
-                    kept_quoted(r, fence_path(fence)), kept_quoted(r, client),
-                    perm_name(request->perm), kept_quoted(r, request->path));
+                    quote_to_arena(r, fence_path(fence)), quote_to_arena(r, client),
+                    perm_name(request->perm), quote_to_arena(r, request->path));
     }
     refusals->count++;
     heavy_hitters_add(&refusals->clients, client, 1, 0);
 }
 
-void fences_count(struct replica *r, const struct fence_request *request)
+void fences_record_refusal(struct replica *r, const struct fence_request *request)
 {
     const struct fence *fence;
     size_t at = 0;
 
-    while ((fence = fences_next_over(r->fences.table, request->path, &at)) !=
+    while ((fence = fences_next_covering(r->fences.table, request->path, &at)) !=
            NULL) {
         if (!fence_allows(r->tree, fence, FENCE_TRIAL, request)) {
-            count(r, fence, FENCE_TRIAL, request);
+            record_refusal(r, fence, FENCE_TRIAL, request);
         }
         if (!fence_allows(r->tree, fence, FENCE_ENFORCED, request)) {
-            count(r, fence, FENCE_ENFORCED, request);
+            record_refusal(r, fence, FENCE_ENFORCED, request);
             return;
         }
     }
 }
 
-static struct fence_request request_of(const struct conn *conn,
+static struct fence_request make_fence_request(const struct conn *conn,
                                        struct slice path, enum zk_perm perm)
 {
     return (struct fence_request){path, perm, conn->auth.items,
                                   conn->auth.count};
 }
 
-bool fence_lets(const struct replica *r, const struct conn *conn,
+bool fence_permits(const struct replica *r, const struct conn *conn,
                 struct slice path, enum zk_perm perm)
 {
-    struct fence_request request = request_of(conn, path, perm);
+    struct fence_request request = make_fence_request(conn, path, perm);
 
     return fences_check(r->tree, &request) != FENCE_REFUSES;
 }
 
-bool fence_lets_into(const struct replica *r, const struct conn *conn,
+bool fence_permits_descent(const struct replica *r, const struct conn *conn,
                      const struct znode *node)
 {
     return !fences_exist(r->fences.table) || !znode_may_be_fenced(node) ||
-           fence_lets(r, conn, tree_path(r->tree, node, r->arena),
+           fence_permits(r, conn, tree_path(r->tree, node, r->arena),
                       ZK_PERM_READ);
 }
 
 bool fence_check_read(struct replica *r, struct conn *conn, struct slice path)
 {
-    struct fence_request request = request_of(conn, path, ZK_PERM_READ);
+    struct fence_request request = make_fence_request(conn, path, ZK_PERM_READ);
     enum fence_verdict verdict =
         fences_check_read(r->tree, &request, &conn->fence_pass);
 
     if (verdict != FENCE_PASSES) {
-        fences_count(r, &request);
+        fences_record_refusal(r, &request);
     }
     return verdict != FENCE_REFUSES;
 }
@@ -233,7 +233,7 @@ bool inspect_is_public(const struct replica *replica, struct slice path)
     return fences_check(replica->tree, &request) != FENCE_REFUSES;
 }
 
-static void put_fence(const struct replica *r, const struct fence *fence,
+static void write_fence_json(const struct replica *r, const struct fence *fence,
                       enum fence_kind kind, struct buf *lines)
 {
     const struct refusals *refusals = refusals_find(r, fence->nodes[kind]);
@@ -279,7 +279,7 @@ enum zk_code fences_report(struct replica *r, struct report_page *page)
 
         for (enum fence_kind kind = 0; kind < FENCE_KINDS; kind++) {
             if (fence->nodes[kind] != NULL) {
-                put_fence(r, fence, kind, page->lines);
+                write_fence_json(r, fence, kind, page->lines);
             }
         }
     }
@@ -290,7 +290,7 @@ enum zk_code fences_report(struct replica *r, struct report_page *page)
     return ZK_OK;
 }
 
-static void forget_removed(struct replica *r)
+static void prune_removed_fences(struct replica *r)
 {
     const struct map *map = &r->fences.table->by_path;
 
@@ -307,13 +307,13 @@ static void forget_removed(struct replica *r)
             }
         }
     }
-    drop_unwanted(&r->fences.refusals);
+    sweep_unmarked_refusals(&r->fences.refusals);
 }
 
 /* Drops the links to servers whose release does not support subtree ACLs. New
- * links from such servers are rejected (replica_version_least()), but an
+ * links from such servers are rejected (replica_min_peer_version()), but an
  * existing link may predate the first subtree ACL. */
-static void drop_old_links(struct replica *r)
+static void drop_fence_unaware_peers(struct replica *r)
 {
     static const char why[] = "its release does not know fences";
 
@@ -321,8 +321,8 @@ static void drop_old_links(struct replica *r)
         uint64_t id = zab_member_id(r->zab, i);
 
         if (peer_is_older(r, id, PEER_VERSION_FENCES)) {
-            peer_broken(r, PEER_LINK_LEARNER, id, why);
-            peer_broken(r, PEER_LINK_LEADER, id, why);
+            peer_drop_link(r, PEER_LINK_LEARNER, id, why);
+            peer_drop_link(r, PEER_LINK_LEADER, id, why);
         }
     }
 }
@@ -333,8 +333,8 @@ void fences_tick(struct replica *r)
         return;
     }
     r->fences.changes_seen = r->fences.table->changes;
-    forget_removed(r);
+    prune_removed_fences(r);
     if (r->fences.table->enforced > 0) {
-        drop_old_links(r);
+        drop_fence_unaware_peers(r);
     }
 }

@@ -6,13 +6,13 @@
 #include "replica/replica_internal.h"
 
 /* Fair queuing starts when two identities send requests within OVERLAP_MS of
- * each other. It stays active for SEVERAL_MS, so that it also protects a client
+ * each other. It stays active for FAIR_QUEUE_HOLD_MS, so that it also protects a client
  * that sends requests rarely. */
 #define OVERLAP_MS 1000
-#define SEVERAL_MS 10000
+#define FAIR_QUEUE_HOLD_MS 10000
 /* How long fair queuing stays active on a learner after the leader has
  * requested it. The leader repeats the request in every DIGEST message. */
-#define TOLD_MS 1000
+#define LEADER_HINT_MS 1000
 
 /* Each identity may use 1/ROUND_PART of a step's budget per round, which is
  * about 30 microseconds. */
@@ -48,7 +48,7 @@ void identities_tick(struct replica *r)
     struct identities *all = &r->identities;
 
     /* Make the identity's next request record that it is still active. */
-    all->alone = NULL;
+    all->sole_identity = NULL;
     if (r->now_ms - all->period_ms >= FASTEST_PERIOD_MS &&
         all->period_fastest_ms != UINT32_MAX) {
         all->fastest_ms = all->period_fastest_ms;
@@ -62,7 +62,7 @@ void identities_tick(struct replica *r)
 /* Returns the hash of the client's first authenticated ID, or of its address if
  * it has none. A digest ID includes the password hash, so a client cannot
  * consume another client's share by using the same user name. */
-static uint64_t hash_of(const struct conn *conn)
+static uint64_t hash_conn_identity(const struct conn *conn)
 {
     const struct zk_auth *auth =
         auth_primary_id(conn->auth.items, conn->auth.count);
@@ -72,7 +72,7 @@ static uint64_t hash_of(const struct conn *conn)
     return hash > IDENTITY_SEVERAL ? hash : IDENTITY_SEVERAL + 1;
 }
 
-static struct client_identity *find_or_create(struct replica *r, uint64_t hash)
+static struct client_identity *find_or_create_identity(struct replica *r, uint64_t hash)
 {
     struct map_link *link = map_find_number(&r->identities.by_hash, hash);
     struct client_identity *identity;
@@ -82,9 +82,9 @@ static struct client_identity *find_or_create(struct replica *r, uint64_t hash)
     }
     identity = MEM_NEW(struct client_identity);
     map_add_number(&r->identities.by_hash, &identity->by_hash, hash);
-    for (size_t i = 0; i < TURN_KINDS; i++) {
-        list_init(&identity->lanes[i].conns);
-        list_init(&identity->lanes[i].link);
+    for (size_t i = 0; i < QUEUE_KINDS; i++) {
+        list_init(&identity->queues[i].conns);
+        list_init(&identity->queues[i].link);
     }
     return identity;
 }
@@ -94,31 +94,31 @@ void identity_unref(struct replica *r, struct client_identity *identity)
     if (identity == NULL || --identity->refs > 0) {
         return;
     }
-    for (size_t i = 0; i < TURN_KINDS; i++) {
-        CHECK(list_empty(&identity->lanes[i].conns));
-        list_remove(&identity->lanes[i].link);
+    for (size_t i = 0; i < QUEUE_KINDS; i++) {
+        CHECK(list_empty(&identity->queues[i].conns));
+        list_remove(&identity->queues[i].link);
     }
-    if (r->identities.alone == identity) {
-        r->identities.alone = NULL;
+    if (r->identities.sole_identity == identity) {
+        r->identities.sole_identity = NULL;
     }
     map_remove(&r->identities.by_hash, &identity->by_hash);
     mem_free(identity);
 }
 
-static void several_for(struct replica *r, int64_t ms)
+static void activate_fair_queue_for(struct replica *r, int64_t ms)
 {
-    r->identities.alone = NULL;
-    if (r->identities.several_until_ms < r->now_ms + ms) {
-        r->identities.several_until_ms = r->now_ms + ms;
+    r->identities.sole_identity = NULL;
+    if (r->identities.fair_queue_until_ms < r->now_ms + ms) {
+        r->identities.fair_queue_until_ms = r->now_ms + ms;
     }
 }
 
-void identities_told_several(struct replica *r)
+void identities_on_leader_hint(struct replica *r)
 {
-    several_for(r, TOLD_MS);
+    activate_fair_queue_for(r, LEADER_HINT_MS);
 }
 
-void identities_reported(struct replica *r, uint64_t hash)
+void identities_record_activity(struct replica *r, uint64_t hash)
 {
     struct identities *all = &r->identities;
 
@@ -128,19 +128,19 @@ void identities_reported(struct replica *r, uint64_t hash)
     if (hash == IDENTITY_SEVERAL ||
         (hash != all->last && all->last != IDENTITY_NONE &&
          r->now_ms - all->last_ms < OVERLAP_MS)) {
-        several_for(r, SEVERAL_MS);
+        activate_fair_queue_for(r, FAIR_QUEUE_HOLD_MS);
     }
     all->last = hash;
     all->last_ms = r->now_ms;
 }
 
-struct client_identity *identity_active(struct replica *r, struct conn *conn)
+struct client_identity *identity_mark_active(struct replica *r, struct conn *conn)
 {
     struct identities *all = &r->identities;
     uint64_t hash;
 
     if (conn->identity == NULL) {
-        conn->identity = find_or_create(r, hash_of(conn));
+        conn->identity = find_or_create_identity(r, hash_conn_identity(conn));
         conn->identity->refs++;
     }
     hash = conn->identity->by_hash.key.number;
@@ -148,18 +148,18 @@ struct client_identity *identity_active(struct replica *r, struct conn *conn)
         all->for_status == IDENTITY_NONE || all->for_status == hash
             ? hash
             : IDENTITY_SEVERAL;
-    identities_reported(r, hash);
-    if (!identities_several(r)) {
-        all->alone = conn->identity;
+    identities_record_activity(r, hash);
+    if (!fair_queue_active(r)) {
+        all->sole_identity = conn->identity;
     }
     return conn->identity;
 }
 
-void identity_changed(struct replica *r, struct conn *conn)
+void identity_invalidate(struct replica *r, struct conn *conn)
 {
     /* Move the connection out of its old identity's queue. It may be linked
      * there even if this frame was the last in its inbox. */
-    if (conn->state != CONN_GONE && !list_empty(&conn->in_inboxes)) {
+    if (conn->state != CONN_DISCONNECTED && !list_empty(&conn->in_inboxes)) {
         list_remove(&conn->in_inboxes);
         list_push_back(&r->conns.inboxes, &conn->in_inboxes);
         r->conns.inboxes_wake = true;
@@ -170,19 +170,19 @@ void identity_changed(struct replica *r, struct conn *conn)
 
 /* ---- Per-identity limits ---- */
 
-bool spent_has_room(const struct replica *r, const struct turn_spent *spent)
+bool round_usage_below_limit(const struct replica *r, const struct round_usage *spent)
 {
-    return !identities_several(r) || spent->round != r->turns.round ||
+    return !fair_queue_active(r) || spent->round != r->fair_queue.round ||
            spent->units <= r->config.slice_units / ROUND_PART;
 }
 
-void spent_add(const struct replica *r, struct turn_spent *spent,
-               uint64_t conn_id, enum turn_kind kind, size_t units)
+void round_usage_add(const struct replica *r, struct round_usage *spent,
+               uint64_t conn_id, enum queue_kind kind, size_t units)
 {
-    if (spent->round != r->turns.round) {
-        *spent = (struct turn_spent){.round = r->turns.round};
+    if (spent->round != r->fair_queue.round) {
+        *spent = (struct round_usage){.round = r->fair_queue.round};
     }
-    spent->units += (kind == TURN_READS ? COST_READ : COST_WRITE) + units +
+    spent->units += (kind == QUEUE_READS ? COST_READ : COST_WRITE) + units +
                     (conn_id != spent->conn_id ? COST_SOCKET : 0);
     spent->conn_id = conn_id;
 }
@@ -195,13 +195,13 @@ bool identity_may_write(const struct replica *r,
 {
     uint64_t times = 1 + (uint64_t)r->identities.fastest_ms / FLIGHT_MS;
 
-    return !identities_several(r) || identity->in_flight == 0 ||
+    return !fair_queue_active(r) || identity->in_flight == 0 ||
            (identity->in_flight < times * FLIGHT_WRITES &&
             identity->in_flight < r->config.outstanding_max / 2);
 }
 
 void identity_write_sent(struct replica *r, const struct conn *conn,
-                         struct wait *wait)
+                         struct forwarded_request *wait)
 {
     wait->identity = conn->identity;
     wait->sent_ms = (uint32_t)r->now_ms;
@@ -211,7 +211,7 @@ void identity_write_sent(struct replica *r, const struct conn *conn,
     conn->identity->in_flight += wait->weight;
 }
 
-static void note_time(struct identities *all, uint32_t took_ms)
+static void record_write_latency(struct identities *all, uint32_t took_ms)
 {
     if (took_ms < all->fastest_ms) {
         all->fastest_ms = took_ms;
@@ -224,22 +224,22 @@ static void note_time(struct identities *all, uint32_t took_ms)
 /* Writes are committed in batches, so the step ends once an identity has used
  * its share for replies. Other clients' reads can then run in the middle of a
  * batch. */
-void identity_write_ended(struct replica *r, const struct wait *wait)
+void identity_write_ended(struct replica *r, const struct forwarded_request *wait)
 {
     struct client_identity *identity = wait->identity;
-    struct turn_lane *lane = &identity->lanes[TURN_WRITES];
+    struct identity_queue *queue = &identity->queues[QUEUE_WRITES];
 
     identity->in_flight -= wait->weight;
-    note_time(&r->identities, (uint32_t)r->now_ms - wait->sent_ms);
-    if (lane->full && identity_may_write(r, identity)) {
-        lane->full = false;
-        list_remove(&lane->link);
-        list_push_back(&r->turns.lanes[TURN_WRITES], &lane->link);
+    record_write_latency(&r->identities, (uint32_t)r->now_ms - wait->sent_ms);
+    if (queue->full && identity_may_write(r, identity)) {
+        queue->full = false;
+        list_remove(&queue->link);
+        list_push_back(&r->fair_queue.queues[QUEUE_WRITES], &queue->link);
         r->conns.inboxes_wake = true;
     }
-    spent_add(r, &identity->answers, wait->conn_id, TURN_WRITES,
+    round_usage_add(r, &identity->answers, wait->conn_id, QUEUE_WRITES,
               wait->bytes / BYTES_PER_UNIT);
-    if (!spent_has_room(r, &identity->answers)) {
+    if (!round_usage_below_limit(r, &identity->answers)) {
         budget_yield(&r->budget);
     }
     identity_unref(r, identity);

@@ -32,7 +32,7 @@ void containers_finish(struct replica *r)
     mem_free(r->containers);
 }
 
-void containers_end(struct replica *r)
+void containers_clear_candidates(struct replica *r)
 {
     r->containers->at = 0;
     r->containers->count = 0;
@@ -43,7 +43,7 @@ static void find_candidates(struct replica *r)
     struct slice *paths;
 
     r->containers->next_ms = r->now_ms + r->config.container_check_ms;
-    containers_end(r);
+    containers_clear_candidates(r);
     arena_reset(r->containers->arena);
     r->containers->count = tree_container_candidates(
         r->tree, r->wall_ms, r->config.container_never_used_ms, FOUND_MAX,
@@ -53,13 +53,13 @@ static void find_candidates(struct replica *r)
 
 /* Proposes the deletion of a znode, unless it has been used since the
  * search. */
-static void propose(struct replica *r, struct slice path)
+static void propose_container_delete(struct replica *r, struct slice path)
 {
     struct origin origin = {.id = r->self_id};
     struct prep_context context;
     struct txn txn;
 
-    propose_context(r, &origin, &context);
+    propose_init_context(r, &origin, &context);
     if (prep_delete_container(r->prep, &context, path, &txn) == ZK_OK) {
         propose_txn(r, &txn);
     }
@@ -85,7 +85,7 @@ void containers_tick(struct replica *r)
     while (r->containers->at < r->containers->count &&
            r->containers->credit >= MINUTE_MS && propose_possible(r)) {
         r->containers->credit -= MINUTE_MS;
-        propose(r, r->containers->paths[r->containers->at++]);
+        propose_container_delete(r, r->containers->paths[r->containers->at++]);
     }
     if (r->containers->at == r->containers->count ||
         r->containers->credit > MINUTE_MS) {

@@ -12,19 +12,19 @@ void deliver_init(struct replica *r)
     r->delivery.arena = arena_create(ARENA_SIZE);
 }
 
-static void end(struct replica *r)
+static void release_delivery(struct replica *r)
 {
     blob_unref(r->delivery.payload);
     r->delivery.payload = NULL;
     blob_unref(r->delivery.audit.kept);
     r->delivery.audit.kept = NULL;
-    slow_end(r);
+    write_timing_clear(r);
     r->delivery.active = false;
 }
 
 void deliver_finish(struct replica *r)
 {
-    end(r);
+    release_delivery(r);
     arena_destroy(r->delivery.arena);
 }
 
@@ -54,18 +54,18 @@ void deliver_begin(struct replica *r, zxid_t zxid, struct blob *payload)
 
 /* Runs any reads that the client sent before this write, because they must not
  * see its effect. Returns false if some are still pending. */
-static bool reads_done(struct replica *r, const struct txn *txn)
+static bool run_reads_before_write(struct replica *r, const struct txn *txn)
 {
-    const struct wait *entry = NULL;
+    const struct forwarded_request *entry = NULL;
     struct conn *conn = NULL;
 
     if (txn->origin_id == r->self_id) {
-        entry = wait_find(r, txn->origin_request);
+        entry = forwarded_find(r, txn->origin_request);
     }
     if (entry != NULL && entry->kind == WAIT_WRITE) {
         conn = conn_find(r, entry->conn_id);
     }
-    return conn == NULL || answers_run_reads(r, conn);
+    return conn == NULL || replies_run_earlier_reads(r, conn);
 }
 
 static void create_session(struct replica *r, const struct txn *txn)
@@ -73,9 +73,9 @@ static void create_session(struct replica *r, const struct txn *txn)
     struct session *session = session_add(
         r->sessions, txn->session_id, txn->create_session.timeout_ms,
         txn->create_session.password,
-        session_begin_zxid(txn->origin_id, r->delivery.zxid));
+        session_creation_zxid(txn->origin_id, r->delivery.zxid));
 
-    local_delivered(r, txn, session);
+    local_session_finish_upgrade(r, txn, session);
     if (r->role.leading) {
         session_touch(r->sessions, session, r->now_ms);
         session_set_owner(session, txn->origin_id, txn->origin_request);
@@ -85,7 +85,7 @@ static void create_session(struct replica *r, const struct txn *txn)
 /* Sends one watch event to its recipients, which all share one packet. Clients
  * that are denied READ permission by the znode's ACL or a subtree ACL get no
  * event (CVE-2024-23944). Returns false if the budget is exhausted first. */
-static bool notify_conns(struct replica *r, const struct tree_event *event)
+static bool send_event_to_watchers(struct replica *r, const struct tree_event *event)
 {
     struct delivery *d = &r->delivery;
     size_t size;
@@ -111,7 +111,7 @@ static bool notify_conns(struct replica *r, const struct tree_event *event)
             (!open && !read_allowed(r, conn, event->acl_id, ZK_PERM_READ))) {
             continue;
         }
-        if (!fence_admits_read(r, conn, event->path)) {
+        if (!fence_authorize_read(r, conn, event->path)) {
             missed_events_withhold(r, conn, event->type, event->path,
                                    d->conn_at <=
                                        watch_fired_one_shots(r->watches));
@@ -129,7 +129,7 @@ static bool notify_conns(struct replica *r, const struct tree_event *event)
 
 /* Sends the transaction's watch events. Returns false if the budget is
  * exhausted before the last one. */
-static bool notify_events(struct replica *r)
+static bool send_watch_events(struct replica *r)
 {
     struct delivery *d = &r->delivery;
 
@@ -153,7 +153,7 @@ static bool notify_events(struct replica *r)
                 budget_charge(&r->budget, r->config.slice_units / 4);
             }
         }
-        if (!notify_conns(r, event)) {
+        if (!send_event_to_watchers(r, event)) {
             return false;
         }
         d->fired = false;
@@ -168,7 +168,7 @@ static bool notify_events(struct replica *r)
 
 /* Writes audit lines for the ephemeral znodes that were deleted with a session.
  * Returns false if the budget is exhausted first. */
-static bool audit_events(struct replica *r)
+static bool audit_deleted_ephemerals(struct replica *r)
 {
     struct delivery *d = &r->delivery;
 
@@ -194,7 +194,7 @@ static bool audit_events(struct replica *r)
 /* Returns true if a transaction for request_op answers a request with the
  * opcode `asked`. The final transaction of a membership change answers both
  * reconfig and members requests. */
-static bool is_answer(enum zk_op asked, enum zk_op request_op)
+static bool txn_answers_op(enum zk_op asked, enum zk_op request_op)
 {
     return asked == request_op ||
            (asked == ZK_OP_MEMBERS && request_op == ZK_OP_RECONFIG);
@@ -203,21 +203,21 @@ static bool is_answer(enum zk_op asked, enum zk_op request_op)
 /* Removes the pending request that this transaction answers and copies it to
  * *wait. Returns false if no local client is waiting. Request IDs from an
  * earlier process never match. */
-static bool take_wait(struct replica *r, const struct txn *txn,
-                      struct wait *wait)
+static bool take_pending_request(struct replica *r, const struct txn *txn,
+                      struct forwarded_request *wait)
 {
-    const struct wait *entry;
+    const struct forwarded_request *entry;
 
     if (txn->origin_id != r->self_id) {
         return false;
     }
-    entry = wait_find(r, txn->origin_request);
-    if (entry == NULL || !is_answer(entry->op, txn->request_op) ||
+    entry = forwarded_find(r, txn->origin_request);
+    if (entry == NULL || !txn_answers_op(entry->op, txn->request_op) ||
         (entry->kind != WAIT_WRITE && entry->kind != WAIT_NEW_SESSION &&
          entry->kind != WAIT_UPGRADE && entry->kind != WAIT_END)) {
         return false;
     }
-    return wait_take(r, txn->origin_request, wait);
+    return forwarded_take(r, txn->origin_request, wait);
 }
 
 static void fill_reply(struct replica *r, const struct apply_result *result,
@@ -261,33 +261,33 @@ static void fill_reply(struct replica *r, const struct apply_result *result,
 static void begin_multi_audit(struct replica *r)
 {
     struct delivery *d = &r->delivery;
-    const struct wait *entry = NULL;
+    const struct forwarded_request *entry = NULL;
 
     if (d->txn.origin_id == r->self_id && d->result.op == ZK_OP_MULTI) {
-        entry = wait_find(r, d->txn.origin_request);
+        entry = forwarded_find(r, d->txn.origin_request);
     }
     if (entry == NULL || entry->audit == NULL ||
-        !is_answer(entry->op, d->txn.request_op) ||
+        !txn_answers_op(entry->op, d->txn.request_op) ||
         !audit_decode(entry->audit, d->arena, &d->audit.request) ||
         d->audit.request.op != ZK_OP_MULTI) {
         return;
     }
     fill_reply(r, &d->result, &d->audit.reply);
     d->audit.written = 0;
-    d->audit.kept = wait_release_audit(r, d->txn.origin_request);
+    d->audit.kept = forwarded_take_audit(r, d->txn.origin_request);
 }
 
-static void answer(struct replica *r, const struct txn *txn,
+static void reply_to_client(struct replica *r, const struct txn *txn,
                    const struct apply_result *result)
 {
-    struct wait wait;
+    struct forwarded_request wait;
     struct client_reply reply;
 
-    if (!take_wait(r, txn, &wait) || wait.kind == WAIT_UPGRADE) {
+    if (!take_pending_request(r, txn, &wait) || wait.kind == WAIT_UPGRADE) {
         return;
     }
     if (wait.kind == WAIT_NEW_SESSION || wait.kind == WAIT_END) {
-        handshake_answer(r, &wait, wait.kind == WAIT_END ? 0 : txn->session_id);
+        handshake_complete(r, &wait, wait.kind == WAIT_END ? 0 : txn->session_id);
         return;
     }
     reply.xid = wait.xid;
@@ -300,7 +300,7 @@ static void answer(struct replica *r, const struct txn *txn,
     } else {
         fill_reply(r, result, &reply);
     }
-    answer_waiting(r, txn->origin_request, &wait, &reply);
+    replies_complete_request(r, txn->origin_request, &wait, &reply);
 }
 
 /* Removes a closed session. A client that sent closeSession receives its reply
@@ -316,20 +316,20 @@ static void close_session(struct replica *r, const struct txn *txn)
         session_remove(r->sessions, session);
     }
     if (conn == NULL || conn->state != CONN_OPEN) {
-        answer(r, txn, &r->delivery.result);
+        reply_to_client(r, txn, &r->delivery.result);
         return;
     }
     conn->session = NULL;
-    if (conn->close_taken && txn->origin_id == r->self_id &&
+    if (conn->close_received && txn->origin_id == r->self_id &&
         txn->origin_request != 0) {
         conn->state = CONN_CLOSING;
-        answer(r, txn, &r->delivery.result);
+        reply_to_client(r, txn, &r->delivery.result);
     } else {
         conn_close(r, conn, "session expired");
     }
 }
 
-static void finish(struct replica *r)
+static void complete_delivery(struct replica *r)
 {
     struct delivery *d = &r->delivery;
 
@@ -339,15 +339,15 @@ static void finish(struct replica *r)
         r->zxid_permissions = d->zxid;
         r->fence_changes = r->fences.table->changes;
     }
-    feed_deliver(r, d->zxid, d->payload);
-    if (members_in(blob_bytes(d->payload))) {
+    observer_master_forward_txn(r, d->zxid, d->payload);
+    if (members_payload_has_record(blob_bytes(d->payload))) {
         members_record_set(r, d->zxid, blob_ref(d->payload));
-        members_report(r);
+        members_notify_changed(r);
     }
-    slow_delivered(r, d->zxid, &d->txn);
+    write_timing_applied(r, d->zxid, &d->txn);
     count_commit(r, &d->txn);
     if (r->role.leading) {
-        prep_committed(r->prep, d->zxid);
+        prep_discard_committed(r->prep, d->zxid);
     }
     r->checkpoint.txns++;
     r->checkpoint.txn_bytes += blob_bytes(d->payload).len;
@@ -355,29 +355,29 @@ static void finish(struct replica *r)
         r->checkpoint.dirty_since_ms = r->now_ms;
     }
     if (zxid_counter(d->zxid) % DIGEST_INTERVAL == 0) {
-        digest_note(r);
-        digest_send(r);
+        digest_record(r);
+        digest_send_or_compare(r);
     }
     /* The transaction is fully applied, so requests may be processed again. */
     d->active = false;
-    r->conns.inboxes_wake |= inboxes_hold(r);
-    owner_delivered(r, &d->txn);
+    r->conns.inboxes_wake |= any_inbox_has_frames(r);
+    owner_on_txn_applied(r, &d->txn);
     if (d->txn.op == ZK_OP_CLOSE_SESSION) {
         close_session(r, &d->txn);
     } else {
-        answer(r, &d->txn, &d->result);
+        reply_to_client(r, &d->txn, &d->result);
     }
-    if (members_in(blob_bytes(d->payload))) {
-        members_changed(r);
+    if (members_payload_has_record(blob_bytes(d->payload))) {
+        members_on_record_applied(r);
     }
-    end(r);
+    release_delivery(r);
 }
 
-bool deliver_slice(struct replica *r)
+bool deliver_continue(struct replica *r)
 {
     struct delivery *d = &r->delivery;
 
-    if (!d->reads_done && !reads_done(r, &d->txn)) {
+    if (!d->reads_done && !run_reads_before_write(r, &d->txn)) {
         return false;
     }
     d->reads_done = true;
@@ -397,12 +397,12 @@ bool deliver_slice(struct replica *r)
         budget_charge_bytes(&r->budget, blob_bytes(d->payload).len);
         begin_multi_audit(r);
     }
-    if (!audit_events(r) || !audit_multi_slice(r, &d->audit)) {
+    if (!audit_deleted_ephemerals(r) || !audit_multi_continue(r, &d->audit)) {
         return false;
     }
-    if (!notify_events(r)) {
+    if (!send_watch_events(r)) {
         return false;
     }
-    finish(r);
+    complete_delivery(r);
     return true;
 }

@@ -8,25 +8,25 @@
 #define RULES_SHARE 10
 #define RULES_SAVED_MS 2000
 
-void waits_init(struct replica *r, uint64_t first)
+void forwarded_init(struct replica *r, uint64_t first)
 {
-    ring_init(&r->waits.entries, sizeof(struct wait));
+    ring_init(&r->waits.entries, sizeof(struct forwarded_request));
     r->waits.base = first;
     r->waits.first = first;
 }
 
 /* The entries form a queue, because replies arrive almost in request order. An
  * entry's position determines its request ID. */
-uint64_t wait_add(struct replica *r, const struct wait *wait)
+uint64_t forwarded_add(struct replica *r, const struct forwarded_request *wait)
 {
-    *(struct wait *)ring_push(&r->waits.entries) = *wait;
+    *(struct forwarded_request *)ring_push(&r->waits.entries) = *wait;
     r->waits.bytes += wait->bytes;
     return r->waits.first + r->waits.entries.count - 1;
 }
 
-const struct wait *wait_find(const struct replica *r, uint64_t origin_request)
+const struct forwarded_request *forwarded_find(const struct replica *r, uint64_t origin_request)
 {
-    const struct wait *entry;
+    const struct forwarded_request *entry;
 
     if (origin_request < r->waits.first ||
         origin_request - r->waits.first >= r->waits.entries.count) {
@@ -34,12 +34,12 @@ const struct wait *wait_find(const struct replica *r, uint64_t origin_request)
     }
     entry =
         ring_at(&r->waits.entries, (size_t)(origin_request - r->waits.first));
-    return entry->kind == WAIT_NOBODY ? NULL : entry;
+    return entry->kind == WAIT_NONE ? NULL : entry;
 }
 
-struct blob *wait_release_audit(struct replica *r, uint64_t origin_request)
+struct blob *forwarded_take_audit(struct replica *r, uint64_t origin_request)
 {
-    struct wait *entry =
+    struct forwarded_request *entry =
         ring_at(&r->waits.entries, (size_t)(origin_request - r->waits.first));
     struct blob *audit = entry->audit;
 
@@ -47,18 +47,18 @@ struct blob *wait_release_audit(struct replica *r, uint64_t origin_request)
     return audit;
 }
 
-bool wait_is_ours(const struct replica *r, uint64_t origin_request)
+bool forwarded_id_is_ours(const struct replica *r, uint64_t origin_request)
 {
     return origin_request - r->waits.base <
            r->waits.first - r->waits.base + r->waits.entries.count;
 }
 
-static void drop_front(struct replica *r)
+static void pop_completed_requests(struct replica *r)
 {
     while (r->waits.entries.count > 0) {
-        const struct wait *entry = ring_at(&r->waits.entries, 0);
+        const struct forwarded_request *entry = ring_at(&r->waits.entries, 0);
 
-        if (entry->kind != WAIT_NOBODY) {
+        if (entry->kind != WAIT_NONE) {
             return;
         }
         ring_pop(&r->waits.entries);
@@ -66,13 +66,13 @@ static void drop_front(struct replica *r)
     }
 }
 
-bool wait_rules_possible(const struct replica *r)
+bool forwarded_may_change_rules(const struct replica *r)
 {
     return r->now_ms >= r->waits.rules_next_ms &&
-           wait_find(r, r->waits.rules_request) == NULL;
+           forwarded_find(r, r->waits.rules_request) == NULL;
 }
 
-void wait_rules_sent(struct replica *r, uint64_t origin_request)
+void forwarded_record_rule_change(struct replica *r, uint64_t origin_request)
 {
     r->waits.rules_request = origin_request;
     r->waits.rules_sent_ms = r->now_ms;
@@ -84,7 +84,7 @@ void wait_rules_sent(struct replica *r, uint64_t origin_request)
 /* Delays the next change to subtree ACLs or quotas in proportion to how long
  * this one took. The delay is capped, because a very long wait means that the
  * leader stalled for some other reason. */
-static void rules_answered(struct replica *r)
+static void charge_rule_change(struct replica *r)
 {
     int64_t cost_ms = RULES_SHARE * (r->now_ms - r->waits.rules_sent_ms);
 
@@ -92,11 +92,11 @@ static void rules_answered(struct replica *r)
         cost_ms < RULES_SAVED_MS ? cost_ms : RULES_SAVED_MS;
 }
 
-bool wait_take(struct replica *r, uint64_t origin_request, struct wait *wait)
+bool forwarded_take(struct replica *r, uint64_t origin_request, struct forwarded_request *wait)
 {
-    struct wait *entry;
+    struct forwarded_request *entry;
 
-    if (wait_find(r, origin_request) == NULL) {
+    if (forwarded_find(r, origin_request) == NULL) {
         return false;
     }
     entry =
@@ -107,22 +107,22 @@ bool wait_take(struct replica *r, uint64_t origin_request, struct wait *wait)
         identity_write_ended(r, entry);
     }
     if (origin_request == r->waits.rules_request) {
-        rules_answered(r);
+        charge_rule_change(r);
     }
-    entry->kind = WAIT_NOBODY;
+    entry->kind = WAIT_NONE;
     entry->frame = NULL;
     entry->audit = NULL;
-    drop_front(r);
+    pop_completed_requests(r);
     return true;
 }
 
-static void drop_all(struct replica *r)
+static void free_all_requests(struct replica *r)
 {
     r->waits.bytes = 0;
     while (r->waits.entries.count > 0) {
-        struct wait *entry = ring_at(&r->waits.entries, 0);
+        struct forwarded_request *entry = ring_at(&r->waits.entries, 0);
 
-        if (entry->kind != WAIT_NOBODY && entry->identity != NULL) {
+        if (entry->kind != WAIT_NONE && entry->identity != NULL) {
             identity_write_ended(r, entry);
         }
         blob_unref(entry->frame);
@@ -132,20 +132,20 @@ static void drop_all(struct replica *r)
     }
 }
 
-void waits_drop_all(struct replica *r)
+void forwarded_drop_all(struct replica *r)
 {
     for (size_t i = 0; i < r->waits.entries.count; i++) {
-        const struct wait *entry = ring_at(&r->waits.entries, i);
+        const struct forwarded_request *entry = ring_at(&r->waits.entries, i);
 
         if (entry->audit != NULL) {
-            audit_answer(r, entry->audit, NULL);
+            audit_log_reply(r, entry->audit, NULL);
         }
     }
-    drop_all(r);
+    free_all_requests(r);
 }
 
-void waits_finish(struct replica *r)
+void forwarded_finish(struct replica *r)
 {
-    drop_all(r);
+    free_all_requests(r);
     ring_finish(&r->waits.entries);
 }

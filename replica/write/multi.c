@@ -21,7 +21,7 @@ void multi_finish(struct replica *r)
 
 /* Starts a large multi. Copies the request and the client's credentials,
  * because the connection may be closed before the multi is complete. */
-static void begin(struct replica *r, const struct origin *origin,
+static void begin_large_multi(struct replica *r, const struct origin *origin,
                   struct slice frame)
 {
     struct large_multi *multi = &r->multi;
@@ -40,7 +40,7 @@ void multi_propose(struct replica *r, const struct origin *origin,
                    const struct client_request *request, struct slice frame)
 {
     if (!propose_request(r, origin, request)) {
-        begin(r, origin, frame);
+        begin_large_multi(r, origin, frame);
     }
 }
 
@@ -58,12 +58,12 @@ bool multi_due(const struct replica *r)
            (r->multi.preparing || is_abandoned(r) || zab_can_propose(r->zab));
 }
 
-static void end(struct replica *r)
+static void end_large_multi(struct replica *r)
 {
     r->multi.active = false;
     r->multi.preparing = false;
     arena_reset(r->multi.arena);
-    r->conns.inboxes_wake |= inboxes_hold(r);
+    r->conns.inboxes_wake |= any_inbox_has_frames(r);
 }
 
 void multi_continue(struct replica *r)
@@ -73,10 +73,10 @@ void multi_continue(struct replica *r)
 
     if (is_abandoned(r)) {
         prep_cancel(r->prep);
-        end(r);
+        end_large_multi(r);
     } else if (!multi->preparing) {
         multi->preparing = true;
-        propose_context(r, &multi->origin, &multi->context);
+        propose_init_context(r, &multi->origin, &multi->context);
         prep_begin(r->prep, &multi->request, &multi->context, multi->arena,
                    &multi->txn);
     } else if (!zab_can_propose(r->zab) ||
@@ -88,6 +88,6 @@ void multi_continue(struct replica *r)
     } else if (prep_continue(r->prep, budget_left(&r->budget), &result)) {
         propose_prepared(r, &multi->origin, &multi->request, &multi->context,
                          &multi->txn, &result);
-        end(r);
+        end_large_multi(r);
     }
 }

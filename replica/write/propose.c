@@ -22,11 +22,11 @@ bool propose_possible(const struct replica *r)
 /* Refuses requests while a membership change is waiting to complete. The change
  * completes only when every committed transaction has been applied, which might
  * never happen if new requests were accepted. */
-bool propose_takes_requests(const struct replica *r)
+bool propose_accepts_requests(const struct replica *r)
 {
     return propose_possible(r) && prep_is_ready(r->prep) &&
            r->route.queued_bytes < UNAPPLIED_BYTES_MAX &&
-           !(r->members.joint && zab_must_end_change(r->zab));
+           !(r->members.joint && zab_must_finalize_members(r->zab));
 }
 
 static unsigned acl_schemes(const struct replica_config *config)
@@ -38,7 +38,7 @@ static unsigned acl_schemes(const struct replica_config *config)
 
 /* Returns the maximum size of a transaction. It must fit into a message between
  * servers, or learners would repeatedly drop their link to the leader. The
- * author field is not counted, because it fits into PEER_HEAD_ROOM. */
+ * author field is not counted, because it fits into PEER_HEADER_RESERVE. */
 static uint32_t txn_size_max(const struct replica *r)
 {
     uint32_t max = r->config.frame_size_max + TXN_SIZE_EXTRA;
@@ -47,7 +47,7 @@ static uint32_t txn_size_max(const struct replica *r)
     return max < readable ? max : readable;
 }
 
-void propose_context(const struct replica *r, const struct origin *origin,
+void propose_init_context(const struct replica *r, const struct origin *origin,
                      struct prep_context *context)
 {
     *context = (struct prep_context){
@@ -55,7 +55,7 @@ void propose_context(const struct replica *r, const struct origin *origin,
         .ttl_nodes = r->config.ttl_nodes,
         .hard_quotas = r->config.hard_quotas,
         .skip_acl = r->config.skip_acl,
-        .fences_known = peers_speak(r, PEER_VERSION_FENCES),
+        .fences_known = peers_support_version(r, PEER_VERSION_FENCES),
         .administrators = r->config.administrators,
         .ephemerals_max = r->config.ephemerals_max,
         .children_max = r->config.children_max,
@@ -91,7 +91,7 @@ void propose_members(struct replica *r, const struct members *members,
     if (txn->origin_id != r->self_id) {
         waits = r->learners.paths[txn->origin_id];
     }
-    replica_zab(r, &(struct zab_input){.type = ZAB_IN_PROPOSE,
+    replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_PROPOSE,
                                        .peer_id = waits,
                                        .proposal = proposal});
     blob_unref(proposal);
@@ -116,7 +116,7 @@ void propose_barrier(struct replica *r, const struct barrier *barrier)
     if (barrier->origin_id != r->self_id) {
         entry->via = r->learners.paths[barrier->origin_id];
     }
-    replica_zab(r, &(struct zab_input){.type = ZAB_IN_BARRIER,
+    replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_BARRIER,
                                        .peer_id = entry->via,
                                        .barrier = entry->number});
 }
@@ -124,7 +124,7 @@ void propose_barrier(struct replica *r, const struct barrier *barrier)
 /* Rejects a request. A rejection has no log record, so a barrier orders it
  * relative to transactions. `failed` is the index of the failed operation in a
  * multi, or SIZE_MAX. */
-static void refuse_part(struct replica *r, const struct origin *origin,
+static void reject_request_at(struct replica *r, const struct origin *origin,
                         const struct client_request *request, enum zk_code code,
                         size_t failed)
 {
@@ -139,21 +139,21 @@ static void refuse_part(struct replica *r, const struct origin *origin,
     propose_barrier(r, &barrier);
 }
 
-void propose_refusal(struct replica *r, const struct origin *origin,
+void propose_rejection(struct replica *r, const struct origin *origin,
                      enum zk_code code)
 {
-    refuse_part(r, origin, NULL, code, SIZE_MAX);
+    reject_request_at(r, origin, NULL, code, SIZE_MAX);
 }
 
-struct slice propose_who(struct replica *r, const struct origin *origin)
+struct slice propose_encode_author(struct replica *r, const struct origin *origin)
 {
-    return auth_who(origin->auth, origin->auth_count, r->arena);
+    return auth_format_author(origin->auth, origin->auth_count, r->arena);
 }
 
 /* Proposes closing the session of origin. `by` identifies who requested it. It
  * is NULL if the session has expired, and has no credentials if a server made
  * the request. */
-static void close_session(struct replica *r, const struct origin *origin,
+static void propose_close_session(struct replica *r, const struct origin *origin,
                           const struct origin *by)
 {
     struct session *session = session_find(r->sessions, origin->session_id);
@@ -162,10 +162,10 @@ static void close_session(struct replica *r, const struct origin *origin,
 
     CHECK(session != NULL);
     session_set_closing(session, true);
-    propose_context(r, origin, &context);
+    propose_init_context(r, origin, &context);
     prep_close_session(r->prep, &context, &txn);
     if (by != NULL && by->auth_count > 0) {
-        txn.who = propose_who(r, by);
+        txn.who = propose_encode_author(r, by);
     }
     propose_txn(r, &txn);
 }
@@ -182,7 +182,7 @@ static bool adds_data(const struct client_request *request)
 
 /* Returns the index of the first operation that adds data, or SIZE_MAX if there
  * is none. */
-static size_t first_that_adds(const struct client_request *request)
+static size_t first_op_adding_data(const struct client_request *request)
 {
     if (request->op != ZK_OP_MULTI) {
         return adds_data(request) ? 0 : SIZE_MAX;
@@ -195,7 +195,7 @@ static size_t first_that_adds(const struct client_request *request)
     return SIZE_MAX;
 }
 
-static void log_quota(struct replica *r, struct slice path, bool refused)
+static void log_quota_exceeded(struct replica *r, struct slice path, bool refused)
 {
     int64_t *logged_ms = &r->proposals.quota_logged_ms[refused];
 
@@ -204,10 +204,10 @@ static void log_quota(struct replica *r, struct slice path, bool refused)
     }
     *logged_ms = r->now_ms;
     replica_log(r, REPLICA_WARN, "quota_passed", "limit=%s path=%s",
-                refused ? "hard" : "soft", quoted(r, path));
+                refused ? "hard" : "soft", quote_for_log(r, path));
 }
 
-static bool changes_nodes(const struct txn *txn)
+static bool modifies_znodes(const struct txn *txn)
 {
     if (txn->op != ZK_OP_MULTI) {
         return true;
@@ -220,7 +220,7 @@ static bool changes_nodes(const struct txn *txn)
     return false;
 }
 
-static void log_expensive(struct replica *r, const struct origin *origin,
+static void log_expensive_request(struct replica *r, const struct origin *origin,
                           const char *reason)
 {
     int64_t *logged_ms = &r->proposals.expensive_logged_ms;
@@ -240,28 +240,28 @@ void propose_prepared(struct replica *r, const struct origin *origin,
                       const struct prep_result *result)
 {
     if (!slice_is_absent(context->quota_path)) {
-        log_quota(r, context->quota_path, result->code == ZK_QUOTA_EXCEEDED);
+        log_quota_exceeded(r, context->quota_path, result->code == ZK_QUOTA_EXCEEDED);
     }
     if (context->fence_verdict != FENCE_PASSES) {
-        fences_count(r, &context->fenced);
+        fences_record_refusal(r, &context->fenced);
     }
     if (!slice_is_absent(context->full_path)) {
         replica_log(r, REPLICA_WARN, "children_refused",
                     "children_max=%u children_bytes_max=%u path=%s",
                     r->config.children_max, r->config.children_bytes_max,
-                    quoted(r, context->full_path));
+                    quote_for_log(r, context->full_path));
     }
     if (context->over_budget != NULL) {
-        log_expensive(r, origin, context->over_budget);
+        log_expensive_request(r, origin, context->over_budget);
     }
     if (result->code != ZK_OK) {
-        refuse_part(r, origin, request, result->code, result->failed_index);
+        reject_request_at(r, origin, request, result->code, result->failed_index);
         return;
     }
-    if (changes_nodes(txn) &&
+    if (modifies_znodes(txn) &&
         (origin->session_local ||
-         session_who_due(origin->session, context->zxid, origin->auth_count))) {
-        txn->who = propose_who(r, origin);
+         session_must_record_author(origin->session, context->zxid, origin->auth_count))) {
+        txn->who = propose_encode_author(r, origin);
     }
     propose_txn(r, txn);
 }
@@ -270,7 +270,7 @@ void propose_prepared(struct replica *r, const struct origin *origin,
  * hard quotas and the check for a full disk. There is no exemption if a subtree
  * ACL hides the item from the client, because the error code would then reveal
  * whether the item exists. */
-static bool is_exempt(struct replica *r, const struct origin *origin,
+static bool is_exempt_from_limits(struct replica *r, const struct origin *origin,
                       const struct client_request *request)
 {
     struct fence_request item = {.perm = ZK_PERM_READ,
@@ -280,7 +280,7 @@ static bool is_exempt(struct replica *r, const struct origin *origin,
     if (r->config.limit_queue_marks) {
         return false;
     }
-    item.path = queue_marked_item(r->tree, request, r->arena);
+    item.path = queue_item_being_locked(r->tree, request, r->arena);
     return !slice_is_absent(item.path) &&
            fences_check(r->tree, &item) != FENCE_REFUSES;
 }
@@ -295,23 +295,23 @@ bool propose_request(struct replica *r, const struct origin *origin,
 
     /* No request may follow a closeSession that has already been proposed. */
     if (origin->session_closing) {
-        propose_refusal(r, origin, ZK_SESSION_EXPIRED);
+        propose_rejection(r, origin, ZK_SESSION_EXPIRED);
         return true;
     }
     if (request->op == ZK_OP_CLOSE_SESSION) {
-        close_session(r, origin, origin);
+        propose_close_session(r, origin, origin);
         return true;
     }
-    exempt = is_exempt(r, origin, request);
+    exempt = is_exempt_from_limits(r, origin, request);
     if (status_disk_low(r) && !exempt) {
-        size_t failed = first_that_adds(request);
+        size_t failed = first_op_adding_data(request);
 
         if (failed != SIZE_MAX) {
-            refuse_part(r, origin, request, ZK_QUOTA_EXCEEDED, failed);
+            reject_request_at(r, origin, request, ZK_QUOTA_EXCEEDED, failed);
             return true;
         }
     }
-    propose_context(r, origin, &context);
+    propose_init_context(r, origin, &context);
     context.hard_quotas = context.hard_quotas && !exempt;
     prep_begin(r->prep, request, &context, r->arena, &txn);
     if (!prep_continue(r->prep, r->config.slice_units, &result)) {
@@ -329,5 +329,5 @@ void propose_close(struct replica *r, struct session *session,
                             .session_id = session_id(session)};
 
     CHECK(propose_possible(r));
-    close_session(r, &origin, by);
+    propose_close_session(r, &origin, by);
 }

@@ -23,7 +23,7 @@
 
 /* Returns the znode at REDACTIONS_PATH, or NULL if it does not exist or was
  * created by a client under an older release. */
-static const struct znode *find_parent(const struct replica *r)
+static const struct znode *find_redactions_parent(const struct replica *r)
 {
     const struct znode *parent = tree_find(r->tree, PARENT);
     const struct zk_acl *acl;
@@ -36,7 +36,7 @@ static const struct znode *find_parent(const struct replica *r)
     return redaction_acl_is_genuine(acl, count) ? parent : NULL;
 }
 
-static const struct znode *find_oldest(const struct znode *parent)
+static const struct znode *find_oldest_redaction(const struct znode *parent)
 {
     const struct znode *oldest = NULL, *child = NULL;
 
@@ -50,7 +50,7 @@ static const struct znode *find_oldest(const struct znode *parent)
 
 zxid_t inspect_redactions_version(const struct replica *replica)
 {
-    const struct znode *parent = find_parent(replica);
+    const struct znode *parent = find_redactions_parent(replica);
 
     /* Include the sequence number, because the create in a partially applied
      * multi may change the sequence number without changing pzxid. */
@@ -60,7 +60,7 @@ zxid_t inspect_redactions_version(const struct replica *replica)
 struct redaction_list inspect_redactions(const struct replica *replica,
                                          struct arena *arena)
 {
-    const struct znode *parent = find_parent(replica), *child = NULL;
+    const struct znode *parent = find_redactions_parent(replica), *child = NULL;
     struct redaction_list list = {0};
     struct redaction *items;
 
@@ -80,7 +80,7 @@ struct redaction_list inspect_redactions(const struct replica *replica,
             list.count++;
         }
     }
-    child = find_oldest(parent);
+    child = find_oldest_redaction(parent);
     list.items = items;
     list.next = znode_sequence(parent);
     list.first = list.next - znode_children_count(parent);
@@ -91,7 +91,7 @@ struct redaction_list inspect_redactions(const struct replica *replica,
 void redactions_record(const struct replica *r, struct tree *tree,
                        struct buf *list)
 {
-    const struct znode *parent = find_parent(r);
+    const struct znode *parent = find_redactions_parent(r);
     struct buf path = {0};
 
     for (const struct znode *node = parent; node != NULL;
@@ -108,7 +108,7 @@ void redactions_record(const struct replica *r, struct tree *tree,
 /* Returns true if the oldest redaction must be deleted before another is added.
  * Also checks the configured limits on children, which would otherwise make the
  * create fail. */
-static bool is_full(const struct replica *r, const struct znode *parent)
+static bool redaction_list_is_full(const struct replica *r, const struct znode *parent)
 {
     size_t count = znode_children_count(parent);
     size_t children_max = r->config.children_max;
@@ -119,11 +119,11 @@ static bool is_full(const struct replica *r, const struct znode *parent)
                          (bytes_max != 0 && count >= bytes_max / NAME_BYTES));
 }
 
-static struct client_request make_multi(struct replica *r,
+static struct client_request make_redaction_multi(struct replica *r,
                                         const struct redaction *redaction)
 {
     struct client_request *ops = ARENA_NEW(r->arena, struct client_request, 2);
-    const struct znode *parent = find_parent(r);
+    const struct znode *parent = find_redactions_parent(r);
     size_t count = 0;
 
     if (parent == NULL) {
@@ -133,10 +133,10 @@ static struct client_request make_multi(struct replica *r,
                        .data = SLICE_LITERAL(""),
                        .acl = redaction_parent_acl,
                        .acl_count = REDACTION_PARENT_ACL_COUNT}};
-    } else if (is_full(r, parent)) {
+    } else if (redaction_list_is_full(r, parent)) {
         ops[count++] = (struct client_request){
             .op = ZK_OP_DELETE,
-            .path_version = {znode_path(find_oldest(parent), r->arena), -1}};
+            .path_version = {znode_path(find_oldest_redaction(parent), r->arena), -1}};
     }
     ops[count++] = (struct client_request){
         .op = ZK_OP_CREATE,
@@ -151,7 +151,7 @@ static struct client_request make_multi(struct replica *r,
 static void send_multi(struct replica *r, struct conn *conn,
                        const struct redaction *redaction)
 {
-    struct client_request multi = make_multi(r, redaction);
+    struct client_request multi = make_redaction_multi(r, redaction);
     struct origin origin = conn_origin(r, conn);
     struct zk_auth *auth =
         ARENA_NEW(r->arena, struct zk_auth, origin.auth_count);
@@ -163,16 +163,16 @@ static void send_multi(struct replica *r, struct conn *conn,
     }
     origin.auth = auth;
     if (!conn_is_local(conn) && r->role.leading &&
-        !owner_accepts(r, conn->session, &origin)) {
+        !owner_check_request(r, conn->session, &origin)) {
         return; /* The connection has been closed. */
     }
     client_request_encode(&multi, &frame);
-    origin.request = wait_add(r, &(struct wait){.conn_id = conn_id(conn),
+    origin.request = forwarded_add(r, &(struct forwarded_request){.conn_id = conn_id(conn),
                                                 .bytes = (uint32_t)frame.len,
                                                 .op = ZK_OP_MULTI,
                                                 .kind = WAIT_WRITE});
-    reply_queue_push_waiting(conn_order(r, conn), origin.request);
-    conn_outstanding(r, conn);
+    reply_queue_push_waiting(conn_reply_queue(r, conn), origin.request);
+    conn_inc_outstanding(r, conn);
     conn->redaction->attempts++;
     to_leader_request(r, &origin, &multi,
                       slice_after(buf_bytes(&frame), sizeof(int32_t)));
@@ -196,12 +196,12 @@ static zxid_t zxid_to_replicate(const struct conn_redaction *state,
     return request->zxid < state->now ? request->zxid : state->now;
 }
 
-static bool should_send(const struct conn *conn, size_t path_len)
+static bool should_send_redaction(const struct conn *conn, size_t path_len)
 {
     const struct conn_redaction *state = conn->redaction;
 
     return conn->state != CONN_READ_ONLY &&
-           path_len < PEER_FRAME_SIZE_OLD - 2 * PEER_HEAD_ROOM &&
+           path_len < PEER_FRAME_SIZE_OLD - 2 * PEER_HEADER_RESERVE &&
            (state->attempts == 0 ||
             (state->attempts < ATTEMPTS_MAX &&
              (state->code == ZK_NO_NODE || state->code == ZK_NODE_EXISTS)));
@@ -222,8 +222,8 @@ bool redaction_replicate(struct replica *r, struct conn *conn,
         reply->history.notes |= ZK_HISTORY_REPLICATED;
         return true;
     }
-    if (should_send(conn, request->path.len)) {
-        if (to_leader_possible(r)) {
+    if (should_send_redaction(conn, request->path.len)) {
+        if (to_leader_can_send(r)) {
             send_multi(r, conn, &redaction);
         }
         return false;

@@ -2,7 +2,7 @@
  * registers each as a pending request. */
 #include "replica/replica_internal.h"
 
-static void answer_malformed(struct replica *r, struct conn *conn,
+static void reply_malformed_request(struct replica *r, struct conn *conn,
                              const struct client_frame *frame)
 {
     struct client_reply reply = {.xid = frame->header.xid,
@@ -10,12 +10,12 @@ static void answer_malformed(struct replica *r, struct conn *conn,
                                  .zxid = r->zxid_delivered,
                                  .code = ZK_MARSHALLING_ERROR};
 
-    answer_reply(r, conn, &reply, frame->taken_ms);
+    replies_send_in_order(r, conn, &reply, frame->received_ms);
 }
 
 /* Handles endSession if its target is a local session. Returns false if it is
  * not, in which case the request must go to the leader. */
-static bool end_local(struct replica *r, struct conn *conn,
+static bool handle_end_local_session(struct replica *r, struct conn *conn,
                       const struct client_frame *frame,
                       const struct client_request *request)
 {
@@ -27,31 +27,31 @@ static bool end_local(struct replica *r, struct conn *conn,
     if (session_find(r->locals, request->session.session_id) == NULL) {
         return false;
     }
-    if (!access_administers(r, conn->auth.items, conn->auth.count)) {
+    if (!access_is_admin(r, conn->auth.items, conn->auth.count)) {
         reply.code = ZK_NO_AUTH;
     } else if (request->session.session_id == conn->session_id) {
         /* A client must use closeSession to end its own session. */
         reply.code = ZK_BAD_ARGUMENTS;
     } else {
-        local_end(r, request->session.session_id);
+        local_session_terminate(r, request->session.session_id);
     }
     if (!slice_is_absent(r->config.audit_user)) {
-        kept = audit_keep(r, conn, frame->bytes);
-        audit_answer(r, kept, &reply);
+        kept = audit_save_request(r, conn, frame->bytes);
+        audit_log_reply(r, kept, &reply);
         blob_unref(kept);
     }
-    answer_reply(r, conn, &reply, frame->taken_ms);
+    replies_send_in_order(r, conn, &reply, frame->received_ms);
     return true;
 }
 
 /* Registers a pending request, through which the leader's result will reach the
  * client, and reserves its position in the connection's reply queue. */
-static void register_wait(struct replica *r, struct conn *conn,
-                          const struct client_frame *frame, enum wait_kind kind,
+static void register_pending_request(struct replica *r, struct conn *conn,
+                          const struct client_frame *frame, enum forwarded_kind kind,
                           struct origin *origin)
 {
-    struct wait wait = {.conn_id = conn_id(conn),
-                        .taken_ms = frame->taken_ms,
+    struct forwarded_request wait = {.conn_id = conn_id(conn),
+                        .received_ms = frame->received_ms,
                         .xid = frame->header.xid,
                         .bytes = (uint32_t)frame->bytes.len,
                         .op = frame->op->op,
@@ -65,84 +65,84 @@ static void register_wait(struct replica *r, struct conn *conn,
     if (kind == WAIT_SYNC) {
         wait.frame = blob_copy(frame->bytes);
     } else if (!slice_is_absent(r->config.audit_user)) {
-        wait.audit = audit_keep(r, conn, frame->bytes);
+        wait.audit = audit_save_request(r, conn, frame->bytes);
     }
-    if (identities_several(r)) {
+    if (fair_queue_active(r)) {
         identity_write_sent(r, conn, &wait);
     }
-    origin->request = wait_add(r, &wait);
-    reply_queue_push_waiting(conn_order(r, conn), origin->request);
-    conn_outstanding(r, conn);
+    origin->request = forwarded_add(r, &wait);
+    reply_queue_push_waiting(conn_reply_queue(r, conn), origin->request);
+    conn_inc_outstanding(r, conn);
 }
 
-enum frame_outcome write_take(struct replica *r, struct conn *conn,
+enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
                               const struct client_frame *frame)
 {
     struct client_request request;
     struct origin origin = conn_origin(r, conn);
     bool changes_rules;
 
-    if (!to_leader_possible(r) || answers_delay_write(r, conn)) {
+    if (!to_leader_can_send(r) || replies_must_delay_write(r, conn)) {
         return FRAME_DEFERRED;
     }
     if (request_decode(r, frame->bytes, &request) != 0 ||
         (!r->role.leading &&
          frame->bytes.len >
-             peer_frame_max(r->status.version) - PEER_HEAD_ROOM)) {
-        answer_malformed(r, conn, frame);
-        return FRAME_TAKEN;
+             peer_frame_max(r->status.version) - PEER_HEADER_RESERVE)) {
+        reply_malformed_request(r, conn, frame);
+        return FRAME_HANDLED;
     }
     /* Do not count a change that the leader will reject toward the rate limit.
      * Otherwise, any client could delay the changes of administrators. */
     changes_rules =
         prep_may_change_rules(r->tree, &request, r->config.administrators,
                               conn->auth.items, conn->auth.count);
-    if (changes_rules && !wait_rules_possible(r)) {
+    if (changes_rules && !forwarded_may_change_rules(r)) {
         return FRAME_DEFERRED;
     }
     if (request.op == ZK_OP_END_SESSION &&
-        end_local(r, conn, frame, &request)) {
-        return FRAME_TAKEN;
+        handle_end_local_session(r, conn, frame, &request)) {
+        return FRAME_HANDLED;
     }
-    if (!leader_knows(r, &request)) {
-        answer_refusal(r, conn, frame, ZK_UNIMPLEMENTED);
-        return FRAME_TAKEN;
+    if (!leader_supports_request(r, &request)) {
+        replies_send_error(r, conn, frame, ZK_UNIMPLEMENTED);
+        return FRAME_HANDLED;
     }
     if (conn_is_local(conn)) {
         if (request.op == ZK_OP_CLOSE_SESSION) {
-            local_close(r, conn, frame);
-            return FRAME_TAKEN;
+            local_session_close(r, conn, frame);
+            return FRAME_HANDLED;
         }
-        if (local_upgrade(r, conn, &request)) {
+        if (local_session_start_upgrade(r, conn, &request)) {
             return FRAME_DEFERRED;
         }
-    } else if (r->role.leading && !owner_accepts(r, conn->session, &origin)) {
-        return FRAME_TAKEN; /* The connection has been closed. */
+    } else if (r->role.leading && !owner_check_request(r, conn->session, &origin)) {
+        return FRAME_HANDLED; /* The connection has been closed. */
     }
-    register_wait(r, conn, frame, WAIT_WRITE, &origin);
+    register_pending_request(r, conn, frame, WAIT_WRITE, &origin);
     if (changes_rules) {
-        wait_rules_sent(r, origin.request);
+        forwarded_record_rule_change(r, origin.request);
     }
     origin.cxid = request.xid;
-    conn->close_taken = request.op == ZK_OP_CLOSE_SESSION;
+    conn->close_received = request.op == ZK_OP_CLOSE_SESSION;
     to_leader_request(r, &origin, &request, frame->bytes);
-    return FRAME_TAKEN;
+    return FRAME_HANDLED;
 }
 
-enum frame_outcome sync_take(struct replica *r, struct conn *conn,
+enum frame_outcome sync_handle_request(struct replica *r, struct conn *conn,
                              const struct client_frame *frame)
 {
     struct client_request request;
     struct origin origin = conn_origin(r, conn);
 
-    if (!to_leader_possible(r)) {
+    if (!to_leader_can_send(r)) {
         return FRAME_DEFERRED;
     }
     if (client_request_decode(frame->bytes, r->arena, &request) != 0) {
-        answer_malformed(r, conn, frame);
-        return FRAME_TAKEN;
+        reply_malformed_request(r, conn, frame);
+        return FRAME_HANDLED;
     }
-    register_wait(r, conn, frame, WAIT_SYNC, &origin);
+    register_pending_request(r, conn, frame, WAIT_SYNC, &origin);
     to_leader_sync(r, &origin);
-    return FRAME_TAKEN;
+    return FRAME_HANDLED;
 }

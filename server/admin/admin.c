@@ -22,22 +22,22 @@ static const char not_serving[] =
 
 bool admin_is_dump(const char *word)
 {
-    return (admin_find_word(word)->flags & ADMIN_DUMP) != 0;
+    return (admin_find_four_letter(word)->flags & ADMIN_DUMP) != 0;
 }
 
 bool admin_may_dump(struct loop *loop)
 {
-    const struct admin_state *state = loop_admin(loop);
+    const struct admin_state *state = loop_admin_state(loop);
 
     return state->dump == NULL && loop_now_ms(loop) >= state->dump_again_ms;
 }
 
-bool admin_wants_bytes(const char *word, struct slice rest)
+bool admin_needs_argument(const char *word, struct slice rest)
 {
     return strcmp(word, "stmk") == 0 && rest.len < MASK_SIZE;
 }
 
-static struct admin_job *make(struct loop *loop,
+static struct admin_job *create_job(struct loop *loop,
                               const struct admin_command *command)
 {
     struct admin_job *job = MEM_NEW(struct admin_job);
@@ -55,21 +55,21 @@ struct admin_job *admin_begin(struct loop *loop, const char *word,
 {
     /* The lookup succeeds, because frame_four_letter_word() returns only known
      * commands. */
-    struct admin_job *job = make(loop, admin_find_word(word));
+    struct admin_job *job = create_job(loop, admin_find_four_letter(word));
 
     CHECK(job->command != NULL);
-    CHECK(!admin_wants_bytes(word, rest));
-    if (job->command->fn == admin_set_mask) {
+    CHECK(!admin_needs_argument(word, rest));
+    if (job->command->fn == admin_set_trace_mask) {
         job->argument = bytes_load64(rest.ptr);
     }
     return job;
 }
 
-struct admin_job *admin_ask(struct loop *loop,
+struct admin_job *admin_begin_http(struct loop *loop,
                             const struct admin_request *request)
 {
     struct admin_job *job =
-        make(loop, request->path != NULL ? admin_find_page(request->path)
+        create_job(loop, request->path != NULL ? admin_find_page(request->path)
                                          : admin_find_command(request->name));
 
     job->request = request;
@@ -83,7 +83,7 @@ int admin_status(const struct admin_job *job)
     return job->status;
 }
 
-bool admin_job_dumps(const struct admin_job *job)
+bool admin_job_is_dump(const struct admin_job *job)
 {
     return job->command != NULL && (job->command->flags & ADMIN_DUMP) != 0;
 }
@@ -92,13 +92,13 @@ bool admin_job_dumps(const struct admin_job *job)
  * requests. No delay is needed if it blocked them for only one slice. */
 static void end_dump(struct admin_job *job)
 {
-    struct admin_state *state = loop_admin(job->loop);
+    struct admin_state *state = loop_admin_state(job->loop);
 
     if (state->dump != job) {
         return;
     }
     if (job->holds) {
-        admin_release(job);
+        admin_unfreeze_replica(job);
     }
     state->dump = NULL;
     if (job->held_ms > 0) {
@@ -109,7 +109,7 @@ static void end_dump(struct admin_job *job)
     }
 }
 
-static void refuse(struct admin_job *job, int status, const char *why)
+static void set_job_error(struct admin_job *job, int status, const char *why)
 {
     job->status = status;
     (void)snprintf(job->error, sizeof(job->error), "%s", why);
@@ -118,10 +118,10 @@ static void refuse(struct admin_job *job, int status, const char *why)
 /* Verifies that the request comes from an administrator. As in ZooKeeper, the
  * Authorization header is "digest USER:PASSWORD", "ip" or "x509". HTTP Basic
  * authentication is treated as digest. */
-static void authorise(struct admin_job *job)
+static void authorize_request(struct admin_job *job)
 {
     const struct admin_request *request = job->request;
-    struct inspect_credentials who = {
+    struct inspect_credentials credentials = {
         .address = slice_from_text(request->address),
         .migrates = (job->command->flags & ADMIN_MIGRATES) != 0 &&
                     job->view.config->sources_count > 0};
@@ -130,33 +130,33 @@ static void authorise(struct admin_job *job)
     int code;
 
     if (request->authorization == NULL) {
-        refuse(job, 401,
+        set_job_error(job, 401,
                "Auth info is missing for the command: the header Authorization "
                "names an administrator");
         return;
     }
     space = strchrnul(request->authorization, ' ');
-    who.scheme = slice_make(request->authorization,
+    credentials.scheme = slice_make(request->authorization,
                             (size_t)(space - request->authorization));
-    who.auth = slice_from_text(*space == ' ' ? space + 1 : space);
+    credentials.auth = slice_from_text(*space == ' ' ? space + 1 : space);
     if (request->certificate != NULL) {
-        who.certificate = slice_from_text(request->certificate);
+        credentials.certificate = slice_from_text(request->certificate);
     }
-    if (who.scheme.len == 5 && strncasecmp(space - 5, "Basic", 5) == 0 &&
-        base64_decode(&basic, who.auth)) {
-        who.scheme = SLICE_LITERAL("digest");
-        who.auth = buf_bytes(&basic);
+    if (credentials.scheme.len == 5 && strncasecmp(space - 5, "Basic", 5) == 0 &&
+        base64_decode(&basic, credentials.auth)) {
+        credentials.scheme = SLICE_LITERAL("digest");
+        credentials.auth = buf_bytes(&basic);
     }
-    code = inspect_may_administer(job->replica, &who);
+    code = inspect_may_administer(job->replica, &credentials);
     buf_finish(&basic);
     switch (code) {
         case ZK_OK:
             return;
         case ZK_AUTH_FAILED:
-            refuse(job, 401, "Not authenticated");
+            set_job_error(job, 401, "Not authenticated");
             return;
         default:
-            refuse(job, 403,
+            set_job_error(job, 403,
                    "Not authorized: this is for administrators. On the "
                    "server's machine use the password in "
                    "dataDir/operator.auth; for others zoo.cfg has the key "
@@ -165,13 +165,13 @@ static void authorise(struct admin_job *job)
     }
 }
 
-static void read_mask(struct admin_job *job)
+static void parse_trace_mask(struct admin_job *job)
 {
     const char *text = job->request->trace_mask;
     int64_t mask;
 
     if (text == NULL) {
-        refuse(job, 200, "setTraceMask requires long traceMask argument");
+        set_job_error(job, 200, "setTraceMask requires long traceMask argument");
         return;
     }
     if (parse_int(slice_from_text(text), PARSE_SPACE | PARSE_PLUS, INT64_MIN,
@@ -195,21 +195,21 @@ static void check_request(struct admin_job *job)
         flags |= ADMIN_AUTHORISED;
     }
     if ((flags & ADMIN_POST) != 0 && !job->request->post) {
-        refuse(job, 405, "This command changes the server: use POST");
+        set_job_error(job, 405, "This command changes the server: use POST");
     } else if ((flags & (ADMIN_CHANGES | ADMIN_AUTHORISED)) != 0 &&
                job->request->cross_site) {
-        refuse(job, 403, "A page of another site asks for this");
+        set_job_error(job, 403, "A page of another site asks for this");
     } else if ((flags & ADMIN_AUTHORISED) != 0) {
-        authorise(job);
+        authorize_request(job);
     }
-    if (job->error[0] == '\0' && job->command->fn == admin_set_mask) {
-        read_mask(job);
+    if (job->error[0] == '\0' && job->command->fn == admin_set_trace_mask) {
+        parse_trace_mask(job);
     }
 }
 
 /* Checks whether the job may run, and starts it. Returns false with the reason
  * in job->error if it is rejected. */
-static bool begin(struct admin_job *job)
+static bool start_job(struct admin_job *job)
 {
     struct inspect_server server;
     int always = job->as_json ? ADMIN_JSON_ALWAYS : ADMIN_ALWAYS;
@@ -220,18 +220,18 @@ static bool begin(struct admin_job *job)
                        job->request->name);
         return false;
     }
-    admin_look(job, &server);
+    admin_inspect_server(job, &server);
     if (!server.serving && !server.read_only &&
         (job->command->flags & always) == 0) {
-        refuse(job, 200, not_serving);
+        set_job_error(job, 200, not_serving);
         return false;
     }
     if (job->as_json) {
         check_request(job);
     }
     if (job->error[0] == '\0' && (job->command->flags & ADMIN_DUMP) != 0) {
-        CHECK(loop_admin(job->loop)->dump == NULL);
-        loop_admin(job->loop)->dump = job;
+        CHECK(loop_admin_state(job->loop)->dump == NULL);
+        loop_admin_state(job->loop)->dump = job;
     }
     return job->error[0] == '\0';
 }
@@ -254,9 +254,9 @@ static void end_json(struct admin_job *job)
 
 /* Starts the job if necessary and runs its command once. Returns true when the
  * command is complete. */
-static bool step(struct admin_job *job, struct buf *out)
+static bool run_command(struct admin_job *job, struct buf *out)
 {
-    if (!job->begun && !begin(job)) {
+    if (!job->begun && !start_job(job)) {
         if (!job->as_json) {
             buf_printf(out, "%s\n", job->error);
         }
@@ -265,7 +265,7 @@ static bool step(struct admin_job *job, struct buf *out)
     return job->command->fn(job, out);
 }
 
-static bool slice(struct admin_job *job, struct buf *out)
+static bool run_slice(struct admin_job *job, struct buf *out)
 {
     bool done;
 
@@ -276,7 +276,7 @@ static bool slice(struct admin_job *job, struct buf *out)
     }
     job->items = 0;
     job->slice_end_us = clock_monotonic_us() + SLICE_US;
-    done = step(job, out);
+    done = run_command(job, out);
     if (done && job->as_json) {
         end_json(job);
     }
@@ -288,14 +288,14 @@ bool admin_step(struct admin_job *job, struct buf *out)
     bool done;
 
     loop_view(job->loop, &job->view);
-    done = slice(job, out);
+    done = run_slice(job, out);
     if (done) {
         end_dump(job);
     }
     return done;
 }
 
-bool admin_part(struct admin_job *job)
+bool admin_try_detach_job(struct admin_job *job)
 {
     if (job->has_copied) {
         end_dump(job);
@@ -305,9 +305,9 @@ bool admin_part(struct admin_job *job)
     return job->has_copied;
 }
 
-bool admin_step_apart(struct admin_job *job, struct buf *out)
+bool admin_step_detached(struct admin_job *job, struct buf *out)
 {
-    return slice(job, out);
+    return run_slice(job, out);
 }
 
 void admin_end(struct admin_job *job)

@@ -16,7 +16,7 @@ struct admin_job;
 struct admin_times {
     struct histogram older, newer, recent;
 };
-enum admin_times_of {
+enum admin_times_kind {
     TIMES_READS,
     TIMES_WRITES,
     TIMES_COMMITS,
@@ -34,6 +34,6 @@ struct admin_state {
     struct admin_times times[TIMES_COUNT];
     int64_t times_copied_ms;
 };
-struct admin_state *loop_admin(struct loop *loop);
+struct admin_state *loop_admin_state(struct loop *loop);
 
 #endif

@@ -6,7 +6,7 @@
 #include "server/admin/admin_internal.h"
 #include "server/loop_input.h"
 
-static bool refuse(struct admin_job *job, const char *why)
+static bool report_unsupported(struct admin_job *job, const char *why)
 {
     job->status = 501;
     (void)snprintf(job->error, sizeof(job->error), "%s", why);
@@ -16,20 +16,20 @@ static bool refuse(struct admin_job *job, const char *why)
 bool admin_snapshot(struct admin_job *job, struct buf *out)
 {
     (void)out;
-    return refuse(job, "Corral makes no snapshots in ZooKeeper's format: "
+    return report_unsupported(job, "Corral makes no snapshots in ZooKeeper's format: "
                        "'corral backup' copies all nodes");
 }
 
 bool admin_restore(struct admin_job *job, struct buf *out)
 {
     (void)out;
-    return refuse(job, "Corral reads no snapshots in ZooKeeper's format: "
+    return report_unsupported(job, "Corral reads no snapshots in ZooKeeper's format: "
                        "'corral restore' brings a backup back");
 }
 
 /* Parses a body of the form {"percentage": 10}. Returns the percentage, or -1
  * if the body is invalid. */
-static int percentage(struct slice body)
+static int parse_percentage(struct slice body)
 {
     char text[128];
     int value, used = 0;
@@ -48,9 +48,9 @@ static int percentage(struct slice body)
 
 /* Closes the requested percentage of client connections, so that those clients
  * move to other servers. Their sessions remain valid. */
-bool admin_shed(struct admin_job *job, struct buf *out)
+bool admin_shed_connections(struct admin_job *job, struct buf *out)
 {
-    int share = percentage(job->request->body);
+    int share = parse_percentage(job->request->body);
     struct inspect_conn conn;
 
     (void)out;
@@ -67,7 +67,7 @@ bool admin_shed(struct admin_job *job, struct buf *out)
             job->argument++;
             loop_close_client(job->loop, conn.conn_id, "shed_connections");
         }
-        if (admin_slice_over(job)) {
+        if (admin_slice_expired(job)) {
             return false;
         }
     }

@@ -11,7 +11,7 @@ static const struct admin_command commands[] = {
     {"conf", {"configuration", "conf", "config"}, admin_conf, 0},
     {"crst",
      {"connection_stat_reset", "crst"},
-     admin_reset_conns,
+     admin_reset_conn_stats,
      ADMIN_CHANGES},
     {"cons", {"connections", "cons"}, admin_cons, 0},
     {"dirs", {"dirs"}, admin_dirs, 0},
@@ -22,7 +22,7 @@ static const struct admin_command commands[] = {
      ADMIN_ALWAYS | ADMIN_JSON_ALWAYS},
     {"gtmk",
      {"get_trace_mask", "gtmk"},
-     admin_get_mask,
+     admin_get_trace_mask,
      ADMIN_ALWAYS | ADMIN_JSON_ALWAYS},
     {"hash", {"hash"}, admin_digests, 0},
     {"hlth",
@@ -41,7 +41,7 @@ static const struct admin_command commands[] = {
     {"mntr", {"monitor", "mntr"}, admin_mntr, 0},
     {NULL,
      {"observer_connection_stat_reset", "orst"},
-     admin_reset_observers,
+     admin_reset_observer_stats,
      ADMIN_CHANGES},
     {NULL, {"observers", "obsr"}, admin_observers, 0},
     {NULL, {"restore", "rest"}, admin_restore, ADMIN_POST | ADMIN_AUTHORISED},
@@ -49,26 +49,26 @@ static const struct admin_command commands[] = {
     {"srvr", {"server_stats", "srvr"}, admin_srvr, 0},
     {"stmk",
      {"set_trace_mask", "stmk"},
-     admin_set_mask,
+     admin_set_trace_mask,
      ADMIN_ALWAYS | ADMIN_JSON_ALWAYS | ADMIN_CHANGES},
     {NULL,
      {"shed_connections", "shed"},
-     admin_shed,
+     admin_shed_connections,
      ADMIN_POST | ADMIN_AUTHORISED},
     {NULL, {"snapshot", "snap"}, admin_snapshot, ADMIN_AUTHORISED},
-    {"srst", {"stat_reset", "srst"}, admin_reset_server, ADMIN_CHANGES},
+    {"srst", {"stat_reset", "srst"}, admin_reset_server_stats, ADMIN_CHANGES},
     {"stat", {"stats", "stat"}, admin_stat, 0},
     {NULL, {"system_properties", "sysp"}, admin_properties, ADMIN_JSON_ALWAYS},
     {NULL, {"voting_view"}, admin_voting_view, 0},
-    {"wchs", {"watch_summary", "wchs"}, admin_watch_sum, 0},
+    {"wchs", {"watch_summary", "wchs"}, admin_watch_summary, 0},
     {"wchc", {"watches", "wchc"}, admin_watches, ADMIN_DUMP},
     {"wchp", {"watches_by_path", "wchp"}, admin_watches_by_path, ADMIN_DUMP},
     {NULL, {"zabstate"}, admin_zab_state, ADMIN_JSON_ALWAYS},
 };
 
 static const struct admin_command pages[] = {
-    {NULL, {"/livez"}, admin_live, ADMIN_TEXT | ADMIN_ALWAYS},
-    {NULL, {"/readyz"}, admin_ready, ADMIN_TEXT | ADMIN_ALWAYS},
+    {NULL, {"/livez"}, admin_livez, ADMIN_TEXT | ADMIN_ALWAYS},
+    {NULL, {"/readyz"}, admin_readyz, ADMIN_TEXT | ADMIN_ALWAYS},
     {NULL, {"/metrics"}, admin_scrape, ADMIN_TEXT | ADMIN_ALWAYS},
     {NULL, {"/version"}, admin_version_page, ADMIN_JSON_ALWAYS},
 };
@@ -76,7 +76,7 @@ static const struct admin_command pages[] = {
 #define COMMANDS ARRAY_SIZE(commands)
 #define NAMES (sizeof(commands[0].names) / sizeof(commands[0].names[0]))
 
-const struct admin_command *admin_find_word(const char *word)
+const struct admin_command *admin_find_four_letter(const char *word)
 {
     for (size_t i = 0; i < COMMANDS; i++) {
         if (commands[i].word != NULL && strcmp(commands[i].word, word) == 0) {

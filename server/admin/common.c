@@ -9,9 +9,9 @@
 
 /* The clock is read only once per this many items, because reading it costs as
  * much as processing one or two items. */
-#define ITEMS_PER_LOOK 16
+#define ITEMS_PER_CLOCK_CHECK 16
 
-void admin_hold(struct admin_job *job)
+void admin_freeze_replica(struct admin_job *job)
 {
     CHECK(!job->holds);
     inspect_hold(job->replica);
@@ -19,7 +19,7 @@ void admin_hold(struct admin_job *job)
     job->held_since_ms = loop_now_ms(job->loop);
 }
 
-void admin_release(struct admin_job *job)
+void admin_unfreeze_replica(struct admin_job *job)
 {
     CHECK(job->holds);
     inspect_release(job->replica);
@@ -27,13 +27,13 @@ void admin_release(struct admin_job *job)
     job->held_ms = loop_now_ms(job->loop) - job->held_since_ms;
 }
 
-bool admin_slice_over(struct admin_job *job)
+bool admin_slice_expired(struct admin_job *job)
 {
-    return ++job->items % ITEMS_PER_LOOK == 0 &&
+    return ++job->items % ITEMS_PER_CLOCK_CHECK == 0 &&
            clock_monotonic_us() >= job->slice_end_us;
 }
 
-void admin_decimal(struct buf *out, double value)
+void admin_print_decimal(struct buf *out, double value)
 {
     char text[64];
     size_t len;
@@ -46,7 +46,7 @@ void admin_decimal(struct buf *out, double value)
     buf_append(out, slice_make(text, len));
 }
 
-double admin_rounded(double value)
+double admin_round_decimal(double value)
 {
     char text[64];
 
@@ -54,7 +54,7 @@ double admin_rounded(double value)
     return strtod(text, NULL);
 }
 
-void admin_look(const struct admin_job *job, struct inspect_server *server)
+void admin_inspect_server(const struct admin_job *job, struct inspect_server *server)
 {
     inspect_server(job->replica, server);
     server->standalone = !job->view.config->ensemble;

@@ -24,7 +24,7 @@ void admin_table_finish(struct admin_table *table)
 }
 
 /* Returns the index of the first bucket at or after time_ms. */
-static size_t bucket_place(const struct admin_table *table, int64_t time_ms)
+static size_t find_bucket_index(const struct admin_table *table, int64_t time_ms)
 {
     size_t low = 0, high = table->buckets_count;
 
@@ -40,24 +40,24 @@ static size_t bucket_place(const struct admin_table *table, int64_t time_ms)
     return low;
 }
 
-static struct admin_bucket *bucket_at(struct admin_table *table,
+static struct admin_bucket *find_or_add_bucket(struct admin_table *table,
                                       int64_t time_ms)
 {
-    size_t place = bucket_place(table, time_ms);
+    size_t position = find_bucket_index(table, time_ms);
     struct admin_bucket *bucket;
 
-    if (place == table->buckets_count ||
-        table->buckets[place].time_ms != time_ms) {
+    if (position == table->buckets_count ||
+        table->buckets[position].time_ms != time_ms) {
         table->buckets =
             mem_grow(table->buckets, &table->buckets_capacity,
                      table->buckets_count + 1, sizeof(table->buckets[0]));
-        bucket = &table->buckets[place];
+        bucket = &table->buckets[position];
         memmove(bucket + 1, bucket,
-                (table->buckets_count - place) * sizeof(*bucket));
+                (table->buckets_count - position) * sizeof(*bucket));
         *bucket = (struct admin_bucket){.time_ms = time_ms};
         table->buckets_count++;
     }
-    return &table->buckets[place];
+    return &table->buckets[position];
 }
 
 /* Adds a row to the bucket for the interval of width_ms that contains
@@ -66,7 +66,7 @@ static void table_add(struct admin_table *table, int64_t time_ms,
                       int64_t width_ms, const struct admin_row *row)
 {
     int64_t end_ms = (time_ms + width_ms - 1) / width_ms * width_ms;
-    struct admin_bucket *bucket = bucket_at(table, end_ms);
+    struct admin_bucket *bucket = find_or_add_bucket(table, end_ms);
 
     table->rows = mem_grow(table->rows, &table->rows_capacity,
                            table->rows_count + 1, sizeof(table->rows[0]));
@@ -100,7 +100,7 @@ static void print_expiry(const struct admin_job *job,
 typedef void print_row_fn(struct admin_job *job, const struct admin_row *row,
                           struct buf *out);
 
-static void begin_bucket(struct admin_job *job,
+static void print_bucket_heading(struct admin_job *job,
                          const struct admin_bucket *bucket, struct buf *out)
 {
     if (job->as_json) {
@@ -124,7 +124,7 @@ static bool print_table(struct admin_job *job, print_row_fn *print_row,
         const struct admin_bucket *bucket = &table->buckets[job->bucket];
 
         if (job->row == 0) {
-            begin_bucket(job, bucket, out);
+            print_bucket_heading(job, bucket, out);
             job->row = bucket->first;
         }
         while (job->row != 0) {
@@ -132,7 +132,7 @@ static bool print_table(struct admin_job *job, print_row_fn *print_row,
 
             print_row(job, row, out);
             job->row = row->next;
-            if (job->row != 0 && admin_slice_over(job)) {
+            if (job->row != 0 && admin_slice_expired(job)) {
                 return false;
             }
         }
@@ -170,13 +170,13 @@ static bool list_sessions(struct admin_job *job, struct buf *out)
     struct inspect_session session;
 
     if (job->cursor == 0) {
-        admin_look(job, &server);
+        admin_inspect_server(job, &server);
         buf_printf(out, "Global Sessions(%" PRIu64 "):\n", server.sessions);
     }
     while (inspect_session_next(job->replica, &job->cursor, &session)) {
         buf_printf(out, "0x%" PRIx64 "\t%dms\n", session.id,
                    session.timeout_ms);
-        if (admin_slice_over(job)) {
+        if (admin_slice_expired(job)) {
             return false;
         }
     }
@@ -196,14 +196,14 @@ static bool collect_sessions(struct admin_job *job, next_session_fn *next)
         struct admin_row row = {.session_id = session.id};
 
         table_add(&job->table, session.deadline_ms, width_ms, &row);
-        if (admin_slice_over(job)) {
+        if (admin_slice_expired(job)) {
             return false;
         }
     }
     return true;
 }
 
-static void print_sets(const struct admin_job *job, const char *kind,
+static void print_session_sets_heading(const struct admin_job *job, const char *kind,
                        struct buf *out)
 {
     buf_printf(out, "%sSession Sets (%zu)/(%zu):\n", kind,
@@ -212,7 +212,7 @@ static void print_sets(const struct admin_job *job, const char *kind,
 
 /* Collects the local sessions (localSessionsEnabled). The text format lists
  * them before the global sessions, while JSON combines both in one table. */
-static bool collect_locals(struct admin_job *job, struct buf *out)
+static bool collect_local_sessions(struct admin_job *job, struct buf *out)
 {
     if (!collect_sessions(job, inspect_local_session_next)) {
         return false;
@@ -220,13 +220,13 @@ static bool collect_locals(struct admin_job *job, struct buf *out)
     if (!job->as_json) {
         buf_append_text(out, "SessionTracker dump:\n");
         if (job->view.config->local_sessions && job->view.config->ensemble) {
-            print_sets(job, "Local ", out);
+            print_session_sets_heading(job, "Local ", out);
         }
     }
     return true;
 }
 
-static bool collect_globals(struct admin_job *job, struct buf *out)
+static bool collect_global_sessions(struct admin_job *job, struct buf *out)
 {
     if (job->listing) { /* Learners do not know when global sessions expire. */
         return job->as_json || list_sessions(job, out);
@@ -235,7 +235,7 @@ static bool collect_globals(struct admin_job *job, struct buf *out)
         return false;
     }
     if (!job->as_json) {
-        print_sets(job,
+        print_session_sets_heading(job,
                    job->view.config->local_sessions &&
                            job->view.config->ensemble
                        ? "Global "
@@ -269,7 +269,7 @@ static bool collect_conns(struct admin_job *job, struct buf *out)
 
         table_add(&job->table, conn_deadline_ms(job, &conn), CONNS_BUCKET_MS,
                   &row);
-        if (admin_slice_over(job)) {
+        if (admin_slice_expired(job)) {
             return false;
         }
     }
@@ -283,15 +283,15 @@ static bool collect_conns(struct admin_job *job, struct buf *out)
 /* Collects the sessions that own ephemeral znodes, because their count is
  * printed before the list. Omits sessions whose ephemerals are all hidden by
  * subtree ACLs. */
-static bool collect_owners(struct admin_job *job, struct buf *out)
+static bool collect_ephemeral_owners(struct admin_job *job, struct buf *out)
 {
     struct admin_table *table = &job->table;
     struct slice path;
 
-    while (job->place != NULL ||
+    while (job->iterator != NULL ||
            inspect_ephemeral_session_next(job->replica, &job->cursor)) {
         arena_reset(job->arena);
-        if (inspect_ephemeral_next(job->replica, job->cursor, &job->place,
+        if (inspect_ephemeral_next(job->replica, job->cursor, &job->iterator,
                                    job->arena, &path) &&
             inspect_is_public(job->replica, path)) {
             table->rows =
@@ -299,9 +299,9 @@ static bool collect_owners(struct admin_job *job, struct buf *out)
                          table->rows_count + 1, sizeof(table->rows[0]));
             table->rows[table->rows_count++] =
                 (struct admin_row){.session_id = job->cursor};
-            job->place = NULL;
+            job->iterator = NULL;
         }
-        if (admin_slice_over(job)) {
+        if (admin_slice_expired(job)) {
             return false;
         }
     }
@@ -314,7 +314,7 @@ static bool collect_owners(struct admin_job *job, struct buf *out)
     return true;
 }
 
-static void begin_owner(struct admin_job *job, uint64_t session_id,
+static void print_owner_heading(struct admin_job *job, uint64_t session_id,
                         struct buf *out)
 {
     if (job->as_json) {
@@ -345,35 +345,35 @@ static bool print_ephemerals(struct admin_job *job, struct buf *out)
         uint64_t session_id = job->table.rows[job->row].session_id;
         struct slice path;
 
-        if (job->place == NULL) {
-            begin_owner(job, session_id, out);
+        if (job->iterator == NULL) {
+            print_owner_heading(job, session_id, out);
         }
         arena_reset(job->arena);
-        while (inspect_ephemeral_next(job->replica, session_id, &job->place,
+        while (inspect_ephemeral_next(job->replica, session_id, &job->iterator,
                                       job->arena, &path)) {
             if (inspect_is_public(job->replica, path)) {
                 print_path(job, path, out);
             }
             arena_reset(job->arena);
-            if (admin_slice_over(job)) {
+            if (admin_slice_expired(job)) {
                 return false;
             }
         }
         if (job->as_json) {
             json_close(&job->json, ']');
         }
-        job->place = NULL;
+        job->iterator = NULL;
     }
     return true;
 }
 
-static void next_phase(struct admin_job *job, bool forget)
+static void next_phase(struct admin_job *job, bool clear_table)
 {
     job->phase++;
     job->cursor = 0;
     job->bucket = 0;
     job->row = 0;
-    if (forget) {
+    if (clear_table) {
         admin_table_finish(&job->table);
     }
 }
@@ -395,16 +395,16 @@ static bool dump_phase(struct admin_job *job, struct buf *out)
 {
     switch ((enum phase)job->phase) {
         case LOCALS:
-            return collect_locals(job, out);
+            return collect_local_sessions(job, out);
         /* JSON prints the local sessions with the global ones. */
         case LOCAL_ROWS:
             return job->as_json || print_table(job, print_session_row, out);
         case SESSIONS:
-            return collect_globals(job, out);
+            return collect_global_sessions(job, out);
         case SESSION_ROWS:
             return print_table(job, print_session_row, out);
         case OWNERS:
-            return collect_owners(job, out);
+            return collect_ephemeral_owners(job, out);
         case EPHEMERALS:
             return print_ephemerals(job, out);
         case CONNS:
@@ -416,7 +416,7 @@ static bool dump_phase(struct admin_job *job, struct buf *out)
 
 /* Returns the name of the JSON object that the current phase prints, or NULL if
  * it prints none. */
-static const char *map_name(const struct admin_job *job)
+static const char *phase_json_key(const struct admin_job *job)
 {
     if (!job->as_json) {
         return NULL;
@@ -433,8 +433,8 @@ bool admin_dump(struct admin_job *job, struct buf *out)
     if (job->arena == NULL) {
         struct inspect_server server;
 
-        admin_hold(job);
-        admin_look(job, &server);
+        admin_freeze_replica(job);
+        admin_inspect_server(job, &server);
         job->listing = server.role != ZAB_LEADING;
         job->arena = arena_create(PATH_CHUNK);
     }
@@ -445,12 +445,12 @@ bool admin_dump(struct admin_job *job, struct buf *out)
         if (!dump_phase(job, out)) {
             return false;
         }
-        if (map_name(job) != NULL) {
+        if (phase_json_key(job) != NULL) {
             json_close(&job->json, '}');
         }
         next_phase(job, prints && !(job->as_json && job->phase == LOCAL_ROWS));
-        if (map_name(job) != NULL) {
-            json_open(&job->json, map_name(job), '{');
+        if (phase_json_key(job) != NULL) {
+            json_open(&job->json, phase_json_key(job), '{');
         }
     }
     return true;

@@ -20,7 +20,7 @@ bool admin_leader(struct admin_job *job, struct buf *out)
     struct inspect_server server;
 
     (void)out;
-    admin_look(job, &server);
+    admin_inspect_server(job, &server);
     line = config_server_find(job->view.config, server.leader_id);
     if (server.standalone || line == NULL) {
         (void)snprintf(job->error, sizeof(job->error),
@@ -43,14 +43,14 @@ static const char *address_text(const char *host, uint16_t port,
     return text;
 }
 
-static void add_list(struct json *json, const char *key, const char *text)
+static void add_single_item_array(struct json *json, const char *key, const char *text)
 {
     json_open(json, key, '[');
     json_text(json, NULL, text);
     json_close(json, ']');
 }
 
-static const char *client_text(const struct server_line *line,
+static const char *client_address_text(const struct server_line *line,
                                char text[ADDRESS_SIZE])
 {
     if (line->client_port == 0) {
@@ -67,11 +67,11 @@ static void add_voter(struct json *json, const struct server_line *line)
 
     (void)snprintf(id, sizeof(id), "%" PRIu64, server_number(line->id));
     json_open(json, id, '{');
-    add_list(json, "server_addresses",
+    add_single_item_array(json, "server_addresses",
              address_text(line->host, line->quorum_port, text));
-    add_list(json, "election_addresses",
+    add_single_item_array(json, "election_addresses",
              address_text(line->host, line->election_port, text));
-    json_text(json, "client_address", client_text(line, text));
+    json_text(json, "client_address", client_address_text(line, text));
     json_text(json, "learner_type", "participant");
     json_close(json, '}');
 }
@@ -123,7 +123,7 @@ bool admin_observers(struct admin_job *job, struct buf *out)
     struct inspect_learner learner;
 
     (void)out;
-    admin_look(job, &server);
+    admin_inspect_server(job, &server);
     json_int(&job->json, "synced_observers", server.synced_observers);
     json_open(&job->json, "observers", '[');
     for (size_t i = 0; i < server.members; i++) {
@@ -138,7 +138,7 @@ bool admin_observers(struct admin_job *job, struct buf *out)
 
 /* Does nothing, because Corral keeps none of the per-observer statistics that
  * ZooKeeper resets. */
-bool admin_reset_observers(struct admin_job *job, struct buf *out)
+bool admin_reset_observer_stats(struct admin_job *job, struct buf *out)
 {
     (void)job;
     (void)out;
@@ -170,19 +170,19 @@ static void add_address(struct json *json, const char *key, const char *host,
 
     json_open(json, key, '{');
     json_bool(json, "empty", false);
-    add_list(json, "all_addresses", address_text(host, port, text));
+    add_single_item_array(json, "all_addresses", address_text(host, port, text));
     json_open(json, "all_ports", '[');
     json_int(json, NULL, port);
     json_close(json, ']');
-    add_list(json, "all_host_strings", host);
+    add_single_item_array(json, "all_host_strings", host);
     json_text(json, "one", address_text(host, port, text));
     json_close(json, '}');
 }
 
-static void add_self(struct admin_job *job, const struct inspect_server *server)
+static void add_own_addresses(struct admin_job *job, const struct inspect_server *server)
 {
     const struct config *config = job->view.config;
-    const struct server_line *self = config_self(config);
+    const struct server_line *self = config_own_server_line(config);
     struct json *json = &job->json;
     char text[ADDRESS_SIZE];
 
@@ -192,25 +192,25 @@ static void add_self(struct admin_job *job, const struct inspect_server *server)
         add_address(json, "quorum_address", self->host, self->quorum_port);
         add_address(json, "election_address", self->host, self->election_port);
         json_text(json, "client_address",
-                  self->client_port != 0 ? client_text(self, text) : NULL);
+                  self->client_port != 0 ? client_address_text(self, text) : NULL);
     }
 }
 
 bool admin_zab_state(struct admin_job *job, struct buf *out)
 {
-    const struct server_line *self = config_self(job->view.config);
+    const struct server_line *self = config_own_server_line(job->view.config);
     struct inspect_server server;
     struct json *json = &job->json;
     char zxid[32];
 
     (void)out;
-    admin_look(job, &server);
+    admin_inspect_server(job, &server);
     if (server.standalone) {
         json_bool(json, "voting", false);
         json_text(json, "zabstate", "");
         return true;
     }
-    add_self(job, &server);
+    add_own_addresses(job, &server);
     json_bool(json, "voting", self != NULL && !self->observer);
     (void)snprintf(zxid, sizeof(zxid), "0x%" PRIx64, (uint64_t)server.zxid);
     json_text(json, "last_zxid", zxid);
@@ -227,7 +227,7 @@ bool admin_last_snapshot(struct admin_job *job, struct buf *out)
     char zxid[32];
 
     (void)out;
-    admin_look(job, &server);
+    admin_inspect_server(job, &server);
     (void)snprintf(zxid, sizeof(zxid), "%" PRIx64,
                    (uint64_t)server.checkpoint_zxid);
     json_text(&job->json, "zxid", zxid);

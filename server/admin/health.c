@@ -14,7 +14,7 @@
  * With more, clients would read stale data for too long. */
 #define BEHIND_MAX 10000
 
-struct check {
+struct health_check {
     const char *name;
     char problem[WAITING_SIZE]; /* "" if the check passed */
 };
@@ -30,7 +30,7 @@ static bool waits_for_voters(const struct loop_view *view)
 
 static void check_quorum(const struct admin_job *job,
                          const struct inspect_server *server,
-                         struct check *check)
+                         struct health_check *check)
 {
     if (!server->serving && !waits_for_voters(&job->view)) {
         (void)snprintf(check->problem, sizeof(check->problem), "%s",
@@ -40,7 +40,7 @@ static void check_quorum(const struct admin_job *job,
 }
 
 static void check_caught_up(const struct inspect_server *server,
-                            struct check *check)
+                            struct health_check *check)
 {
     uint64_t behind = 0;
 
@@ -56,7 +56,7 @@ static void check_caught_up(const struct inspect_server *server,
 }
 
 static void check_disk(const struct admin_job *job,
-                       const struct inspect_server *server, struct check *check)
+                       const struct inspect_server *server, struct health_check *check)
 {
     if (server->disk_low) {
         (void)snprintf(check->problem, sizeof(check->problem),
@@ -67,7 +67,7 @@ static void check_disk(const struct admin_job *job,
 
 /* Removes the named check from the array. Returns false if there is no such
  * check. */
-static bool exclude(const char *name, struct check *checks, size_t *count)
+static bool exclude_check(const char *name, struct health_check *checks, size_t *count)
 {
     for (size_t i = 0; i < *count; i++) {
         if (strcmp(checks[i].name, name) == 0) {
@@ -80,12 +80,12 @@ static bool exclude(const char *name, struct check *checks, size_t *count)
 }
 
 static void print_checks(struct admin_job *job, const char *page,
-                         struct check *checks, size_t count, struct buf *out)
+                         struct health_check *checks, size_t count, struct buf *out)
 {
     const char *excluded = job->request->exclude;
     const char *problem = NULL;
 
-    if (excluded != NULL && !exclude(excluded, checks, &count)) {
+    if (excluded != NULL && !exclude_check(excluded, checks, &count)) {
         buf_printf(out,
                    "exclude names no check of /%s: /%s?verbose lists them\n",
                    page, page);
@@ -100,9 +100,9 @@ static void print_checks(struct admin_job *job, const char *page,
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        bool well = checks[i].problem[0] == '\0';
+        bool passed = checks[i].problem[0] == '\0';
 
-        buf_printf(out, well ? "[+]%s ok%s\n" : "[-]%s failed: %s\n",
+        buf_printf(out, passed ? "[+]%s ok%s\n" : "[-]%s failed: %s\n",
                    checks[i].name, checks[i].problem);
     }
     buf_printf(out, "%s check %s\n", page,
@@ -111,21 +111,21 @@ static void print_checks(struct admin_job *job, const char *page,
 }
 
 /* Always passes, because any response proves that the event loop is running. */
-bool admin_live(struct admin_job *job, struct buf *out)
+bool admin_livez(struct admin_job *job, struct buf *out)
 {
-    struct check check = {.name = "loop"};
+    struct health_check check = {.name = "loop"};
 
     print_checks(job, "livez", &check, 1, out);
     return true;
 }
 
-bool admin_ready(struct admin_job *job, struct buf *out)
+bool admin_readyz(struct admin_job *job, struct buf *out)
 {
-    struct check checks[] = {
+    struct health_check checks[] = {
         {.name = "quorum"}, {.name = "caught_up"}, {.name = "disk"}};
     struct inspect_server server;
 
-    admin_look(job, &server);
+    admin_inspect_server(job, &server);
     check_quorum(job, &server, &checks[0]);
     check_caught_up(&server, &checks[1]);
     check_disk(job, &server, &checks[2]);
@@ -135,7 +135,7 @@ bool admin_ready(struct admin_job *job, struct buf *out)
 
 /* ---- hlth ---------------------------------------------------------------- */
 
-static void put_number(struct admin_job *job, struct buf *out, const char *name,
+static void print_number_field(struct admin_job *job, struct buf *out, const char *name,
                        uint64_t value)
 {
     if (job->as_json) {
@@ -147,14 +147,14 @@ static void put_number(struct admin_job *job, struct buf *out, const char *name,
 
 /* Prints the ensemble's members, unless authentication is required. Clients
  * that cannot open a session must not learn the membership here. */
-static void put_members(struct admin_job *job, struct buf *out)
+static void print_members(struct admin_job *job, struct buf *out)
 {
     const struct config *config = job->view.config;
     struct buf text = {0};
 
     if (config->ensemble && !config->sasl_required &&
         config->schemes_required == NULL) {
-        config_members_text(config, &text);
+        config_format_members(config, &text);
     }
     if (job->as_json) {
         json_slice(&job->json, "members", buf_bytes(&text));
@@ -167,7 +167,7 @@ static void put_members(struct admin_job *job, struct buf *out)
 
 /* Returns the number of members that are not connected to this server. A leader
  * also counts the voters that are still synchronizing. */
-static uint64_t count_absent(const struct admin_job *job,
+static uint64_t count_absent_members(const struct admin_job *job,
                              const struct inspect_server *server)
 {
     const struct config *config = job->view.config;
@@ -195,35 +195,35 @@ bool admin_health(struct admin_job *job, struct buf *out)
     struct inspect_server server;
     const char *waits = job->view.waiting;
 
-    admin_look(job, &server);
-    put_number(job, out, "server",
+    admin_inspect_server(job, &server);
+    print_number_field(job, out, "server",
                config->ensemble ? server_number(config->my_id) : 0);
     if (job->as_json) {
         json_text(&job->json, "waits", waits[0] != '\0' ? waits : NULL);
     } else if (waits[0] != '\0') {
         buf_printf(out, "waits\t%s\n", waits);
     }
-    put_number(job, out, "disk_free_bytes", job->view.disk_free_bytes);
-    put_number(job, out, "disk_low", server.disk_low ? 1 : 0);
-    put_number(job, out, "limits_open", server.limits_open ? 1 : 0);
-    put_number(job, out, "sync_ms", (uint64_t)job->view.disk_sync_ms);
-    put_number(job, out, "looks", job->view.looks);
-    put_number(job, out, "rejoins", job->view.rejoins);
-    put_number(job, out, "leader_changes", job->view.leader_changes);
-    put_number(job, out, "uptime_ms", (uint64_t)server.uptime_ms);
-    put_number(job, out, "members_absent", count_absent(job, &server));
-    put_number(job, out, "damaged", job->view.store.damaged);
+    print_number_field(job, out, "disk_free_bytes", job->view.disk_free_bytes);
+    print_number_field(job, out, "disk_low", server.disk_low ? 1 : 0);
+    print_number_field(job, out, "limits_open", server.limits_open ? 1 : 0);
+    print_number_field(job, out, "sync_ms", (uint64_t)job->view.disk_sync_ms);
+    print_number_field(job, out, "looks", job->view.looks);
+    print_number_field(job, out, "rejoins", job->view.rejoins);
+    print_number_field(job, out, "leader_changes", job->view.leader_changes);
+    print_number_field(job, out, "uptime_ms", (uint64_t)server.uptime_ms);
+    print_number_field(job, out, "members_absent", count_absent_members(job, &server));
+    print_number_field(job, out, "damaged", job->view.store.damaged);
     if (job->view.uses_tls) {
         int days = job->view.certificate_days;
 
-        put_number(job, out, "certificate_days", days < 0 ? 0 : (uint64_t)days);
-        put_number(job, out, "certificate_ended", days < 0);
+        print_number_field(job, out, "certificate_days", days < 0 ? 0 : (uint64_t)days);
+        print_number_field(job, out, "certificate_ended", days < 0);
     }
     /* /v1/history and /commands/monitor provide the history's status as
      * JSON. */
     if (!job->as_json) {
         health_history(&job->view.history, out);
     }
-    put_members(job, out);
+    print_members(job, out);
     return true;
 }

@@ -27,7 +27,7 @@ bool admin_dirs(struct admin_job *job, struct buf *out)
 
 static void print_ensemble(const struct config *config, struct buf *out)
 {
-    const struct server_line *self = config_self(config);
+    const struct server_line *self = config_own_server_line(config);
 
     if (self == NULL) {
         return;
@@ -38,15 +38,15 @@ static void print_ensemble(const struct config *config, struct buf *out)
                "membership: \n",
                config->init_limit, config->sync_limit, self->election_port,
                self->quorum_port, self->observer ? 1 : 0);
-    config_members_text(config, out);
+    config_format_members(config, out);
 }
 
-static uint64_t shown_id(const struct config *config)
+static uint64_t displayed_server_id(const struct config *config)
 {
     return config->ensemble ? server_number(config->my_id) : 0;
 }
 
-static void add_conf(struct admin_job *job)
+static void add_configuration_fields(struct admin_job *job)
 {
     const struct config *config = job->view.config;
     struct json *json = &job->json;
@@ -58,7 +58,7 @@ static void add_conf(struct admin_job *job)
     json_int(json, "max_client_cnxns", config->conns_per_address_max);
     json_int(json, "min_session_timeout", config->session_timeout_ms_min);
     json_int(json, "max_session_timeout", config->session_timeout_ms_max);
-    json_int(json, "server_id", (int64_t)shown_id(config));
+    json_int(json, "server_id", (int64_t)displayed_server_id(config));
     json_int(json, "client_port_listen_backlog", config->listen_backlog);
 }
 
@@ -68,7 +68,7 @@ bool admin_conf(struct admin_job *job, struct buf *out)
     const struct store_stats *stats = &job->view.store;
 
     if (job->as_json) {
-        add_conf(job);
+        add_configuration_fields(job);
         return true;
     }
     buf_printf(out,
@@ -85,7 +85,7 @@ bool admin_conf(struct admin_job *job, struct buf *out)
                "serverId=%" PRIu64 "\n",
                config->tick_ms, config->conns_per_address_max,
                config->session_timeout_ms_min, config->session_timeout_ms_max,
-               config->listen_backlog, shown_id(config));
+               config->listen_backlog, displayed_server_id(config));
     if (config->ensemble) {
         print_ensemble(config, out);
     }
@@ -105,7 +105,7 @@ bool admin_initial_conf(struct admin_job *job, struct buf *out)
     return true;
 }
 
-static void property(struct admin_job *job, struct buf *out, const char *name,
+static void print_property(struct admin_job *job, struct buf *out, const char *name,
                      const char *value)
 {
     if (value == NULL) {
@@ -118,33 +118,33 @@ static void property(struct admin_job *job, struct buf *out, const char *name,
     }
 }
 
-static void system_properties(struct admin_job *job, struct buf *out)
+static void print_system_properties(struct admin_job *job, struct buf *out)
 {
     struct utsname system;
 
-    property(job, out, "java.io.tmpdir", "/tmp");
-    property(job, out, "java.compiler", NULL);
+    print_property(job, out, "java.io.tmpdir", "/tmp");
+    print_property(job, out, "java.compiler", NULL);
     if (uname(&system) == 0) {
         /* Java reports this architecture as amd64. */
         bool amd = strcmp(system.machine, "x86_64") == 0;
 
-        property(job, out, "os.name", system.sysname);
-        property(job, out, "os.arch", amd ? "amd64" : system.machine);
-        property(job, out, "os.version", system.release);
+        print_property(job, out, "os.name", system.sysname);
+        print_property(job, out, "os.arch", amd ? "amd64" : system.machine);
+        print_property(job, out, "os.version", system.release);
     }
 }
 
-static void user_properties(struct admin_job *job, struct buf *out)
+static void print_user_properties(struct admin_job *job, struct buf *out)
 {
-    struct passwd place, *user = NULL;
+    struct passwd entry, *user = NULL;
     char text[1024];
     char *directory = realpath(".", NULL); /* allocated with malloc() */
 
     /* A passwd entry that does not fit in text is treated as missing. */
-    (void)getpwuid_r(geteuid(), &place, text, sizeof(text), &user);
-    property(job, out, "user.name", user != NULL ? user->pw_name : NULL);
-    property(job, out, "user.home", user != NULL ? user->pw_dir : NULL);
-    property(job, out, "user.dir", directory);
+    (void)getpwuid_r(geteuid(), &entry, text, sizeof(text), &user);
+    print_property(job, out, "user.name", user != NULL ? user->pw_name : NULL);
+    print_property(job, out, "user.home", user != NULL ? user->pw_dir : NULL);
+    print_property(job, out, "user.dir", directory);
     free(directory);
 }
 
@@ -164,13 +164,13 @@ static uint64_t resident_bytes(void)
     return resident * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
-static void memory_property(struct admin_job *job, struct buf *out,
+static void print_memory_property(struct admin_job *job, struct buf *out,
                             const char *name, uint64_t bytes)
 {
     char text[32];
 
     (void)snprintf(text, sizeof(text), "%" PRIu64 "MB", bytes >> 20);
-    property(job, out, name, text);
+    print_property(job, out, name, text);
 }
 
 /* Prints the same properties in the same order as ZooKeeper, because scripts
@@ -185,30 +185,30 @@ bool admin_envi(struct admin_job *job, struct buf *out)
         buf_append_text(out, "Environment:\n");
     }
     admin_version(&version);
-    property(job, out, "zookeeper.version", buf_text(&version));
+    print_property(job, out, "zookeeper.version", buf_text(&version));
     buf_finish(&version);
     /* On failure, host stays empty. */
     (void)gethostname(host, sizeof(host) - 1);
-    property(job, out, "host.name", host);
-    property(job, out, "java.version", NULL);
-    property(job, out, "java.vendor", NULL);
-    property(job, out, "java.home", NULL);
-    property(job, out, "java.class.path", NULL);
-    property(job, out, "java.library.path", NULL);
-    system_properties(job, out);
-    user_properties(job, out);
-    memory_property(job, out, "jvm.memory.free",
+    print_property(job, out, "host.name", host);
+    print_property(job, out, "java.version", NULL);
+    print_property(job, out, "java.vendor", NULL);
+    print_property(job, out, "java.home", NULL);
+    print_property(job, out, "java.class.path", NULL);
+    print_property(job, out, "java.library.path", NULL);
+    print_system_properties(job, out);
+    print_user_properties(job, out);
+    print_memory_property(job, out, "jvm.memory.free",
                     (uint64_t)sysconf(_SC_AVPHYS_PAGES) * page);
-    memory_property(job, out, "jvm.memory.max",
+    print_memory_property(job, out, "jvm.memory.max",
                     (uint64_t)sysconf(_SC_PHYS_PAGES) * page);
-    memory_property(job, out, "jvm.memory.total", resident_bytes());
+    print_memory_property(job, out, "jvm.memory.total", resident_bytes());
     return true;
 }
 
 /* Reports the Java system properties that also apply to a native process. */
 bool admin_properties(struct admin_job *job, struct buf *out)
 {
-    system_properties(job, out);
-    user_properties(job, out);
+    print_system_properties(job, out);
+    print_user_properties(job, out);
     return true;
 }

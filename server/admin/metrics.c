@@ -23,7 +23,7 @@ static const struct {
                  {"quantile=\"0.9\"", 0.9},
                  {"quantile=\"0.99\"", 0.99}};
 
-static void keep(struct metrics *to, const char *name, const char *suffix,
+static void add_sample(struct metrics *to, const char *name, const char *suffix,
                  const char *labels, double value)
 {
     const struct series *series = series_find(name);
@@ -53,7 +53,7 @@ void metric_signed(struct metrics *to, const char *name, int64_t value)
             json_int(to->json, name, value);
             return;
         case METRICS_SCRAPE:
-            keep(to, name, "", "", (double)value);
+            add_sample(to, name, "", "", (double)value);
             return;
     }
     UNREACHABLE();
@@ -71,14 +71,14 @@ void metric_decimal(struct metrics *to, const char *name, double value)
     switch (to->format) {
         case METRICS_MNTR:
             buf_printf(to->out, "zk_%s\t", name);
-            admin_decimal(to->out, value);
+            admin_print_decimal(to->out, value);
             buf_append_text(to->out, "\n");
             return;
         case METRICS_MONITOR:
-            json_double(to->json, name, admin_rounded(value));
+            json_double(to->json, name, admin_round_decimal(value));
             return;
         case METRICS_SCRAPE:
-            keep(to, name, "", "", value);
+            add_sample(to, name, "", "", value);
             return;
     }
     UNREACHABLE();
@@ -103,7 +103,7 @@ void metric_peer(struct metrics *to, uint64_t number, const char *name,
 
         (void)snprintf(text, sizeof(text), "corral_peer_%s", name);
         (void)snprintf(label, sizeof(label), "peer=\"%" PRIu64 "\"", number);
-        keep(to, text, "", label, (double)value);
+        add_sample(to, text, "", label, (double)value);
         return;
     }
     (void)snprintf(text, sizeof(text), "corral_peer_%" PRIu64 "_%s", number,
@@ -125,13 +125,13 @@ void metric_labelled(struct metrics *to, const char *name, const char *labels,
                      double value)
 {
     if (to->format == METRICS_SCRAPE) {
-        keep(to, name, "", labels, value);
+        add_sample(to, name, "", labels, value);
     }
 }
 
 /* Builds a name such as "avg_NAME" in text and returns it. A "corral_" prefix
  * stays in front, as in "corral_avg_sync_time". */
-static const char *part_name(const char *part, const char *name, char text[80])
+static const char *summary_field_name(const char *part, const char *name, char text[80])
 {
     static const char ours[] = "corral_";
     size_t len = strncmp(name, ours, strlen(ours)) == 0 ? strlen(ours) : 0;
@@ -147,16 +147,16 @@ void metric_summary(struct metrics *to, const char *name,
     char text[80];
 
     if (to->format == METRICS_SCRAPE) {
-        keep(to, name, "_sum", "", (double)summary->sum);
-        keep(to, name, "_count", "", (double)summary->count);
+        add_sample(to, name, "_sum", "", (double)summary->sum);
+        add_sample(to, name, "_count", "", (double)summary->count);
         return;
     }
-    metric_decimal(to, part_name("avg", name, text),
+    metric_decimal(to, summary_field_name("avg", name, text),
                    (double)summary->sum / count);
-    metric(to, part_name("min", name, text), summary->min);
-    metric(to, part_name("max", name, text), summary->max);
-    metric(to, part_name("cnt", name, text), summary->count);
-    metric(to, part_name("sum", name, text), summary->sum);
+    metric(to, summary_field_name("min", name, text), summary->min);
+    metric(to, summary_field_name("max", name, text), summary->max);
+    metric(to, summary_field_name("cnt", name, text), summary->count);
+    metric(to, summary_field_name("sum", name, text), summary->sum);
 }
 
 void metric_times(struct metrics *to, const char *name,
@@ -171,27 +171,27 @@ void metric_times(struct metrics *to, const char *name,
             double value =
                 histogram_quantile(times->recent, quantiles[i].share);
 
-            keep(to, name, "", quantiles[i].label, value * times->unit_ms);
+            add_sample(to, name, "", quantiles[i].label, value * times->unit_ms);
         }
-        keep(to, name, "_sum", "", sum_ms);
-        keep(to, name, "_count", "", (double)count);
+        add_sample(to, name, "_sum", "", sum_ms);
+        add_sample(to, name, "_count", "", (double)count);
         return;
     }
-    metric_decimal(to, part_name("avg", name, text),
+    metric_decimal(to, summary_field_name("avg", name, text),
                    count > 0 ? sum_ms / (double)count : 0);
     if (times->max != NULL) {
-        metric(to, part_name("max", name, text),
+        metric(to, summary_field_name("max", name, text),
                (uint64_t)((double)*times->max * times->unit_ms));
     }
-    metric(to, part_name("cnt", name, text), count);
-    metric(to, part_name("sum", name, text), (uint64_t)sum_ms);
+    metric(to, summary_field_name("cnt", name, text), count);
+    metric(to, summary_field_name("sum", name, text), (uint64_t)sum_ms);
     if (!times->percentiles) {
         return;
     }
     for (size_t i = 0; i < ARRAY_SIZE(percentiles); i++) {
         double value = histogram_quantile(times->recent, percentiles[i].share);
 
-        metric(to, part_name(percentiles[i].name, name, text),
+        metric(to, summary_field_name(percentiles[i].name, name, text),
                (uint64_t)(value * times->unit_ms + 0.5));
     }
 }
@@ -202,19 +202,19 @@ static void print_value(struct buf *out, double value)
 {
     /* Print integers in full, within the range that a double represents
      * exactly. */
-    bool whole =
+    bool is_integer =
         value > -1e15 && value < 1e15 && value == (double)(int64_t)value;
 
-    buf_printf(out, whole ? " %.0f\n" : " %.9g\n", value);
+    buf_printf(out, is_integer ? " %.0f\n" : " %.9g\n", value);
 }
 
-static void print_head(struct buf *out, const char *name, const char *type,
+static void print_series_header(struct buf *out, const char *name, const char *type,
                        const char *help)
 {
     buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
 }
 
-static int by_series(const void *a, const void *b)
+static int compare_samples(const void *a, const void *b)
 {
     const struct metrics_sample *one = a, *two = b;
 
@@ -234,7 +234,7 @@ void metrics_print(struct metrics *metrics, struct buf *out)
 
     if (metrics->count > 0) {
         qsort(metrics->samples, metrics->count, sizeof(*metrics->samples),
-              by_series);
+              compare_samples);
     }
     for (size_t i = 0; i < metrics->count; i++) {
         const struct metrics_sample *sample = &metrics->samples[i];
@@ -243,7 +243,7 @@ void metrics_print(struct metrics *metrics, struct buf *out)
             series->scraped != NULL ? series->scraped : series->name;
 
         if (series != last) {
-            print_head(out, name, types[series->type], series->help);
+            print_series_header(out, name, types[series->type], series->help);
             last = series;
         }
         buf_printf(out, sample->labels[0] != '\0' ? "%s%s{%s}" : "%s%s%s", name,
@@ -268,7 +268,7 @@ void metrics_print_histogram(const struct metric_histogram *histogram,
     uint64_t count = 0;
 
     if (histogram->help != NULL) {
-        print_head(out, name, "histogram", histogram->help);
+        print_series_header(out, name, "histogram", histogram->help);
     }
     for (int i = 0; i < HISTOGRAM_BUCKETS - 1; i++) {
         double end_s = (double)(UINT64_C(1) << i) * histogram->unit_s;

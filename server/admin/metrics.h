@@ -78,7 +78,7 @@ void metric_labelled(struct metrics *to, const char *name, const char *labels,
 void metric_summary(struct metrics *to, const char *name,
                     const struct inspect_summary *summary);
 /* A latency distribution for metric_times(), which writes its totals and recent
- * percentiles. One histogram unit is unit_ms milliseconds. */
+ * percentiles. One histogram unit is parse_unit_ms milliseconds. */
 struct metric_times {
     const struct histogram *all, *recent;
     double unit_ms;

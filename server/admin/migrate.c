@@ -7,7 +7,7 @@
 #include "server/config/config.h"
 #include "server/loop_input.h"
 
-static void put_hex(struct json *json, const char *key, uint64_t value)
+static void add_hex_field(struct json *json, const char *key, uint64_t value)
 {
     char text[32];
 
@@ -15,7 +15,7 @@ static void put_hex(struct json *json, const char *key, uint64_t value)
     json_text(json, key, text);
 }
 
-static void put_cluster(const struct admin_job *job, struct json *json)
+static void add_cluster_id(const struct admin_job *job, struct json *json)
 {
     uint8_t id[PEER_CLUSTER_ID_SIZE];
     char text[2 * sizeof(id) + 1] = "";
@@ -48,7 +48,7 @@ static bool is_observer(const struct config *config)
     return false;
 }
 
-static void put_servers(const struct config *config, struct json *json)
+static void add_zookeeper_servers(const struct config *config, struct json *json)
 {
     json_open(json, "zookeeper", '[');
     for (size_t i = 0; i < config->sources_count; i++) {
@@ -65,13 +65,13 @@ static void put_servers(const struct config *config, struct json *json)
     json_close(json, ']');
 }
 
-static void put_following(const struct migrate_view *view, struct json *json)
+static void add_replication_status(const struct migrate_view *view, struct json *json)
 {
     json_int(json, "leader", (int64_t)server_number(view->leader_id));
     json_text(json, "address", view->address);
     json_text(json, "reason", view->why);
     json_int(json, "received", (int64_t)view->received);
-    put_hex(json, "zxid_checked", view->zxid_checked);
+    add_hex_field(json, "zxid_checked", view->zxid_checked);
     json_bool(json, "differs", view->differs);
 }
 
@@ -99,16 +99,16 @@ bool admin_migrate(struct admin_job *job, struct buf *out)
     }
     json_int(json, "id", (int64_t)server_number(config->my_id));
     json_int(json, "voters", config->ensemble ? count_voters(config) : 1);
-    put_hex(json, "zxid", server.zxid);
-    put_hex(json, "zxid_logged", server.zxid_logged);
+    add_hex_field(json, "zxid", server.zxid);
+    add_hex_field(json, "zxid_logged", server.zxid_logged);
     json_int(json, "epoch", server.epoch);
     json_bool(json, "serving", server.serving && !follows);
-    put_cluster(job, json);
-    json_int(json, "attempt", loop_move_attempt(job->loop));
+    add_cluster_id(job, json);
+    json_int(json, "attempt", loop_migration_attempt(job->loop));
     json_bool(json, "observer", is_observer(config));
-    put_servers(config, json);
+    add_zookeeper_servers(config, json);
     if (follows) {
-        put_following(&view, json);
+        add_replication_status(&view, json);
     }
     return true;
 }
@@ -118,7 +118,7 @@ bool admin_migrate_order(struct admin_job *job, struct buf *out)
     char why[LOOP_WHY_SIZE] = "";
 
     (void)out;
-    if (loop_migrate_order(job->loop, job->request->body, why) != 0) {
+    if (loop_run_migrate_command(job->loop, job->request->body, why) != 0) {
         job->status = 409;
         (void)snprintf(job->error, sizeof(job->error), "%s", why);
     }

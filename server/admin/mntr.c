@@ -11,10 +11,10 @@
 
 #define TIMES_MS 60000
 
-static void refresh_times(struct admin_job *job,
+static void update_recent_histograms(struct admin_job *job,
                           const struct inspect_server *server)
 {
-    struct admin_state *state = loop_admin(job->loop);
+    struct admin_state *state = loop_admin_state(job->loop);
     const struct histogram *all[] = {[TIMES_READS] = server->reads,
                                      [TIMES_WRITES] = server->writes,
                                      [TIMES_COMMITS] = server->commits,
@@ -36,7 +36,7 @@ static void refresh_times(struct admin_job *job,
     }
 }
 
-static uint64_t open_files(void)
+static uint64_t count_open_files(void)
 {
     DIR *dir = opendir("/proc/self/fd");
     uint64_t count = 0;
@@ -53,7 +53,7 @@ static uint64_t open_files(void)
     return count > 3 ? count - 3 : 0;
 }
 
-static void add_files(const struct admin_job *job, struct metrics *to)
+static void add_descriptor_metrics(const struct admin_job *job, struct metrics *to)
 {
     struct rlimit limit = {0, 0};
     size_t conns = job->view.clients;
@@ -64,10 +64,10 @@ static void add_files(const struct admin_job *job, struct metrics *to)
      * counting thousands of descriptors is slow and the other files are
      * negligible. */
     metric(to, "open_file_descriptor_count",
-           conns > 1000 ? conns : open_files());
+           conns > 1000 ? conns : count_open_files());
 }
 
-static void add_state(struct admin_job *job,
+static void add_server_metrics(struct admin_job *job,
                       const struct inspect_server *server, struct metrics *to)
 {
     metric_decimal(to, "avg_latency", server->latency_ms_avg);
@@ -81,7 +81,7 @@ static void add_state(struct admin_job *job,
     metric(to, "watch_count", server->watches);
     metric(to, "ephemerals_count", server->ephemerals);
     metric(to, "approximate_data_size", server->data_size);
-    add_files(job, to);
+    add_descriptor_metrics(job, to);
     if (!server->standalone && server->role == ZAB_LEADING) {
         mntr_learners(server, to);
     } else if (server->role == ZAB_FOLLOWING &&
@@ -98,7 +98,7 @@ static void add_state(struct admin_job *job,
 
 /* Zabbix's template for ZooKeeper reads these metrics from every server, also
  * from a standalone one. */
-static void add_traffic(const struct inspect_server *server, struct metrics *to)
+static void add_traffic_metrics(const struct inspect_server *server, struct metrics *to)
 {
     metric(to, "bytes_received_count", server->traffic.bytes_received);
     metric(to, "connection_drop_count", server->traffic.connections_dropped);
@@ -112,7 +112,7 @@ static void add_traffic(const struct inspect_server *server, struct metrics *to)
     }
 }
 
-static void add_disk(const struct admin_job *job,
+static void add_resource_metrics(const struct admin_job *job,
                      const struct inspect_server *server, struct metrics *to)
 {
     struct archive_counts archive;
@@ -120,7 +120,7 @@ static void add_disk(const struct admin_job *job,
     const struct net_memory *memory = &job->view.client_memory;
     struct metric_times syncs = {
         .all = &stats->sync_us,
-        .recent = &loop_admin(job->loop)->times[TIMES_SYNCS].recent,
+        .recent = &loop_admin_state(job->loop)->times[TIMES_SYNCS].recent,
         .unit_ms = 0.001,
         .max = &stats->sync_us_max};
 
@@ -145,12 +145,12 @@ static void add_disk(const struct admin_job *job,
 
         metric(to, "certificate_days_left", days < 0 ? 0 : (uint64_t)days);
     }
-    archive_count(&archive);
+    archive_get_counts(&archive);
     metric(to, "archive_waiting", archive.waiting);
     metric(to, "archive_lost", archive.lost);
 }
 
-static void add_ops(const struct inspect_server *server, struct metrics *to)
+static void add_request_counts(const struct inspect_server *server, struct metrics *to)
 {
     uint64_t total = 0;
 
@@ -171,10 +171,10 @@ static void add_ops(const struct inspect_server *server, struct metrics *to)
     metric(to, "op_count_total", total);
 }
 
-static void add_times(struct admin_job *job,
+static void add_latency_metrics(struct admin_job *job,
                       const struct inspect_server *server, struct metrics *to)
 {
-    struct admin_times *times = loop_admin(job->loop)->times;
+    struct admin_times *times = loop_admin_state(job->loop)->times;
     const struct {
         const char *name;
         const struct histogram *all, *recent;
@@ -197,17 +197,17 @@ static void add_times(struct admin_job *job,
  * Nagios, Cacti and Ganglia, read only 2,048 bytes. The metrics that they need
  * therefore come before the lists that grow with the ensemble and its
  * quotas. */
-void mntr_walk(struct admin_job *job, const struct inspect_server *server,
+void mntr_write_metrics(struct admin_job *job, const struct inspect_server *server,
                struct metrics *to)
 {
     struct buf version = {0};
 
-    refresh_times(job, server);
+    update_recent_histograms(job, server);
     admin_version(&version);
     metric_text(to, "version", buf_text(&version));
     buf_finish(&version);
     mntr_state(server, to);
-    add_state(job, server, to);
+    add_server_metrics(job, server, to);
     if (!server->standalone) {
         mntr_peers(job, server, to);
     }
@@ -215,11 +215,11 @@ void mntr_walk(struct admin_job *job, const struct inspect_server *server,
     if (to->format != METRICS_SCRAPE) {
         mntr_quotas(job, to);
     }
-    add_traffic(server, to);
-    add_disk(job, server, to);
+    add_traffic_metrics(server, to);
+    add_resource_metrics(job, server, to);
     mntr_history(&job->view.history, to);
-    add_ops(server, to);
-    add_times(job, server, to);
+    add_request_counts(server, to);
+    add_latency_metrics(job, server, to);
 }
 
 bool admin_mntr(struct admin_job *job, struct buf *out)
@@ -230,7 +230,7 @@ bool admin_mntr(struct admin_job *job, struct buf *out)
                          .json = &job->json};
     struct inspect_server server;
 
-    admin_look(job, &server);
-    mntr_walk(job, &server, &to);
+    admin_inspect_server(job, &server);
+    mntr_write_metrics(job, &server, &to);
     return true;
 }

@@ -6,7 +6,7 @@
 #include "server/admin/admin_internal.h"
 #include "server/admin/metrics.h"
 
-void mntr_walk(struct admin_job *job, const struct inspect_server *server,
+void mntr_write_metrics(struct admin_job *job, const struct inspect_server *server,
                struct metrics *to);
 
 void mntr_state(const struct inspect_server *server, struct metrics *to);

@@ -36,25 +36,25 @@ void mntr_state(const struct inspect_server *server, struct metrics *to)
 
 /* Writes a proposal size metric. As in ZooKeeper, it is -1 before the first
  * proposal. */
-static void add_size(struct metrics *to, const char *name, size_t size,
+static void add_proposal_size(struct metrics *to, const char *name, size_t size,
                      uint64_t proposals)
 {
     metric_signed(to, name, proposals > 0 ? (int64_t)size : -1);
 }
 
-static void add_leader(const struct inspect_server *server, struct metrics *to)
+static void add_leader_metrics(const struct inspect_server *server, struct metrics *to)
 {
     const struct zab_counts *zab = &server->zab;
 
     metric(to, "leader_uptime", (uint64_t)server->leader_uptime_ms);
-    add_size(to, "last_proposal_size", zab->proposal_size_last, zab->proposals);
-    add_size(to, "min_proposal_size", zab->proposal_size_min, zab->proposals);
-    add_size(to, "max_proposal_size", zab->proposal_size_max, zab->proposals);
+    add_proposal_size(to, "last_proposal_size", zab->proposal_size_last, zab->proposals);
+    add_proposal_size(to, "min_proposal_size", zab->proposal_size_min, zab->proposals);
+    add_proposal_size(to, "max_proposal_size", zab->proposal_size_max, zab->proposals);
 }
 
 /* Returns the number of logged proposals that the learner has not acknowledged,
  * counting only those of the current epoch. */
-static uint64_t lag_of(const struct inspect_learner *learner,
+static uint64_t learner_lag(const struct inspect_learner *learner,
                        const struct inspect_server *server)
 {
     zxid_t logged = server->zxid_logged;
@@ -68,7 +68,7 @@ static uint64_t lag_of(const struct inspect_learner *learner,
 }
 
 /* Writes the leader's metrics about one learner. */
-static void add_learner(const struct inspect_learner *learner,
+static void add_learner_metrics(const struct inspect_learner *learner,
                         const struct inspect_server *server, struct metrics *to)
 {
     uint64_t number = server_number(learner->id);
@@ -77,12 +77,12 @@ static void add_learner(const struct inspect_learner *learner,
                      learner->up ? learner->stage : "away");
     metric_peer(to, number, "synced", learner->synced ? 1 : 0);
     if (learner->up) {
-        metric_peer(to, number, "lag", lag_of(learner, server));
+        metric_peer(to, number, "lag", learner_lag(learner, server));
         metric_peer(to, number, "heard_ms", learner->heard_ms);
     }
 }
 
-static void add_links(const struct net_peer_info *info, struct metrics *to)
+static void add_link_metrics(const struct net_peer_info *info, struct metrics *to)
 {
     uint64_t number = server_number(info->id);
     uint64_t unsent = 0;
@@ -103,7 +103,7 @@ static void add_links(const struct net_peer_info *info, struct metrics *to)
     metric_peer(to, number, "refused", info->refused);
 }
 
-static void add_peer(const struct admin_job *job,
+static void add_peer_metrics(const struct admin_job *job,
                      const struct inspect_server *server, size_t index,
                      struct metrics *to)
 {
@@ -111,11 +111,11 @@ static void add_peer(const struct admin_job *job,
     struct net_peer_info info;
 
     if (inspect_learner(job->replica, index, &learner)) {
-        add_learner(&learner, server, to);
+        add_learner_metrics(&learner, server, to);
     }
     if (loop_peer_info(job->loop, index, &info) &&
         info.id != job->view.config->my_id) {
-        add_links(&info, to);
+        add_link_metrics(&info, to);
     }
 }
 
@@ -139,10 +139,10 @@ void mntr_peers(const struct admin_job *job,
     metric(to, "corral_leader_id", server_number(server->leader_id));
     metric(to, "corral_epoch", server->epoch);
     if (server->role == ZAB_LEADING) {
-        add_leader(server, to);
+        add_leader_metrics(server, to);
     }
     for (size_t i = 0; i < server->members; i++) {
-        add_peer(job, server, i, to);
+        add_peer_metrics(job, server, i, to);
     }
 }
 

@@ -10,24 +10,24 @@
  * more quotas than this. */
 #define QUOTAS_MAX 1000
 
-struct sums {
+struct quota_sums {
     struct slice space; /* the namespace, such as "a" for "/a/b" */
     int64_t count_limit, bytes_limit, count, bytes;
 };
 
 /* Returns the first component of a path, such as "a" for "/a/b". */
-static struct slice space_of(struct slice path)
+static struct slice path_namespace(struct slice path)
 {
     return parse_until(slice_after(path, 1), '/');
 }
 
-static int by_space(const void *a, const void *b)
+static int compare_namespaces(const void *a, const void *b)
 {
-    return slice_compare(((const struct sums *)a)->space,
-                         ((const struct sums *)b)->space);
+    return slice_compare(((const struct quota_sums *)a)->space,
+                         ((const struct quota_sums *)b)->space);
 }
 
-static size_t collect(const struct admin_job *job, struct sums *sums)
+static size_t collect_quotas(const struct admin_job *job, struct quota_sums *sums)
 {
     struct inspect_quota quota;
     const void *cursor = NULL;
@@ -37,19 +37,19 @@ static size_t collect(const struct admin_job *job, struct sums *sums)
         if (!inspect_is_public(job->replica, quota.path)) {
             continue;
         }
-        sums[count++] = (struct sums){.space = space_of(quota.path),
+        sums[count++] = (struct quota_sums){.space = path_namespace(quota.path),
                                       .count_limit = quota.count_limit,
                                       .bytes_limit = quota.bytes_limit,
                                       .count = quota.count,
                                       .bytes = quota.bytes};
     }
-    qsort(sums, count, sizeof(*sums), by_space);
+    qsort(sums, count, sizeof(*sums), compare_namespaces);
     return count;
 }
 
 /* Adds two quota values, ignoring a negative value, which means no limit.
  * Saturates at INT64_MAX. */
-static int64_t both(int64_t a, int64_t b)
+static int64_t add_quota_values(int64_t a, int64_t b)
 {
     int64_t sum;
 
@@ -61,21 +61,21 @@ static int64_t both(int64_t a, int64_t b)
 
 /* Merges the adjacent entries of each namespace in place. Returns the new
  * number of entries. */
-static size_t add_up(struct sums *sums, size_t count)
+static size_t merge_by_namespace(struct quota_sums *sums, size_t count)
 {
     size_t left = 0;
 
     for (size_t i = 0; i < count; i++) {
-        struct sums *last = &sums[left > 0 ? left - 1 : 0];
+        struct quota_sums *last = &sums[left > 0 ? left - 1 : 0];
 
-        if (left == 0 || by_space(last, &sums[i]) != 0) {
+        if (left == 0 || compare_namespaces(last, &sums[i]) != 0) {
             sums[left++] = sums[i];
             continue;
         }
-        last->count_limit = both(last->count_limit, sums[i].count_limit);
-        last->bytes_limit = both(last->bytes_limit, sums[i].bytes_limit);
-        last->count = both(last->count, sums[i].count);
-        last->bytes = both(last->bytes, sums[i].bytes);
+        last->count_limit = add_quota_values(last->count_limit, sums[i].count_limit);
+        last->bytes_limit = add_quota_values(last->bytes_limit, sums[i].bytes_limit);
+        last->count = add_quota_values(last->count, sums[i].count);
+        last->bytes = add_quota_values(last->bytes, sums[i].bytes);
     }
     return left;
 }
@@ -83,7 +83,7 @@ static size_t add_up(struct sums *sums, size_t count)
 /* Writes one quota metric. Replaces special characters in the namespace,
  * because a path chosen by a client must not be able to forge another line or
  * value. */
-static void add_sum(const struct sums *sums, const char *name, int64_t value,
+static void add_quota_metric(const struct quota_sums *sums, const char *name, int64_t value,
                     struct metrics *to)
 {
     struct buf text = {0};
@@ -103,19 +103,19 @@ static void add_sum(const struct sums *sums, const char *name, int64_t value,
 void mntr_quotas(const struct admin_job *job, struct metrics *to)
 {
     size_t count = inspect_quotas_count(job->replica);
-    struct sums *sums;
+    struct quota_sums *sums;
 
     metric(to, "corral_quotas", count);
     if (count == 0 || count > QUOTAS_MAX) {
         return;
     }
     sums = mem_alloc(count * sizeof(*sums));
-    count = add_up(sums, collect(job, sums));
+    count = merge_by_namespace(sums, collect_quotas(job, sums));
     for (size_t i = 0; i < count; i++) {
-        add_sum(&sums[i], "count_limit", sums[i].count_limit, to);
-        add_sum(&sums[i], "count_usage", sums[i].count, to);
-        add_sum(&sums[i], "bytes_limit", sums[i].bytes_limit, to);
-        add_sum(&sums[i], "bytes_usage", sums[i].bytes, to);
+        add_quota_metric(&sums[i], "count_limit", sums[i].count_limit, to);
+        add_quota_metric(&sums[i], "count_usage", sums[i].count, to);
+        add_quota_metric(&sums[i], "bytes_limit", sums[i].bytes_limit, to);
+        add_quota_metric(&sums[i], "bytes_usage", sums[i].bytes, to);
     }
     mem_free(sums);
 }

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "server/admin/mntr.h"
 
-static void add_process(const struct inspect_server *server, struct metrics *to)
+static void add_process_metrics(const struct inspect_server *server, struct metrics *to)
 {
     struct rlimit files = {0, 0};
     struct rusage usage;
@@ -38,7 +38,7 @@ static void add_process(const struct inspect_server *server, struct metrics *to)
                    (double)(clock_wall_ms() - server->uptime_ms) / 1000);
 }
 
-static void add_ours(const struct inspect_server *server, struct metrics *to)
+static void add_corral_metrics(const struct inspect_server *server, struct metrics *to)
 {
     char role[32];
 
@@ -104,10 +104,10 @@ bool admin_scrape(struct admin_job *job, struct buf *out)
     struct metrics to = {.format = METRICS_SCRAPE};
     struct inspect_server server;
 
-    admin_look(job, &server);
-    mntr_walk(job, &server, &to);
-    add_ours(&server, &to);
-    add_process(&server, &to);
+    admin_inspect_server(job, &server);
+    mntr_write_metrics(job, &server, &to);
+    add_corral_metrics(&server, &to);
+    add_process_metrics(&server, &to);
     metrics_print(&to, out);
     print_histograms(job, &server, out);
     return true;

@@ -24,7 +24,7 @@ bool admin_isro(struct admin_job *job, struct buf *out)
 {
     struct inspect_server server;
 
-    admin_look(job, &server);
+    admin_inspect_server(job, &server);
     if (job->as_json) {
         json_bool(&job->json, "read_only", server.read_only);
     } else {
@@ -35,7 +35,7 @@ bool admin_isro(struct admin_job *job, struct buf *out)
     return true;
 }
 
-static bool reset(struct admin_job *job, enum replica_input_type type,
+static bool reset_stats(struct admin_job *job, enum replica_input_type type,
                   const char *text, struct buf *out)
 {
     struct replica_input input = {.type = type};
@@ -47,15 +47,15 @@ static bool reset(struct admin_job *job, enum replica_input_type type,
     return true;
 }
 
-bool admin_reset_conns(struct admin_job *job, struct buf *out)
+bool admin_reset_conn_stats(struct admin_job *job, struct buf *out)
 {
-    return reset(job, REPLICA_RESET_CONN_STATS, "Connection stats reset.\n",
+    return reset_stats(job, REPLICA_RESET_CONN_STATS, "Connection stats reset.\n",
                  out);
 }
 
-bool admin_reset_server(struct admin_job *job, struct buf *out)
+bool admin_reset_server_stats(struct admin_job *job, struct buf *out)
 {
-    return reset(job, REPLICA_RESET_STATS, "Server stats reset.\n", out);
+    return reset_stats(job, REPLICA_RESET_STATS, "Server stats reset.\n", out);
 }
 
 bool admin_digests(struct admin_job *job, struct buf *out)
@@ -84,9 +84,9 @@ bool admin_digests(struct admin_job *job, struct buf *out)
     return true;
 }
 
-bool admin_get_mask(struct admin_job *job, struct buf *out)
+bool admin_get_trace_mask(struct admin_job *job, struct buf *out)
 {
-    uint64_t flipped = loop_admin(job->loop)->trace_mask_flipped;
+    uint64_t flipped = loop_admin_state(job->loop)->trace_mask_flipped;
     int64_t mask = (int64_t)(flipped ^ TRACE_MASK_DEFAULT);
 
     if (job->as_json) {
@@ -97,9 +97,9 @@ bool admin_get_mask(struct admin_job *job, struct buf *out)
     return true;
 }
 
-bool admin_set_mask(struct admin_job *job, struct buf *out)
+bool admin_set_trace_mask(struct admin_job *job, struct buf *out)
 {
-    loop_admin(job->loop)->trace_mask_flipped =
+    loop_admin_state(job->loop)->trace_mask_flipped =
         job->argument ^ TRACE_MASK_DEFAULT;
-    return admin_get_mask(job, out);
+    return admin_get_trace_mask(job, out);
 }

@@ -18,12 +18,12 @@ static void print_proposals(const struct zab_counts *zab, struct buf *out)
                zab->proposal_size_max);
 }
 
-static void print_numbers(const struct admin_job *job,
+static void print_server_stats(const struct admin_job *job,
                           const struct inspect_server *server, struct buf *out)
 {
     buf_printf(out, "Latency min/avg/max: %" PRIu64 "/",
                server->latency_ms_min);
-    admin_decimal(out, server->latency_ms_avg);
+    admin_print_decimal(out, server->latency_ms_avg);
     buf_printf(out,
                "/%" PRIu64 "\n"
                "Received: %" PRIu64 "\n"
@@ -54,7 +54,7 @@ static void print_version(const struct inspect_server *server, struct buf *out)
 
 /* Adds an object with buffer size statistics in bytes. As in ZooKeeper, -1
  * means that nothing has been measured. */
-static void add_sizes(struct json *json, const char *key, int64_t last,
+static void add_buffer_sizes(struct json *json, const char *key, int64_t last,
                       int64_t min, int64_t max)
 {
     json_open(json, key, '{');
@@ -66,7 +66,7 @@ static void add_sizes(struct json *json, const char *key, int64_t last,
 
 /* Adds the server_stats object. Response sizes are not measured, so they are
  * always -1. */
-static void add_numbers(struct admin_job *job,
+static void add_server_stats(struct admin_job *job,
                         const struct inspect_server *server)
 {
     const struct store_stats *store = &job->view.store;
@@ -77,7 +77,7 @@ static void add_numbers(struct admin_job *job,
     json_int(json, "packets_received", (int64_t)server->received);
     json_int(json, "fsync_threshold_exceed_count",
              (int64_t)job->view.disk_slow);
-    add_sizes(json, "client_response_stats", -1, -1, -1);
+    add_buffer_sizes(json, "client_response_stats", -1, -1, -1);
     json_int(json, "uptime", server->uptime_ms);
     json_int(json, "data_dir_size", (int64_t)store->data_bytes);
     json_int(json, "log_dir_size", (int64_t)store->log_bytes);
@@ -85,7 +85,7 @@ static void add_numbers(struct admin_job *job,
     json_int(json, "last_processed_zxid", (int64_t)server->zxid);
     json_int(json, "outstanding_requests", (int64_t)server->outstanding);
     json_text(json, "server_state", admin_mode(server));
-    json_double(json, "avg_latency", admin_rounded(server->latency_ms_avg));
+    json_double(json, "avg_latency", admin_round_decimal(server->latency_ms_avg));
     json_int(json, "max_latency", (int64_t)server->latency_ms_max);
     json_int(json, "min_latency", (int64_t)server->latency_ms_min);
     json_int(json, "num_alive_client_connections", (int64_t)job->view.clients);
@@ -93,10 +93,10 @@ static void add_numbers(struct admin_job *job,
     json_int(json, "non_mtlsremote_conn_count", 0);
     json_int(json, "non_mtlslocal_conn_count", 0);
     json_close(json, '}');
-    add_sizes(json, "client_response", -1, -1, -1);
+    add_buffer_sizes(json, "client_response", -1, -1, -1);
 }
 
-static void add_server(struct admin_job *job,
+static void add_server_summary(struct admin_job *job,
                        const struct inspect_server *server)
 {
     const struct zab_counts *zab = &server->zab;
@@ -107,11 +107,11 @@ static void add_server(struct admin_job *job,
     json_slice(json, "version", buf_bytes(&version));
     buf_finish(&version);
     json_bool(json, "read_only", server->read_only);
-    add_numbers(job, server);
+    add_server_stats(job, server);
     if (!server->standalone && server->role == ZAB_LEADING) {
         bool any = zab->proposals > 0;
 
-        add_sizes(json, "proposal_stats",
+        add_buffer_sizes(json, "proposal_stats",
                   any ? (int64_t)zab->proposal_size_last : -1,
                   any ? (int64_t)zab->proposal_size_min : -1,
                   any ? (int64_t)zab->proposal_size_max : -1);
@@ -123,19 +123,19 @@ bool admin_srvr(struct admin_job *job, struct buf *out)
 {
     struct inspect_server server;
 
-    admin_look(job, &server);
+    admin_inspect_server(job, &server);
     if (job->as_json) {
-        add_server(job, &server);
+        add_server_summary(job, &server);
     } else {
         print_version(&server, out);
-        print_numbers(job, &server, out);
+        print_server_stats(job, &server, out);
     }
     return true;
 }
 
 /* Returns the Java NIO interest set that ZooKeeper shows for a connection, in
  * which 1 means reading. */
-static int interest(const struct inspect_conn *conn)
+static int interest_ops(const struct inspect_conn *conn)
 {
     return conn->session_id != 0 ? 1 : 0;
 }
@@ -148,7 +148,7 @@ static void print_conn(const struct admin_job *job,
     loop_client_address(job->loop, conn->conn_id, address, sizeof(address));
     buf_printf(
         out, " %s[%d](queued=%" PRIu64 ",recved=%" PRIu64 ",sent=%" PRIu64,
-        address, interest(conn), conn->queued, conn->received, conn->sent);
+        address, interest_ops(conn), conn->queued, conn->received, conn->sent);
 }
 
 static void print_session(const struct inspect_conn *conn, struct buf *out)
@@ -175,7 +175,7 @@ static void add_conn(struct admin_job *job, const struct inspect_conn *conn)
     loop_client_address(job->loop, conn->conn_id, address, sizeof(address));
     json_text(json, "remote_socket_address",
               address[0] == '/' ? address + 1 : address);
-    json_int(json, "interest_ops", interest(conn));
+    json_int(json, "interest_ops", interest_ops(conn));
     json_int(json, "outstanding_requests", (int64_t)conn->queued);
     json_int(json, "packets_received", (int64_t)conn->received);
     json_int(json, "packets_sent", (int64_t)conn->sent);
@@ -226,7 +226,7 @@ static bool show_conns(struct admin_job *job, bool sessions, struct buf *out)
 
     while (inspect_conn_next(job->replica, &job->cursor, &conn)) {
         show_conn(job, &conn, sessions, out);
-        if (admin_slice_over(job)) {
+        if (admin_slice_expired(job)) {
             return false;
         }
     }
@@ -271,7 +271,7 @@ bool admin_stat(struct admin_job *job, struct buf *out)
                add_conns(job, false, out);
     }
     if (job->phase == 0) {
-        admin_look(job, &server);
+        admin_inspect_server(job, &server);
         print_version(&server, out);
         buf_append_text(out, "Clients:\n");
         job->phase = 1;
@@ -279,8 +279,8 @@ bool admin_stat(struct admin_job *job, struct buf *out)
     if (!show_conns(job, false, out)) {
         return false;
     }
-    admin_look(job, &server);
+    admin_inspect_server(job, &server);
     buf_append_text(out, "\n");
-    print_numbers(job, &server, out);
+    print_server_stats(job, &server, out);
     return true;
 }

@@ -6,11 +6,11 @@
 
 #include "server/admin/admin_internal.h"
 
-bool admin_watch_sum(struct admin_job *job, struct buf *out)
+bool admin_watch_summary(struct admin_job *job, struct buf *out)
 {
     struct inspect_server server;
 
-    admin_look(job, &server);
+    admin_inspect_server(job, &server);
     if (job->as_json) {
         struct json *json = &job->json;
 
@@ -56,7 +56,7 @@ static void add_watch(struct admin_job *job, const struct inspect_watch *watch,
             json_close(json, ']'); /* Close the previous group. */
         }
         (void)snprintf(id, sizeof(id), "%" PRId64, (int64_t)watch->session_id);
-        json_open_under(json, by_path ? watch->path : slice_from_text(id), '[');
+        json_open_escaped_key(json, by_path ? watch->path : slice_from_text(id), '[');
     }
     if (by_path) {
         json_int(json, NULL, (int64_t)watch->session_id);
@@ -66,11 +66,11 @@ static void add_watch(struct admin_job *job, const struct inspect_watch *watch,
 }
 
 /* The header of one watch in job->copy. The path follows it. */
-struct copied {
+struct copied_watch {
     uint64_t session_id, conn_id;
     uint32_t path_len; /* SAME if the path equals the previous watch's */
 };
-#define SAME UINT32_MAX
+#define SAME_PATH UINT32_MAX
 
 #define PATH_GUESS 24
 #define PAGE 4096
@@ -82,21 +82,21 @@ struct copied {
 /* Allocates the copy buffer and touches its pages before the replica is frozen,
  * because the page faults cost more than the copying. Returns false if it must
  * continue in the next slice. */
-static bool make_room(struct admin_job *job)
+static bool prefault_copy_buffer(struct admin_job *job)
 {
     if (job->copy.capacity == 0) {
         struct inspect_server server;
 
-        admin_look(job, &server);
+        admin_inspect_server(job, &server);
         job->copy_max = max_size(
             COPY_MAX_LEAST, (size_t)(job->view.client_memory.held_max / 2));
         (void)buf_extend(
             &job->copy,
             min_size(job->copy_max, (server.watches_data + 1) *
-                                        (sizeof(struct copied) + PATH_GUESS)));
+                                        (sizeof(struct copied_watch) + PATH_GUESS)));
     }
     for (; job->copy_at < job->copy.len; job->copy_at += PAGE) {
-        if (admin_slice_over(job)) {
+        if (admin_slice_expired(job)) {
             return false;
         }
         job->copy.data[job->copy_at] = 0;
@@ -106,16 +106,16 @@ static bool make_room(struct admin_job *job)
     return true;
 }
 
-static void copy_one(struct admin_job *job, const struct inspect_watch *watch,
+static void copy_watch(struct admin_job *job, const struct inspect_watch *watch,
                      bool by_path)
 {
     /* Comparing pointers is enough, because all watches on a path share one
      * string. */
     bool same = by_path && watch->path.ptr == job->group_path.ptr;
-    struct copied copied = {.session_id = watch->session_id,
+    struct copied_watch copied = {.session_id = watch->session_id,
                             .conn_id = watch->conn_id,
                             .path_len =
-                                same ? SAME : (uint32_t)watch->path.len};
+                                same ? SAME_PATH : (uint32_t)watch->path.len};
     size_t len = same ? 0 : watch->path.len;
     uint8_t *to = buf_extend(&job->copy, sizeof(copied) + len);
 
@@ -128,16 +128,16 @@ static void copy_one(struct admin_job *job, const struct inspect_watch *watch,
 /* Copies the watches while the replica is frozen. Printing is left for later,
  * because it takes ten times as long and requests are blocked in the meantime.
  * Returns false if it must continue in the next slice. */
-static bool copy(struct admin_job *job, bool by_path)
+static bool copy_watches(struct admin_job *job, bool by_path)
 {
     struct inspect_watch watch = {0};
 
     while (job->copy.len <= job->copy_max &&
-           inspect_watch_next(job->replica, by_path, &job->place, &watch)) {
+           inspect_watch_next(job->replica, by_path, &job->iterator, &watch)) {
         if (inspect_is_public(job->replica, watch.path)) {
-            copy_one(job, &watch, by_path);
+            copy_watch(job, &watch, by_path);
         }
-        if (admin_slice_over(job)) {
+        if (admin_slice_expired(job)) {
             return false;
         }
     }
@@ -148,14 +148,14 @@ static void show_watch(struct admin_job *job, bool by_path, struct buf *out)
 {
     const uint8_t *from = job->copy.data + job->copy_at;
     struct inspect_watch watch;
-    struct copied copied;
+    struct copied_watch copied;
     bool heading;
 
     memcpy(&copied, from, sizeof(copied));
     job->copy_at += sizeof(copied);
-    heading = by_path ? copied.path_len != SAME
+    heading = by_path ? copied.path_len != SAME_PATH
                       : job->phase == 2 || copied.conn_id != job->group;
-    if (copied.path_len != SAME) {
+    if (copied.path_len != SAME_PATH) {
         job->group_path = slice_make(from + sizeof(copied), copied.path_len);
         job->copy_at += copied.path_len;
     }
@@ -170,7 +170,7 @@ static void show_watch(struct admin_job *job, bool by_path, struct buf *out)
     job->group = copied.conn_id;
 }
 
-static void refuse_list(struct admin_job *job, struct buf *out)
+static void report_list_too_large(struct admin_job *job, struct buf *out)
 {
     (void)snprintf(
         job->error, sizeof(job->error),
@@ -184,21 +184,21 @@ static void refuse_list(struct admin_job *job, struct buf *out)
 
 /* Runs one slice of wchc or wchp. Phase 0 copies the watches, phase 1 starts
  * the output, phase 2 prints the first watch, and phase 3 prints the rest. */
-static bool watches(struct admin_job *job, bool by_path, struct buf *out)
+static bool list_watches(struct admin_job *job, bool by_path, struct buf *out)
 {
     if (job->phase == 0) {
         if (!job->holds) {
-            if (!make_room(job)) {
+            if (!prefault_copy_buffer(job)) {
                 return false;
             }
-            admin_hold(job);
+            admin_freeze_replica(job);
         }
-        if (!copy(job, by_path)) {
+        if (!copy_watches(job, by_path)) {
             return false;
         }
-        admin_release(job);
+        admin_unfreeze_replica(job);
         if (job->copy.len > job->copy_max) {
-            refuse_list(job, out);
+            report_list_too_large(job, out);
             return true;
         }
         job->phase = 1;
@@ -218,7 +218,7 @@ static bool watches(struct admin_job *job, bool by_path, struct buf *out)
     }
     while (job->copy_at < job->copy.len) {
         show_watch(job, by_path, out);
-        if (admin_slice_over(job)) {
+        if (admin_slice_expired(job)) {
             return false;
         }
     }
@@ -235,10 +235,10 @@ static bool watches(struct admin_job *job, bool by_path, struct buf *out)
 
 bool admin_watches(struct admin_job *job, struct buf *out)
 {
-    return watches(job, false, out);
+    return list_watches(job, false, out);
 }
 
 bool admin_watches_by_path(struct admin_job *job, struct buf *out)
 {
-    return watches(job, true, out);
+    return list_watches(job, true, out);
 }

@@ -1,11 +1,11 @@
 /* Passes HTTP admin requests between the listener thread and the loop thread.
  *
- * The listener thread creates a struct ask for each request and puts it in the
+ * The listener thread creates a struct web_request for each request and puts it in the
  * inbox. The loop runs the job and posts its output back in pieces, marking the
  * last one. When a job no longer needs the loop, it is handed over with a
  * piece, and the listener thread prints the remaining output itself. The
  * listener thread sends the output as fast as the client reads it, and then
- * frees the struct ask. The HTTP request stays valid until then. */
+ * frees the struct web_request. The HTTP request stays valid until then. */
 #include "server/admin/web.h"
 
 #include <event2/event.h>
@@ -25,13 +25,13 @@
 struct web_listener {
     struct admin_web *web;
     struct http *http;
-    struct list asks; /* requests that have not been answered yet */
+    struct list requests; /* requests that have not been answered yet */
 };
 
 struct admin_web {
     struct loop *loop;
     struct web_listener main, metrics;
-    struct mailbox inbox; /* new requests (struct ask) for the loop */
+    struct mailbox inbox; /* new requests (struct web_request) for the loop */
     struct event *wake;   /* fires when the inbox has requests */
     /* Only the loop thread uses the two lists. */
     struct list jobs, dumps; /* runnable jobs, and dumps waiting to start */
@@ -39,11 +39,11 @@ struct admin_web {
     atomic_bool dump_unsent;
 };
 
-struct ask {
+struct web_request {
     struct web_listener *listener;
     struct http_request *request;
     struct list link; /* in the inbox, the job list or the dump list */
-    struct list asks; /* in the listener's list of requests */
+    struct list requests; /* in the listener's list of requests */
     struct admin_request wanted; /* points into request */
     const char *type;            /* content type of the response */
     atomic_bool gone;            /* the client has disconnected */
@@ -59,7 +59,7 @@ struct ask {
 };
 
 struct piece {
-    struct ask *ask;
+    struct web_request *req;
     struct buf text;
     /* a detached job that prints the remaining output, or NULL */
     struct admin_job *rest;
@@ -70,127 +70,127 @@ struct piece {
 /* ---- Functions that run on the listener thread ---- */
 
 /* Frees a request after its response has been sent or abandoned. */
-static void free_ask(struct ask *ask)
+static void free_web_request(struct web_request *req)
 {
-    if (ask->dumps) {
-        atomic_store(&ask->listener->web->dump_unsent, false);
+    if (req->dumps) {
+        atomic_store(&req->listener->web->dump_unsent, false);
     }
-    list_remove(&ask->asks);
-    if (ask->rest != NULL) {
-        admin_end(ask->rest);
+    list_remove(&req->requests);
+    if (req->rest != NULL) {
+        admin_end(req->rest);
     }
-    buf_finish(&ask->unsent);
-    mem_free(ask);
+    buf_finish(&req->unsent);
+    mem_free(req);
 }
 
 /* Discards the output, because the client has disconnected or sent a HEAD
  * request. */
-static void give_up(struct ask *ask)
+static void discard_output(struct web_request *req)
 {
-    buf_finish(&ask->unsent);
-    http_hold(ask->request, 0);
-    ask->sent = 0;
-    ask->complete = ask->complete || ask->rest != NULL;
+    buf_finish(&req->unsent);
+    http_set_handler_memory(req->request, 0);
+    req->sent = 0;
+    req->complete = req->complete || req->rest != NULL;
 }
 
 /* Sends as much of the response as the client currently accepts, and frees the
  * request when it is complete. */
-static void send_more(void *arg)
+static void send_pending_output(void *arg)
 {
-    struct ask *ask = arg;
+    struct web_request *req = arg;
 
-    if (http_is_gone(ask->request) || http_method(ask->request) == HTTP_HEAD) {
-        give_up(ask);
+    if (http_is_disconnected(req->request) || http_method(req->request) == HTTP_HEAD) {
+        discard_output(req);
     }
     /* Produce one slice of output. This function is called again once that has
      * been sent. */
-    while (ask->rest != NULL && ask->unsent.len == 0 && !ask->complete) {
-        ask->complete = admin_step_apart(ask->rest, &ask->unsent);
+    while (req->rest != NULL && req->unsent.len == 0 && !req->complete) {
+        req->complete = admin_step_detached(req->rest, &req->unsent);
     }
-    while (ask->sent < ask->unsent.len &&
-           http_waiting(ask->request) < HTTP_WAITING_MAX) {
-        size_t left = ask->unsent.len - ask->sent;
+    while (req->sent < req->unsent.len &&
+           http_unsent_bytes(req->request) < HTTP_UNSENT_MAX) {
+        size_t left = req->unsent.len - req->sent;
         size_t now = min_size(left, PIECE);
 
-        http_write(ask->request, slice_make(ask->unsent.data + ask->sent, now));
-        ask->sent += now;
+        http_write(req->request, slice_make(req->unsent.data + req->sent, now));
+        req->sent += now;
     }
-    if (ask->sent < ask->unsent.len) {
+    if (req->sent < req->unsent.len) {
         return; /* The http_on_drained() callback will continue. */
     }
-    buf_clear(&ask->unsent);
-    ask->sent = 0;
-    if (ask->complete) {
-        http_end(ask->request);
-        free_ask(ask);
+    buf_clear(&req->unsent);
+    req->sent = 0;
+    if (req->complete) {
+        http_end_stream(req->request);
+        free_web_request(req);
     }
 }
 
-static void on_gone(void *arg)
+static void on_client_disconnected(void *arg)
 {
-    struct ask *ask = arg;
+    struct web_request *req = arg;
 
-    atomic_store(&ask->gone, true);
-    if (ask->complete || ask->rest != NULL) {
-        send_more(ask);
+    atomic_store(&req->gone, true);
+    if (req->complete || req->rest != NULL) {
+        send_pending_output(req);
     }
 }
 
-static void take_piece(void *arg)
+static void handle_output_piece(void *arg)
 {
     struct piece *piece = arg;
-    struct ask *ask = piece->ask;
+    struct web_request *req = piece->req;
 
-    if (!ask->begun && piece->status == 405) {
-        http_add_header(ask->request, "Allow", "POST");
+    if (!req->begun && piece->status == 405) {
+        http_add_header(req->request, "Allow", "POST");
     }
     /* Most responses fit in a single piece. */
-    if (!ask->begun && piece->last) {
-        http_answer(ask->request, piece->status, ask->type,
+    if (!req->begun && piece->last) {
+        http_answer(req->request, piece->status, req->type,
                     buf_bytes(&piece->text));
-        free_ask(ask);
+        free_web_request(req);
         buf_finish(&piece->text);
         mem_free(piece);
         return;
     }
-    if (!ask->begun) {
-        ask->begun = true;
-        http_begin(ask->request, piece->status, ask->type);
-        http_on_drained(ask->request, send_more, ask);
+    if (!req->begun) {
+        req->begun = true;
+        http_begin_stream(req->request, piece->status, req->type);
+        http_on_drained(req->request, send_pending_output, req);
     }
-    buf_append(&ask->unsent, buf_bytes(&piece->text));
-    http_hold(ask->request, ask->unsent.capacity);
-    ask->rest = piece->rest;
-    ask->complete = piece->last;
+    buf_append(&req->unsent, buf_bytes(&piece->text));
+    http_set_handler_memory(req->request, req->unsent.capacity);
+    req->rest = piece->rest;
+    req->complete = piece->last;
     buf_finish(&piece->text);
     mem_free(piece);
-    send_more(ask);
+    send_pending_output(req);
 }
 
-static void put_ask(struct web_listener *listener, struct http_request *request,
+static void submit_request(struct web_listener *listener, struct http_request *request,
                     const struct admin_request *wanted, const char *type)
 {
-    struct ask *ask = MEM_NEW(struct ask);
+    struct web_request *req = MEM_NEW(struct web_request);
 
-    ask->listener = listener;
-    ask->request = request;
-    ask->wanted = *wanted;
-    ask->wanted.post = http_method(request) == HTTP_POST;
-    ask->wanted.cross_site = http_is_cross_site(request);
-    ask->wanted.body = http_body(request);
-    ask->wanted.verbose = http_query(request, "verbose");
-    ask->wanted.exclude = http_query(request, "exclude");
-    ask->wanted.trace_mask = http_query(request, "traceMask");
-    ask->wanted.authorization = http_header(request, "Authorization");
-    ask->wanted.address = http_client(request);
-    ask->wanted.certificate = http_certificate(request);
-    ask->type = type;
-    http_on_gone(request, on_gone, ask);
-    list_push_back(&listener->asks, &ask->asks);
-    mailbox_put(&listener->web->inbox, &ask->link);
+    req->listener = listener;
+    req->request = request;
+    req->wanted = *wanted;
+    req->wanted.post = http_method(request) == HTTP_POST;
+    req->wanted.cross_site = http_is_cross_site(request);
+    req->wanted.body = http_body(request);
+    req->wanted.verbose = http_query(request, "verbose");
+    req->wanted.exclude = http_query(request, "exclude");
+    req->wanted.trace_mask = http_query(request, "traceMask");
+    req->wanted.authorization = http_header(request, "Authorization");
+    req->wanted.address = http_client(request);
+    req->wanted.certificate = http_certificate_id(request);
+    req->type = type;
+    http_on_disconnect(request, on_client_disconnected, req);
+    list_push_back(&listener->requests, &req->requests);
+    mailbox_put(&listener->web->inbox, &req->link);
 }
 
-static bool is_refused(struct http_request *request)
+static bool reject_bad_method(struct http_request *request)
 {
     enum http_method method = http_method(request);
 
@@ -220,14 +220,14 @@ static void on_command(void *arg, struct http_request *request)
 {
     const char *rest = http_path_rest(request);
 
-    if (is_refused(request)) {
+    if (reject_bad_method(request)) {
         return;
     }
     if (rest[0] == '\0' || rest[1] == '\0') {
         list_commands(request);
         return;
     }
-    put_ask(arg, request, &(struct admin_request){.name = rest + 1},
+    submit_request(arg, request, &(struct admin_request){.name = rest + 1},
             "application/json");
 }
 
@@ -236,7 +236,7 @@ static void on_page(void *arg, struct http_request *request)
     const char *path = http_path(request);
     const char *type = "text/plain; charset=utf-8";
 
-    if (is_refused(request)) {
+    if (reject_bad_method(request)) {
         return;
     }
     if (http_path_rest(request)[0] != '\0') {
@@ -248,12 +248,12 @@ static void on_page(void *arg, struct http_request *request)
     } else if (strcmp(path, "/version") == 0) {
         type = "application/json";
     }
-    put_ask(arg, request, &(struct admin_request){.path = path}, type);
+    submit_request(arg, request, &(struct admin_request){.path = path}, type);
 }
 
 /* ---- Functions that run on the loop thread ---- */
 
-static void on_wake(evutil_socket_t fd, short what, void *arg)
+static void on_inbox_ready(evutil_socket_t fd, short what, void *arg)
 {
     struct admin_web *web = arg;
     struct list *at;
@@ -261,15 +261,15 @@ static void on_wake(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     while ((at = mailbox_take(&web->inbox)) != NULL) {
-        struct ask *ask = LIST_ENTRY(at, struct ask, link);
+        struct web_request *req = LIST_ENTRY(at, struct web_request, link);
 
-        ask->job = admin_ask(web->loop, &ask->wanted);
-        ask->dumps = admin_job_dumps(ask->job);
+        req->job = admin_begin_http(web->loop, &req->wanted);
+        req->dumps = admin_job_is_dump(req->job);
         /* Health checks and other pages go ahead of the queued commands. */
-        if (ask->wanted.path != NULL) {
+        if (req->wanted.path != NULL) {
             list_push_front(&web->jobs, at);
         } else {
-            list_push_back(ask->dumps ? &web->dumps : &web->jobs, at);
+            list_push_back(req->dumps ? &web->dumps : &web->jobs, at);
         }
     }
 }
@@ -281,11 +281,11 @@ struct admin_web *admin_web_create(struct event_base *base, struct loop *loop)
     web->loop = loop;
     list_init(&web->jobs);
     list_init(&web->dumps);
-    list_init(&web->main.asks);
-    list_init(&web->metrics.asks);
+    list_init(&web->main.requests);
+    list_init(&web->metrics.requests);
     mailbox_init(&web->inbox);
     web->wake =
-        event_new(base, web->inbox.fd, EV_READ | EV_PERSIST, on_wake, web);
+        event_new(base, web->inbox.fd, EV_READ | EV_PERSIST, on_inbox_ready, web);
     CHECK(web->wake != NULL && event_add(web->wake, NULL) == 0);
     return web;
 }
@@ -311,7 +311,7 @@ void admin_web_route_metrics(struct admin_web *web, struct http *http)
 
 /* Returns true if a waiting dump may start. Only one runs at a time, and only
  * after the previous one's output has been sent. */
-static bool may_dump(const struct admin_web *web)
+static bool can_start_dump(const struct admin_web *web)
 {
     return !list_empty(&web->dumps) && admin_may_dump(web->loop) &&
            !atomic_load(&web->dump_unsent);
@@ -319,16 +319,16 @@ static bool may_dump(const struct admin_web *web)
 
 bool admin_web_has_work(const struct admin_web *web)
 {
-    return !list_empty(&web->jobs) || may_dump(web);
+    return !list_empty(&web->jobs) || can_start_dump(web);
 }
 
 void admin_web_work(struct admin_web *web)
 {
     struct piece *piece;
-    struct ask *ask;
+    struct web_request *req;
     struct list *at;
 
-    if (may_dump(web)) {
+    if (can_start_dump(web)) {
         at = web->dumps.next;
         list_remove(at);
         list_push_front(&web->jobs, at);
@@ -338,18 +338,18 @@ void admin_web_work(struct admin_web *web)
         return;
     }
     at = web->jobs.next;
-    ask = LIST_ENTRY(at, struct ask, link);
+    req = LIST_ENTRY(at, struct web_request, link);
     list_remove(at);
     piece = MEM_NEW(struct piece);
-    piece->ask = ask;
-    piece->last = atomic_load(&ask->gone) || admin_step(ask->job, &piece->text);
-    piece->status = admin_status(ask->job);
+    piece->req = req;
+    piece->last = atomic_load(&req->gone) || admin_step(req->job, &piece->text);
+    piece->status = admin_status(req->job);
     if (piece->last) {
-        admin_end(ask->job);
-        ask->job = NULL;
-    } else if (admin_part(ask->job)) {
-        piece->rest = ask->job;
-        ask->job = NULL;
+        admin_end(req->job);
+        req->job = NULL;
+    } else if (admin_try_detach_job(req->job)) {
+        piece->rest = req->job;
+        req->job = NULL;
     } else {
         list_push_back(&web->jobs, at);
         /* Do not wake the listener thread for an empty piece. */
@@ -359,16 +359,16 @@ void admin_web_work(struct admin_web *web)
             return;
         }
     }
-    http_post(ask->listener->http, take_piece, piece);
+    http_post(req->listener->http, handle_output_piece, piece);
 }
 
 static void end_jobs(struct list *jobs)
 {
     LIST_EACH (jobs, at, after) {
-        struct ask *ask = LIST_ENTRY(at, struct ask, link);
+        struct web_request *req = LIST_ENTRY(at, struct web_request, link);
 
         list_remove(at);
-        admin_end(ask->job);
+        admin_end(req->job);
     }
 }
 
@@ -379,10 +379,10 @@ void admin_web_stop(struct admin_web *web)
     end_jobs(&web->dumps);
 }
 
-static void free_asks(const struct web_listener *listener)
+static void free_web_requests(const struct web_listener *listener)
 {
-    LIST_EACH (&listener->asks, at, after) {
-        free_ask(LIST_ENTRY(at, struct ask, asks));
+    LIST_EACH (&listener->requests, at, after) {
+        free_web_request(LIST_ENTRY(at, struct web_request, requests));
     }
 }
 
@@ -390,8 +390,8 @@ void admin_web_destroy(struct admin_web *web)
 {
     while (mailbox_take(&web->inbox) != NULL) {
     }
-    free_asks(&web->main);
-    free_asks(&web->metrics);
+    free_web_requests(&web->main);
+    free_web_requests(&web->metrics);
     mailbox_finish(&web->inbox);
     mem_free(web);
 }

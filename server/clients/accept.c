@@ -14,7 +14,7 @@
 #define ACCEPTS_MAX 64 /* per wake-up */
 #define ACCEPT_PAUSE_MS 100
 
-static void listen_to_all(struct net_client *net, bool on)
+static void set_accepting(struct net_client *net, bool on)
 {
     for (size_t i = 0; i < net->listeners_count; i++) {
         if (on) {
@@ -43,13 +43,13 @@ static void refuse_client(struct net_client *net, int listener)
         }
         net->reserve_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
     }
-    listen_to_all(net, false);
+    set_accepting(net, false);
     CHECK(event_add(&net->pause, &pause) == 0);
 }
 
 /* Returns the reason why another connection would exceed a limit, or NULL if
  * the connection is allowed. */
-static const char *over_limit(const struct net_client *net,
+static const char *check_connection_limits(const struct net_client *net,
                               const struct net_address *address)
 {
     uint32_t address_max = net->config->conns_per_address_max;
@@ -65,7 +65,7 @@ static const char *over_limit(const struct net_client *net,
 /* Creates a connection, which takes ownership of fd. Closes fd and returns NULL
  * if a limit is exceeded. */
 static struct client_conn *accept_client(struct net_client *net, int fd,
-                                         enum client_socket_speaks speaks,
+                                         enum client_socket_protocol protocol,
                                          const struct sockaddr_storage *from)
 {
     struct net_address *address;
@@ -74,31 +74,31 @@ static struct client_conn *accept_client(struct net_client *net, int fd,
     uint8_t key[16];
     uint16_t port;
 
-    net_listen_key(from, key, &port);
-    address = net_address_enter(net, key);
-    why = over_limit(net, address);
+    net_address_to_key(from, key, &port);
+    address = net_address_acquire(net, key);
+    why = check_connection_limits(net, address);
     if (why != NULL) {
         if (net->count >= net->count_max) {
             atomic_store_explicit(&net->total.full_ms, clock_monotonic_ms(),
                                   memory_order_relaxed);
         }
         net_log_refused(&(struct net_from){address->key, port}, why);
-        net_address_leave(net, address);
+        net_address_release(net, address);
         (void)close(fd);
         return NULL;
     }
     conn = client_conn_create(
-        net, io_thread_choose(net, speaks != SOCKET_PLAIN), fd);
+        net, io_thread_choose(net, protocol != SOCKET_PLAIN), fd);
     conn->address = address;
     conn->sock->from = (struct net_from){address->key, port};
-    conn->sock->speaks = speaks;
-    if (speaks != SOCKET_PLAIN) {
+    conn->sock->protocol = protocol;
+    if (protocol != SOCKET_PLAIN) {
         conn->sock->context = tls_context_copy(net->certificates.context);
     }
     return conn;
 }
 
-static void begin(struct client_conn *conn)
+static void start_connection(struct client_conn *conn)
 {
     if (conn != NULL) {
         client_conn_send(conn, &(struct message){.type = SOCKET_OPEN});
@@ -111,14 +111,14 @@ static void on_accept(evutil_socket_t fd, short what, void *arg)
     struct net_client *net = listener->net;
 
     (void)what;
-    for (int i = 0; i < ACCEPTS_MAX && !loop_full(net->loop); i++) {
+    for (int i = 0; i < ACCEPTS_MAX && !loop_budget_exhausted(net->loop); i++) {
         struct sockaddr_storage from = {0};
         socklen_t len = sizeof(from);
         int accepted = accept4(fd, (struct sockaddr *)&from, &len,
                                SOCK_NONBLOCK | SOCK_CLOEXEC);
 
         if (accepted >= 0) {
-            begin(accept_client(net, accepted, listener->speaks, &from));
+            start_connection(accept_client(net, accepted, listener->protocol, &from));
         } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS ||
                    errno == ENOMEM) {
             refuse_client(net, fd);
@@ -130,18 +130,18 @@ static void on_accept(evutil_socket_t fd, short what, void *arg)
 }
 
 static int add_listeners(struct net_client *net,
-                         const struct net_endpoint *place,
-                         enum client_socket_speaks speaks)
+                         const struct net_endpoint *endpoint,
+                         enum client_socket_protocol protocol)
 {
     int fds[NET_LISTENERS_MAX];
     uint16_t port;
-    int count = net_listen_open(place, fds, &port);
+    int count = net_listen_open(endpoint, fds, &port);
 
     for (int i = 0; i < count; i++) {
         struct net_listener *listener = &net->listeners[net->listeners_count++];
 
         listener->net = net;
-        listener->speaks = speaks;
+        listener->protocol = protocol;
         CHECK(event_assign(&listener->event, net->base, fds[i],
                            EV_READ | EV_PERSIST, on_accept, listener) == 0);
     }
@@ -149,11 +149,11 @@ static int add_listeners(struct net_client *net,
     return count > 0 ? 0 : count;
 }
 
-static void on_pause_over(evutil_socket_t fd, short what, void *arg)
+static void on_accept_pause_expired(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
     (void)what;
-    listen_to_all(arg, true);
+    set_accepting(arg, true);
 }
 
 int net_accept_open(struct net_client *net)
@@ -162,7 +162,7 @@ int net_accept_open(struct net_client *net)
     int err = 0;
 
     net->reserve_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    CHECK(event_assign(&net->pause, net->base, -1, 0, on_pause_over, net) == 0);
+    CHECK(event_assign(&net->pause, net->base, -1, 0, on_accept_pause_expired, net) == 0);
     if (config->follows_sources) {
         /* During a migration, ZooKeeper may still be using the port. */
         return 0;
@@ -186,7 +186,7 @@ int net_accept_open(struct net_client *net)
 
 void net_accept_finish(struct net_client *net)
 {
-    listen_to_all(net, false);
+    set_accepting(net, false);
     (void)event_del(&net->pause);
     for (size_t i = 0; i < net->listeners_count; i++) {
         (void)close(event_get_fd(&net->listeners[i].event));
@@ -206,7 +206,7 @@ bool net_client_listener(const struct net_client *net, size_t index,
     }
     CHECK(getsockname(event_get_fd(&net->listeners[index].event),
                       (struct sockaddr *)address, &len) == 0);
-    *tls_only = net->listeners[index].speaks == SOCKET_TLS;
+    *tls_only = net->listeners[index].protocol == SOCKET_TLS;
     return true;
 }
 
@@ -214,7 +214,7 @@ void net_client_serve(struct net_client *net)
 {
     (void)event_del(&net->pause);
     net->serving = true;
-    listen_to_all(net, true);
+    set_accepting(net, true);
 }
 
 void net_client_adopt(struct net_client *net, int fd,
@@ -231,5 +231,5 @@ void net_client_adopt(struct net_client *net, int fd,
         conn->internal = true;
         conn->sock->id = id == NULL ? NULL : mem_copy_text(id);
     }
-    begin(conn);
+    start_connection(conn);
 }

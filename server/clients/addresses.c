@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "server/clients/clients_internal.h"
 
-struct net_address *net_address_enter(struct net_client *net,
+struct net_address *net_address_acquire(struct net_client *net,
                                       const uint8_t key[16])
 {
     struct map_link *link =
@@ -24,7 +24,7 @@ struct net_address *net_address_enter(struct net_client *net,
     return address;
 }
 
-void net_address_leave(struct net_client *net, struct net_address *address)
+void net_address_release(struct net_client *net, struct net_address *address)
 {
     if (--address->count == 0) {
         map_remove(&net->addresses, &address->link);

@@ -14,9 +14,9 @@
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 
-#define LOOK_S 1
+#define CHECK_INTERVAL_S 1
 
-static void fail(const char *event, const struct buf *why)
+static void log_certificate_error(const char *event, const struct buf *why)
 {
     struct log_line line;
 
@@ -25,12 +25,12 @@ static void fail(const char *event, const struct buf *why)
     log_end(&line);
 }
 
-static void end_reading(struct net_certificates *certificates)
+static void finish_reload(struct net_certificates *certificates)
 {
     struct tls_context *made, *none;
     struct buf why = {0};
 
-    if (certificates_end(certificates->reading, &made, &none, &why) == 0) {
+    if (certificates_finish_load(certificates->reading, &made, &none, &why) == 0) {
         tls_context_destroy(certificates->context);
         certificates->context = made;
         certificates->daily_ms = 0;
@@ -38,7 +38,7 @@ static void end_reading(struct net_certificates *certificates)
                   tls_context_days_left(certificates->context));
     } else {
         /* The old certificates remain in use. */
-        fail("certificates_failed", &why);
+        log_certificate_error("certificates_failed", &why);
     }
     buf_finish(&why);
     certificates->reading = NULL;
@@ -47,13 +47,13 @@ static void end_reading(struct net_certificates *certificates)
 /* Checks the certificate's expiry and requests a reload once a day. The reload
  * rotates the session ticket keys, so that a leaked key cannot decrypt older
  * connections. */
-static void do_daily(struct net_certificates *certificates)
+static void run_daily_check(struct net_certificates *certificates)
 {
     bool is_new = certificates->daily_ms == 0;
 
-    if (certificate_is_due(certificates->context, "ssl.keyStore.location",
+    if (certificate_check_expiry(certificates->context, "ssl.keyStore.location",
                            &certificates->daily_ms, clock_monotonic_ms())) {
-        certificates->asked |= !is_new;
+        certificates->reload_requested |= !is_new;
     }
 }
 
@@ -66,19 +66,19 @@ static void check_files(struct net_client *net)
     uint64_t stamp;
 
     if (certificates->reading != NULL) {
-        if (!certificates_are_read(certificates->reading)) {
+        if (!certificates_are_loaded(certificates->reading)) {
             return;
         }
-        end_reading(certificates);
+        finish_reload(certificates);
     }
-    do_daily(certificates);
-    stamp = config_tls_stamp(&net->config->client_tls);
-    if (certificates->asked ||
+    run_daily_check(certificates);
+    stamp = config_tls_files_hash(&net->config->client_tls);
+    if (certificates->reload_requested ||
         (stamp == certificates->seen && stamp != certificates->used)) {
-        certificates->asked = false;
+        certificates->reload_requested = false;
         certificates->used = stamp;
         certificates->reading =
-            certificates_begin(&net->config->client_tls, false);
+            certificates_start_load(&net->config->client_tls, false);
     }
     certificates->seen = stamp;
 }
@@ -93,26 +93,26 @@ static void on_check_timer(evutil_socket_t fd, short what, void *arg)
 void net_client_reload(struct net_client *net)
 {
     if (net->certificates.context != NULL) {
-        net->certificates.asked = true;
+        net->certificates.reload_requested = true;
         check_files(net);
     }
 }
 
 int net_certificates_open(struct net_client *net)
 {
-    static const struct timeval every = {LOOK_S, 0};
+    static const struct timeval every = {CHECK_INTERVAL_S, 0};
     struct net_certificates *certificates = &net->certificates;
     const struct config *config = net->config;
     struct buf why = {0};
-    int err = config_tls_id_rule(&config->client_ids, &certificates->ids, &why);
+    int err = config_tls_create_id_rule(&config->client_ids, &certificates->ids, &why);
 
     CHECK(err == 0); /* config_read() has already validated the rule. */
-    certificates->used = config_tls_stamp(&config->client_tls);
+    certificates->used = config_tls_files_hash(&config->client_tls);
     certificates->seen = certificates->used;
-    err = config_tls_context(&config->client_tls, true, &certificates->context,
+    err = config_tls_create_context(&config->client_tls, true, &certificates->context,
                              &why);
     if (err != 0) {
-        fail("start_failed", &why);
+        log_certificate_error("start_failed", &why);
     } else {
         CHECK(event_assign(&certificates->check_timer, net->base, -1,
                            EV_PERSIST, on_check_timer, net) == 0);
@@ -137,7 +137,7 @@ void net_certificates_close(struct net_client *net)
         (void)event_del(&certificates->check_timer);
     }
     if (certificates->reading != NULL) {
-        end_reading(certificates);
+        finish_reload(certificates);
     }
     tls_context_destroy(certificates->context);
     tls_id_rule_destroy(certificates->ids);

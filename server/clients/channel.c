@@ -22,7 +22,7 @@ void channel_init(struct channel *channel, int sender_fd, int receiver_fd,
     CHECK(pthread_mutex_init(&channel->mutex, NULL) == 0);
 }
 
-static bool has_enough(const struct message_block *free)
+static bool free_list_is_full(const struct message_block *free)
 {
     int count = 0;
 
@@ -37,7 +37,7 @@ static void message_block_return(struct message_block *block)
     if (block == NULL || --block->batches > 0) {
         return;
     }
-    if (has_enough(*block->free_list)) {
+    if (free_list_is_full(*block->free_list)) {
         arena_destroy(block->bytes);
         mem_free(block);
     } else {
@@ -108,7 +108,7 @@ struct message *channel_add(struct channel *channel, size_t size)
     return &batch->messages[batch->count++];
 }
 
-static void reuse(struct channel *channel, struct batch *back)
+static void recycle_batches(struct channel *channel, struct batch *back)
 {
     while (back != NULL) {
         struct batch *next = back->next;
@@ -189,7 +189,7 @@ void channel_send(struct channel *channel, struct message_block *block)
     if (was_empty) {
         channel_wake(channel->receiver_fd);
     }
-    reuse(channel, back);
+    recycle_batches(channel, back);
 }
 
 void channel_reclaim(struct channel *channel)
@@ -200,7 +200,7 @@ void channel_reclaim(struct channel *channel)
     back = channel->returned;
     channel->returned = NULL;
     CHECK(pthread_mutex_unlock(&channel->mutex) == 0);
-    reuse(channel, back);
+    recycle_batches(channel, back);
 }
 
 bool channel_full(struct channel *channel)
@@ -216,7 +216,7 @@ bool channel_full(struct channel *channel)
         if (back == NULL) {
             return true;
         }
-        reuse(channel, back);
+        recycle_batches(channel, back);
     }
     return false;
 }
@@ -261,7 +261,7 @@ struct batch *channel_receive(struct channel *channel)
     return batches;
 }
 
-void channel_give_back(struct channel *channel, struct batch *batch)
+void channel_return_batch(struct channel *channel, struct batch *batch)
 {
     bool blocked;
 

@@ -124,7 +124,7 @@ struct message *channel_sole_message(struct channel *channel);
 void channel_drop_message(struct channel *channel);
 /* Completes the current batch and returns it, or returns NULL if it is empty.
  * block holds the payloads. The caller must eventually pass the batch to
- * channel_give_back(). */
+ * channel_return_batch(). */
 struct batch *channel_end_batch(struct channel *channel,
                                 struct message_block *block);
 /* Completes the current batch and hands it to the receiver. */
@@ -146,6 +146,6 @@ void message_blocks_free(struct message_block **free_list);
 struct batch *channel_receive(struct channel *channel);
 /* Returns a handled batch to the sender, and wakes the sender if it is
  * waiting. */
-void channel_give_back(struct channel *channel, struct batch *batch);
+void channel_return_batch(struct channel *channel, struct batch *batch);
 
 #endif

@@ -18,7 +18,7 @@
 
 /* ---- Connection table ---- */
 
-static uint32_t take_slot(struct net_client *net)
+static uint32_t allocate_slot(struct net_client *net)
 {
     if (net->slots.free_count > 0) {
         return net->slots.free[--net->slots.free_count];
@@ -56,7 +56,7 @@ struct client_conn *client_conn_create(struct net_client *net,
                                        struct io_thread *io_thread, int fd)
 {
     struct client_conn *conn = MEM_NEW(struct client_conn);
-    uint32_t slot = take_slot(net);
+    uint32_t slot = allocate_slot(net);
 
     conn->id = ++net->serial << NET_SLOT_BITS | slot;
     conn->io_thread = io_thread;
@@ -73,7 +73,7 @@ struct client_conn *client_conn_create(struct net_client *net,
 static void free_conn(struct net_client *net, struct client_conn *conn)
 {
     if (conn->word != NULL) {
-        net_word_end(conn);
+        four_letter_end(conn);
     }
     client_conn_free_input(net, conn);
     list_remove(&conn->work);
@@ -81,7 +81,7 @@ static void free_conn(struct net_client *net, struct client_conn *conn)
     net->count--;
     conn->io_thread->count--;
     net->closing_bytes -= conn->closing_bytes;
-    net_address_leave(net, conn->address);
+    net_address_release(net, conn->address);
     mem_free(conn);
 }
 
@@ -110,7 +110,7 @@ void client_conn_send(struct client_conn *conn, const struct message *message)
 /* Returns true if the connection's frames may be passed to the replica now.
  * While a four-letter command runs, the input buffer holds that command instead
  * of frames. */
-static bool may_feed(const struct client_conn *conn)
+static bool may_deliver_frames(const struct client_conn *conn)
 {
     return conn->word == NULL && !conn->paused && !conn->output_full &&
            !conn->stopped && !conn->closing;
@@ -124,7 +124,7 @@ static void update_input_flow(struct net_client *net, struct client_conn *conn)
     bool input_paused = waits || conn->paused || conn->stopped || conn->closing;
 
     list_remove(&conn->work);
-    if (waits && may_feed(conn)) {
+    if (waits && may_deliver_frames(conn)) {
         list_push_back(&net->work, &conn->work);
     }
     if (input_paused != conn->input_paused) {
@@ -199,13 +199,13 @@ void net_client_pause(struct net_client *net, uint64_t conn_id, bool pause)
 
 /* Appends bytes to the connection's input buffer, and charges the memory to the
  * clients' total. */
-static void hold_input(struct net_client *net, struct client_conn *conn,
+static void buffer_input(struct net_client *net, struct client_conn *conn,
                        struct slice bytes)
 {
     size_t before = conn->input.capacity;
 
     if (bytes.len > 0) {
-        atomic_store_explicit(&conn->sock->moved_ms, clock_monotonic_ms(),
+        atomic_store_explicit(&conn->sock->last_io_ms, clock_monotonic_ms(),
                               memory_order_relaxed);
         buf_append(&conn->input, bytes);
         (void)atomic_fetch_add_explicit(&net->total.held,
@@ -224,13 +224,13 @@ void client_conn_free_input(struct net_client *net, struct client_conn *conn)
 
 /* Passes up to TURN_FRAMES complete frames to the replica. Returns the number
  * of bytes consumed. */
-static size_t feed(struct net_client *net, struct client_conn *conn,
+static size_t deliver_frames(struct net_client *net, struct client_conn *conn,
                    struct slice frames)
 {
     size_t used = 0;
 
-    for (int i = 0; i < TURN_FRAMES && used < frames.len && may_feed(conn) &&
-                    !loop_full(net->loop);
+    for (int i = 0; i < TURN_FRAMES && used < frames.len && may_deliver_frames(conn) &&
+                    !loop_budget_exhausted(net->loop);
          i++) {
         uint32_t len = bytes_load32(frames.ptr + used);
         struct replica_input input = {
@@ -269,7 +269,7 @@ size_t client_conns_prefetch(const struct net_client *net,
     return count;
 }
 
-static void take_frames(struct net_client *net, struct client_conn *conn,
+static void handle_frames(struct net_client *net, struct client_conn *conn,
                         struct slice frames)
 {
     size_t used = 0;
@@ -278,18 +278,18 @@ static void take_frames(struct net_client *net, struct client_conn *conn,
         return;
     }
     if (conn->input.len == 0) {
-        used = feed(net, conn, frames);
+        used = deliver_frames(net, conn, frames);
     }
     if (used < frames.len) {
-        hold_input(net, conn, slice_after(frames, used));
+        buffer_input(net, conn, slice_after(frames, used));
         update_input_flow(net, conn);
     }
 }
 
-static void work_on(struct net_client *net, struct client_conn *conn)
+static void deliver_buffered_frames(struct net_client *net, struct client_conn *conn)
 {
     conn->input_at +=
-        feed(net, conn, slice_after(buf_bytes(&conn->input), conn->input_at));
+        deliver_frames(net, conn, slice_after(buf_bytes(&conn->input), conn->input_at));
     if (conn->input_at == conn->input.len) {
         client_conn_free_input(net, conn);
     }
@@ -311,8 +311,8 @@ void client_conns_work(struct net_client *net)
     turn.next->prev = &turn;
     turn.prev->next = &turn;
     list_init(&net->work);
-    while (!list_empty(&turn) && !loop_half_full(net->loop)) {
-        work_on(net, LIST_ENTRY(turn.next, struct client_conn, work));
+    while (!list_empty(&turn) && !loop_budget_half_used(net->loop)) {
+        deliver_buffered_frames(net, LIST_ENTRY(turn.next, struct client_conn, work));
     }
     /* Connections that were not served go first in the next round. */
     while (!list_empty(&turn)) {
@@ -325,7 +325,7 @@ void client_conns_work(struct net_client *net)
 
 /* ---- Messages from the socket ---- */
 
-static void report(struct net_client *net, const struct client_conn *conn,
+static void notify_replica(struct net_client *net, const struct client_conn *conn,
                    enum replica_input_type type)
 {
     struct replica_input input = {.type = type, .conn_id = conn->id};
@@ -335,13 +335,13 @@ static void report(struct net_client *net, const struct client_conn *conn,
     }
 }
 
-void client_conns_excuse(struct net_client *net,
+void client_conns_keep_sessions_alive(struct net_client *net,
                          const struct io_thread *io_thread)
 {
     for (size_t i = 0; i < net->slots.used; i++) {
         if (net->slots.conns[i] != NULL &&
             net->slots.conns[i]->io_thread == io_thread) {
-            report(net, net->slots.conns[i], REPLICA_CLIENT_UNREAD);
+            notify_replica(net, net->slots.conns[i], REPLICA_CLIENT_UNREAD);
         }
     }
 }
@@ -374,7 +374,7 @@ static void open_conn(struct net_client *net, struct client_conn *conn,
     memset(net->random.bytes + net->random.used, 0,
            sizeof(input.opened.random));
     net->random.used += sizeof(input.opened.random);
-    net_listen_text(conn->address->key, text, sizeof(text));
+    net_address_format(conn->address->key, text, sizeof(text));
     input.opened.address = slice_from_text(text);
     input.opened.port = conn->sock->from.port;
     input.opened.tls_id = id;
@@ -394,7 +394,7 @@ static void close_conn(struct net_client *net, struct client_conn *conn)
 {
     struct message last = {.type = SOCKET_FREE};
 
-    report(net, conn, REPLICA_CLIENT_CLOSED);
+    notify_replica(net, conn, REPLICA_CLIENT_CLOSED);
     client_conn_send(conn, &last);
     free_conn(net, conn);
 }
@@ -408,16 +408,16 @@ void client_conn_handle(struct net_client *net, const struct message *message)
             open_conn(net, conn, message->bytes);
             break;
         case CONN_FRAMES:
-            take_frames(net, conn, message->bytes);
+            handle_frames(net, conn, message->bytes);
             break;
         case CONN_WORD:
             if (!conn->closing) {
-                hold_input(net, conn, message->bytes);
-                net_word_begin(net, conn);
+                buffer_input(net, conn, message->bytes);
+                four_letter_begin(net, conn);
             }
             break;
         case CONN_OUTPUT_SENT:
-            report(net, conn, REPLICA_CLIENT_DRAINED);
+            notify_replica(net, conn, REPLICA_CLIENT_DRAINED);
             break;
         case CONN_OUTPUT_FULL:
         case CONN_OUTPUT_DRAINED:

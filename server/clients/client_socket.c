@@ -22,7 +22,7 @@
 #define SWEEP_MS 100
 /* The server is considered full for this long after it refuses a connection. */
 #define FULL_MS 2000
-#define HURRY_MS 1000 /* handshake timeout while the server is full */
+#define SHORT_TIMEOUT_MS 1000 /* handshake timeout while the server is full */
 /* Maximum number of sockets closed per sweep, to keep each step short. */
 #define SWEEP_CLOSES_MAX 200
 
@@ -36,14 +36,14 @@ static int64_t handshake_timeout(const struct client_sockets *sockets,
         atomic_load_explicit(&sockets->total->full_ms, memory_order_relaxed);
 
     return full_ms != 0 && now_ms - full_ms < FULL_MS &&
-                   (timeout_ms == 0 || timeout_ms > HURRY_MS)
-               ? HURRY_MS
+                   (timeout_ms == 0 || timeout_ms > SHORT_TIMEOUT_MS)
+               ? SHORT_TIMEOUT_MS
                : timeout_ms;
 }
 
 /* Closes the sockets whose handshake has timed out. All sockets have the same
  * timeout, so the list is sorted by deadline. */
-static void sweep_silent(struct client_sockets *sockets, int64_t now_ms)
+static void expire_handshakes(struct client_sockets *sockets, int64_t now_ms)
 {
     int64_t timeout_ms = handshake_timeout(sockets, now_ms);
 
@@ -66,7 +66,7 @@ static void sweep_silent(struct client_sockets *sockets, int64_t now_ms)
     }
 }
 
-static void sweep_stuck(struct client_sockets *sockets, int64_t now_ms)
+static void expire_stalled_output(struct client_sockets *sockets, int64_t now_ms)
 {
     int closes = 0;
 
@@ -84,7 +84,7 @@ static void sweep_stuck(struct client_sockets *sockets, int64_t now_ms)
     }
 }
 
-void client_sockets_free_ended(struct client_sockets *sockets)
+void client_sockets_free_closed(struct client_sockets *sockets)
 {
     while (!list_empty(&sockets->ended)) {
         struct client_socket *sock =
@@ -95,7 +95,7 @@ void client_sockets_free_ended(struct client_sockets *sockets)
     }
 }
 
-void client_sockets_wake_up(struct client_sockets *sockets)
+void client_sockets_lock(struct client_sockets *sockets)
 {
     if (sockets->loop == NULL && !sockets->is_awake) {
         CHECK(pthread_mutex_lock(&sockets->awake) == 0);
@@ -110,10 +110,10 @@ static void on_sweep(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    client_sockets_wake_up(sockets);
-    sweep_silent(sockets, now_ms);
-    sweep_stuck(sockets, now_ms);
-    client_sockets_free_ended(sockets);
+    client_sockets_lock(sockets);
+    expire_handshakes(sockets, now_ms);
+    expire_stalled_output(sockets, now_ms);
+    client_sockets_free_closed(sockets);
     client_sockets_unblock(sockets);
 }
 
@@ -139,14 +139,14 @@ void client_sockets_init(struct client_sockets *sockets)
 
 void client_sockets_finish(struct client_sockets *sockets)
 {
-    client_sockets_free_ended(sockets);
+    client_sockets_free_closed(sockets);
     (void)event_del(&sockets->sweep);
     mem_free(sockets->items);
     mem_free(sockets->buffer);
     CHECK(pthread_mutex_destroy(&sockets->awake) == 0);
 }
 
-void client_sockets_fall_asleep(struct client_sockets *sockets)
+void client_sockets_unlock(struct client_sockets *sockets)
 {
     sockets->is_awake = false;
     CHECK(pthread_mutex_unlock(&sockets->awake) == 0);
@@ -157,7 +157,7 @@ bool client_sockets_borrow(struct client_sockets *sockets)
     return pthread_mutex_trylock(&sockets->awake) == 0;
 }
 
-void client_sockets_give_back(struct client_sockets *sockets)
+void client_sockets_end_borrow(struct client_sockets *sockets)
 {
     CHECK(pthread_mutex_unlock(&sockets->awake) == 0);
 }
@@ -198,7 +198,7 @@ void client_socket_sub_memory(struct client_socket *sock, size_t size)
                                     memory_order_relaxed);
 }
 
-static void shut(struct client_socket *sock)
+static void release_socket_resources(struct client_socket *sock)
 {
     if (sock->stream.fd < 0) {
         return;
@@ -213,25 +213,25 @@ static void shut(struct client_socket *sock)
 
 void client_socket_free(struct client_socket *sock)
 {
-    shut(sock);
+    release_socket_resources(sock);
     mem_free(sock->id);
     mem_free(sock);
 }
 
-static void on_ready(evutil_socket_t fd, short what, void *arg)
+static void on_socket_ready(evutil_socket_t fd, short what, void *arg)
 {
     struct client_socket *sock = arg;
     struct client_sockets *sockets = sock->sockets;
 
     (void)fd;
-    client_sockets_wake_up(sockets);
+    client_sockets_lock(sockets);
     if (!sock->opened) {
         if (list_empty(&sock->blocked)) {
             list_push_back(sock->stream.tls != NULL ? &sockets->handshaking
                                                     : &sockets->waiting,
                            &sock->blocked);
         }
-        client_socket_watch(sock);
+        client_socket_update_events(sock);
         return;
     }
     if ((what & EV_WRITE) != 0) {
@@ -240,12 +240,12 @@ static void on_ready(evutil_socket_t fd, short what, void *arg)
     if ((what & EV_READ) != 0 && sock->stream.fd >= 0) {
         client_socket_read(sock);
     }
-    if (sockets->take != NULL && total_is_over(sockets->total)) {
-        sockets->take(sockets->arg, &(struct message){.type = CONN_MEMORY});
+    if (sockets->deliver != NULL && client_memory_exceeded(sockets->total)) {
+        sockets->deliver(sockets->arg, &(struct message){.type = CONN_MEMORY});
     }
 }
 
-void client_socket_watch(struct client_socket *sock)
+void client_socket_update_events(struct client_socket *sock)
 {
     bool reads = client_socket_may_read(sock) && list_empty(&sock->blocked);
     bool writes = sock->output.unsent > 0 || stream_has_output(&sock->stream);
@@ -260,7 +260,7 @@ void client_socket_watch(struct client_socket *sock)
         sock->writes = writes;
         if (reads || writes) {
             CHECK(event_assign(&sock->event, sock->sockets->base,
-                               sock->stream.fd, what, on_ready, sock) == 0);
+                               sock->stream.fd, what, on_socket_ready, sock) == 0);
             CHECK(event_add(&sock->event, NULL) == 0);
         }
     }
@@ -273,8 +273,8 @@ static void open_socket(struct client_socket *sock)
 {
     sock->since_ms = clock_monotonic_ms();
     list_push_back(&sock->sockets->silent, &sock->timed);
-    client_socket_watch(sock);
-    if (sock->speaks == SOCKET_PLAIN) {
+    client_socket_update_events(sock);
+    if (sock->protocol == SOCKET_PLAIN) {
         sock->opened = true;
         client_socket_notify(sock, CONN_OPENED,
                              sock->id == NULL ? (struct slice){NULL, 0}
@@ -287,11 +287,11 @@ void client_socket_close(struct client_socket *sock, const char *why)
     if (log_enabled(LOG_DEBUG)) {
         char address[80];
 
-        net_from_text(&sock->from, address, sizeof(address));
+        net_format_remote_address(&sock->from, address, sizeof(address));
         log_event(LOG_DEBUG, "client_gone", "address=%s reason=\"%s\"", address,
                   why != NULL ? why : "closed by the client");
     }
-    shut(sock);
+    release_socket_resources(sock);
     client_socket_notify(sock, CONN_CLOSED, (struct slice){NULL, 0});
 }
 
@@ -301,9 +301,9 @@ void client_socket_refuse(struct client_socket *sock, const char *why)
     client_socket_close(sock, why);
 }
 
-void client_socket_mark_begun(struct client_socket *sock)
+void client_socket_mark_established(struct client_socket *sock)
 {
-    sock->begun = true;
+    sock->established = true;
     if (sock->output.unsent == 0 && !sock->closing) {
         list_remove(&sock->timed); /* Remove the socket from sockets->silent. */
     }
@@ -326,8 +326,8 @@ void client_socket_notify(struct client_socket *sock, enum message_type type,
     struct client_sockets *sockets = sock->sockets;
     struct message message = {.type = type, .conn = sock->conn, .bytes = bytes};
 
-    if (sockets->take != NULL && !sockets->defers) {
-        sockets->take(sockets->arg, &message);
+    if (sockets->deliver != NULL && !sockets->defers) {
+        sockets->deliver(sockets->arg, &message);
         return;
     }
     if (bytes.len > 0) {
@@ -339,7 +339,7 @@ void client_socket_notify(struct client_socket *sock, enum message_type type,
     *channel_add(sockets->up, bytes.len) = message;
 }
 
-static void finish(struct client_socket *sock)
+static void begin_graceful_close(struct client_socket *sock)
 {
     sock->closing = true;
     sock->since_ms = clock_monotonic_ms();
@@ -358,7 +358,7 @@ static void handle_message(struct client_socket *sock,
         case SOCKET_MOVE:
             sock->since_ms = clock_monotonic_ms();
             list_push_back(&sock->sockets->silent, &sock->timed);
-            client_socket_watch(sock);
+            client_socket_update_events(sock);
             break;
         case SOCKET_SEND:
             client_socket_queue(sock, message->bytes);
@@ -369,7 +369,7 @@ static void handle_message(struct client_socket *sock,
             break;
         case SOCKET_RESUME:
             sock->held = false;
-            client_socket_watch(sock);
+            client_socket_update_events(sock);
             break;
         case SOCKET_REPORT:
             sock->reports = true;
@@ -377,7 +377,7 @@ static void handle_message(struct client_socket *sock,
             break;
         case SOCKET_FINISH:
             sock->why = message->why;
-            finish(sock);
+            begin_graceful_close(sock);
             break;
         case SOCKET_BREAK:
             client_socket_close(sock, message->why);

@@ -50,7 +50,7 @@ struct net_total {
     atomic_int_least64_t full_ms;
 };
 
-static inline bool total_is_over(const struct net_total *total)
+static inline bool client_memory_exceeded(const struct net_total *total)
 {
     return atomic_load_explicit(&total->held, memory_order_relaxed) >
            total->held_max;
@@ -92,7 +92,7 @@ struct frame_position {
     uint8_t length_bytes; /* bytes of the length field consumed so far */
 };
 
-enum client_socket_speaks {
+enum client_socket_protocol {
     SOCKET_PLAIN,
     SOCKET_TLS,
     SOCKET_EITHER /* TLS or plaintext, detected from the first byte */
@@ -125,13 +125,13 @@ struct client_socket {
      * or at which closing began. */
     int64_t since_ms;
     const char *why; /* reason for closing, for the log */
-    enum client_socket_speaks speaks;
+    enum client_socket_protocol protocol;
     bool opened : 1; /* CONN_OPENED was sent */
     /* the client sends frames, not a four-letter command */
     bool speaks_frames : 1;
-    bool begun : 1; /* the first complete frame or command has arrived */
+    bool established : 1; /* the first complete frame or command has arrived */
     /* A four-letter command was received, so nothing more is read. */
-    bool asked : 1;
+    bool got_command : 1;
     bool held : 1;        /* reading is paused by SOCKET_PAUSE */
     bool reports : 1;     /* a reply to SOCKET_REPORT is pending */
     bool output_full : 1; /* reading is paused because of unsent output */
@@ -140,7 +140,7 @@ struct client_socket {
     bool writes : 1;
     /* These fields are atomic because the loop thread also reads them. */
     atomic_size_t memory; /* bytes allocated for input and output buffers */
-    atomic_int_least64_t moved_ms; /* when bytes were last received or sent */
+    atomic_int_least64_t last_io_ms; /* when bytes were last received or sent */
 };
 
 struct client_sockets {
@@ -154,7 +154,7 @@ struct client_sockets {
     /* These fields are set only on the loop thread. The callback delivers a
      * message directly to a connection. */
     struct loop *loop;
-    void (*take)(void *arg, const struct message *message);
+    void (*deliver)(void *arg, const struct message *message);
     void *arg;
     struct channel *up; /* channel to the connections on the loop thread */
     struct message_block
@@ -195,12 +195,12 @@ void client_sockets_handle(struct client_sockets *sockets,
                            const struct message *message);
 /* Locks the sockets for their own thread, which must call this first whenever
  * it wakes up. */
-void client_sockets_wake_up(struct client_sockets *sockets);
-void client_sockets_fall_asleep(struct client_sockets *sockets);
+void client_sockets_lock(struct client_sockets *sockets);
+void client_sockets_unlock(struct client_sockets *sockets);
 /* Tries to lock the sockets for use by another thread. Returns false if their
  * own thread is awake. */
 bool client_sockets_borrow(struct client_sockets *sockets);
-void client_sockets_give_back(struct client_sockets *sockets);
+void client_sockets_end_borrow(struct client_sockets *sockets);
 /* Advances pending TLS handshakes for a limited time. */
 void client_sockets_handshake(struct client_sockets *sockets);
 void client_socket_end_handshake(struct client_socket *sock);
@@ -211,7 +211,7 @@ void client_sockets_flush(struct client_sockets *sockets);
 /* Returns true if the sockets need another flush soon. */
 bool client_sockets_have_work(const struct client_sockets *sockets);
 /* Frees the closed sockets that are no longer referenced. */
-void client_sockets_free_ended(struct client_sockets *sockets);
+void client_sockets_free_closed(struct client_sockets *sockets);
 
 /* Creates a socket object, which takes ownership of fd. The socket is inactive
  * until it receives SOCKET_OPEN. */
@@ -223,7 +223,7 @@ void client_socket_notify(struct client_socket *sock, enum message_type type,
                           struct slice bytes);
 /* Registers the socket's event for reading, writing, both or neither, according
  * to its current state. */
-void client_socket_watch(struct client_socket *sock);
+void client_socket_update_events(struct client_socket *sock);
 /* Closes the socket and notifies its connection. why is a static string, or
  * NULL if the client closed the connection. */
 void client_socket_close(struct client_socket *sock, const char *why);
@@ -231,7 +231,7 @@ void client_socket_close(struct client_socket *sock, const char *why);
 void client_socket_refuse(struct client_socket *sock, const char *why);
 /* Records that the first complete frame or four-letter command has arrived,
  * which cancels the handshake timeout. */
-void client_socket_mark_begun(struct client_socket *sock);
+void client_socket_mark_established(struct client_socket *sock);
 
 /* Adjusts the memory usage that is charged to this client. */
 void client_socket_add_memory(struct client_socket *sock, size_t size);
@@ -244,18 +244,18 @@ ssize_t client_socket_send(struct client_socket *sock,
                            const struct iovec *pieces, int count);
 /* Retries the encrypted output that the socket has not accepted yet. Returns
  * false if the connection is broken. */
-bool client_socket_push(struct client_socket *sock);
+bool client_socket_flush_tls(struct client_socket *sock);
 
 /* ---- socket_input.c ---- */
 
 /* Recognizes a client that uses the wrong protocol from its first four bytes,
  * read as a big-endian number. Returns a message for the log, or NULL if the
  * protocol is unknown. */
-const char *client_socket_other_protocol(uint32_t first);
+const char *client_socket_wrong_protocol(uint32_t first);
 
 static inline bool client_socket_may_read(const struct client_socket *sock)
 {
-    return !sock->held && !sock->asked && !sock->closing && !sock->output_full;
+    return !sock->held && !sock->got_command && !sock->closing && !sock->output_full;
 }
 void client_socket_read(struct client_socket *sock);
 /* Resumes reading from the blocked sockets if the loop has caught up. */

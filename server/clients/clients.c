@@ -24,7 +24,7 @@ int net_client_listen(struct event_base *base, const struct config *config,
     made->config = config;
     made->loop = loop;
     made->count_max =
-        min_size(descriptors_share(config).clients, NET_SLOTS_MAX);
+        min_size(descriptors_get_limits(config).clients, NET_SLOTS_MAX);
     net_memory_init(made);
     made->random.used = sizeof(made->random.bytes);
     CHECK(getrandom(&seed, sizeof(seed), 0) == sizeof(seed));
@@ -84,7 +84,7 @@ bool net_client_has_work(const struct net_client *net)
 {
     return !list_empty(&net->work) ||
            !list_empty(&net->io_threads[0]->sockets.blocked) ||
-           net_word_has_work(net) || io_threads_have_work(net);
+           four_letter_has_work(net) || io_threads_have_work(net);
 }
 
 void net_client_work(struct net_client *net)
@@ -92,8 +92,8 @@ void net_client_work(struct net_client *net)
     client_sockets_unblock(&net->io_threads[0]->sockets);
     io_threads_work(net);
     client_conns_work(net);
-    net_word_work(net);
-    net_memory_relieve(net);
+    four_letter_work(net);
+    net_memory_enforce_limit(net);
 }
 
 void net_client_address(const struct net_client *net, uint64_t conn_id,
@@ -103,7 +103,7 @@ void net_client_address(const struct net_client *net, uint64_t conn_id,
 
     text[0] = '\0';
     if (conn != NULL) {
-        net_from_text(&conn->sock->from, text, size);
+        net_format_remote_address(&conn->sock->from, text, size);
     }
 }
 
@@ -115,7 +115,7 @@ size_t net_client_count(const struct net_client *net)
 void net_client_memory(const struct net_client *net, struct net_memory *memory)
 {
     *memory = (struct net_memory){.held = atomic_load(&net->total.held) +
-                                          loop_clients_held(net->loop),
+                                          loop_total_client_memory(net->loop),
                                   .held_max = net->total.held_max,
                                   .closed = net->closed_for_memory};
 }

@@ -64,13 +64,13 @@ struct io_thread {
 };
 
 #define NET_LISTENERS_MAX 8 /* maximum addresses per host name */
-#define NET_PLACES_MAX 2    /* clientPort and secureClientPort */
+#define NET_PORTS_MAX 2    /* clientPort and secureClientPort */
 #define NET_THREADS_MAX ((size_t)64)
 
 struct net_listener {
     struct event event;
     struct net_client *net;
-    enum client_socket_speaks speaks;
+    enum client_socket_protocol protocol;
 };
 
 struct net_certificates {
@@ -82,8 +82,8 @@ struct net_certificates {
     /* Stamps of the certificate files at the last reload (used) and at the last
      * check (seen). */
     uint64_t used, seen;
-    struct reading *reading; /* reload in progress, or NULL */
-    bool asked;       /* SIGHUP or the daily check has requested a reload */
+    struct certificate_load *reading; /* reload in progress, or NULL */
+    bool reload_requested;       /* SIGHUP or the daily check has requested a reload */
     int64_t daily_ms; /* time of the next daily check */
 };
 
@@ -103,7 +103,7 @@ struct net_client {
     struct event_base *base;
     const struct config *config;
     struct loop *loop;
-    struct net_listener listeners[NET_PLACES_MAX * NET_LISTENERS_MAX];
+    struct net_listener listeners[NET_PORTS_MAX * NET_LISTENERS_MAX];
     size_t listeners_count;
     struct event pause; /* timer that resumes accepting after a pause */
     int reserve_fd;
@@ -146,13 +146,13 @@ struct net_endpoint {
 };
 /* Opens a listening socket for each address that the endpoint's host name
  * resolves to. Returns the number of sockets, or ERR_IO. */
-int net_listen_open(const struct net_endpoint *place,
+int net_listen_open(const struct net_endpoint *endpoint,
                     int fds[NET_LISTENERS_MAX], uint16_t *port);
 /* Converts a socket address to a 16-byte key and a port. IPv4 addresses become
  * IPv4-mapped IPv6 addresses. */
-void net_listen_key(const struct sockaddr_storage *from, uint8_t key[16],
+void net_address_to_key(const struct sockaddr_storage *from, uint8_t key[16],
                     uint16_t *port);
-void net_listen_text(const uint8_t key[16], char *text, size_t size);
+void net_address_format(const uint8_t key[16], char *text, size_t size);
 
 /* accept.c */
 /* Opens the configured client ports. Logs the reason and returns ERR_IO on
@@ -169,9 +169,9 @@ void net_certificates_close(struct net_client *net);
 /* addresses.c: counts connections by address */
 /* Increments the connection count of an address and returns its entry, which is
  * created if necessary. */
-struct net_address *net_address_enter(struct net_client *net,
+struct net_address *net_address_acquire(struct net_client *net,
                                       const uint8_t key[16]);
-void net_address_leave(struct net_client *net, struct net_address *address);
+void net_address_release(struct net_client *net, struct net_address *address);
 
 /* client_conn.c */
 struct client_conn *client_conn_create(struct net_client *net,
@@ -196,7 +196,7 @@ void client_conn_free_input(struct net_client *net, struct client_conn *conn);
 void client_conns_work(struct net_client *net);
 /* Reports REPLICA_CLIENT_UNREAD for every connection of a stalled thread, so
  * that their sessions do not expire. */
-void client_conns_excuse(struct net_client *net,
+void client_conns_keep_sessions_alive(struct net_client *net,
                          const struct io_thread *io_thread);
 
 /* io_threads.c */
@@ -222,7 +222,7 @@ void io_threads_flush(struct net_client *net, struct arena **bytes);
 
 /* refusals.c */
 /* Formats an address as "/127.0.0.1:1234". */
-void net_from_text(const struct net_from *from, char *text, size_t size);
+void net_format_remote_address(const struct net_from *from, char *text, size_t size);
 /* Logs a client_refused event. from is NULL if the client was refused before it
  * was accepted. */
 void net_log_refused(const struct net_from *from, const char *why);
@@ -240,14 +240,14 @@ void net_log_too_big(const char *event, const struct net_from *from,
 void net_memory_init(struct net_client *net);
 /* Closes connections if clients hold more memory than the limit allows. The
  * caller must not hold a pointer to any connection. */
-void net_memory_relieve(struct net_client *net);
+void net_memory_enforce_limit(struct net_client *net);
 
 /* word.c */
 /* Starts the four-letter command in conn->input, which also holds any data that
  * followed the command. */
-void net_word_begin(struct net_client *net, struct client_conn *conn);
-bool net_word_has_work(const struct net_client *net);
-void net_word_work(struct net_client *net);
-void net_word_end(struct client_conn *conn);
+void four_letter_begin(struct net_client *net, struct client_conn *conn);
+bool four_letter_has_work(const struct net_client *net);
+void four_letter_work(struct net_client *net);
+void four_letter_end(struct client_conn *conn);
 
 #endif

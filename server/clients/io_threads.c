@@ -22,8 +22,8 @@
 
 /* Interval of the check for stalled threads. Even an idle thread wakes up more
  * often than this. */
-#define LOOK_MS 250
-#define LATE_LOOKS 2
+#define CHECK_INTERVAL_MS 250
+#define STALLED_CHECKS_MAX 2
 
 struct net_thread {
     struct io_thread *io_thread;
@@ -66,7 +66,7 @@ static void on_woken(evutil_socket_t fd, short what, void *arg)
     struct batch **end = &thread->taken;
 
     (void)what;
-    client_sockets_wake_up(&thread->io_thread->sockets);
+    client_sockets_lock(&thread->io_thread->sockets);
     drain_eventfd((int)fd);
     while (*end != NULL) {
         end = &(*end)->next;
@@ -86,7 +86,7 @@ static void end_wake_up(struct net_thread *thread)
 {
     struct client_sockets *sockets = &thread->io_thread->sockets;
 
-    client_sockets_wake_up(sockets);
+    client_sockets_lock(sockets);
     send_to_loop(sockets);
     client_sockets_flush(sockets);
     client_sockets_handshake(sockets);
@@ -94,17 +94,17 @@ static void end_wake_up(struct net_thread *thread)
         struct batch *batch = thread->taken;
 
         thread->taken = batch->next;
-        channel_give_back(&thread->io_thread->down, batch);
+        channel_return_batch(&thread->io_thread->down, batch);
     }
     client_sockets_unblock(sockets);
-    if (total_is_over(sockets->total)) {
+    if (client_memory_exceeded(sockets->total)) {
         *channel_add(sockets->up, 0) = (struct message){.type = CONN_MEMORY};
     }
     send_to_loop(sockets);
-    client_sockets_fall_asleep(sockets);
+    client_sockets_unlock(sockets);
 }
 
-static void *run(void *arg)
+static void *io_thread_main(void *arg)
 {
     struct net_thread *thread = arg;
     struct client_sockets *sockets = &thread->io_thread->sockets;
@@ -146,7 +146,7 @@ static struct io_thread *add_io_thread(struct net_client *net)
     return io_thread;
 }
 
-static void add_thread(struct net_client *net, bool handshakes_only)
+static void start_client_thread(struct net_client *net, bool handshakes_only)
 {
     struct io_thread *io_thread = add_io_thread(net);
     struct net_thread *thread = MEM_NEW(struct net_thread);
@@ -164,19 +164,19 @@ static void add_thread(struct net_client *net, bool handshakes_only)
     channel_init(&io_thread->up, thread->fd, net->messages_fd, UP_MAX);
     channel_init(&io_thread->down, net->messages_fd, thread->fd, DOWN_MAX);
     client_sockets_init(&io_thread->sockets);
-    thread_start(&thread->thread, run, thread);
+    thread_start(&thread->thread, io_thread_main, thread);
 }
 
 /* Handles a message from a socket that the loop thread serves itself. */
-static void take_directly(void *arg, const struct message *message)
+static void handle_local_message(void *arg, const struct message *message)
 {
     client_conn_handle(arg, message);
     if (message->type == CONN_FRAMES || message->type == CONN_MEMORY) {
-        net_memory_relieve(arg);
+        net_memory_enforce_limit(arg);
     }
 }
 
-static void arrive(struct io_thread *io_thread, struct batch *batches)
+static void enqueue_batches(struct io_thread *io_thread, struct batch *batches)
 {
     struct batch **end = &io_thread->arrived;
 
@@ -189,24 +189,24 @@ static void arrive(struct io_thread *io_thread, struct batch *batches)
 /* Decides whether messages from the loop's own sockets must be queued. They are
  * queued during a flush, when the replica cannot accept input, and while
  * earlier messages are pending, to preserve their order. */
-static void defer(struct io_thread *own, bool flushing)
+static void update_deferral(struct io_thread *own, bool flushing)
 {
     own->sockets.defers =
         flushing || own->arrived != NULL || channel_is_filling(&own->up);
 }
 
-static bool may_take(struct io_thread *io_thread)
+static bool may_handle_batch(struct io_thread *io_thread)
 {
     return io_thread->arrived != NULL &&
            (io_thread->thread == NULL || !channel_full(&io_thread->down));
 }
 
-static void give_back_first(struct io_thread *io_thread)
+static void return_oldest_batch(struct io_thread *io_thread)
 {
     struct batch *batch = io_thread->arrived;
 
     io_thread->arrived = batch->next;
-    channel_give_back(&io_thread->up, batch);
+    channel_return_batch(&io_thread->up, batch);
     if (io_thread->thread == NULL) {
         channel_reclaim(&io_thread->up);
     }
@@ -220,11 +220,11 @@ void io_threads_work(struct net_client *net)
         struct io_thread *io_thread =
             net->io_threads[(first + i) % net->io_threads_count];
 
-        while (may_take(io_thread) && !loop_full(net->loop)) {
+        while (may_handle_batch(io_thread) && !loop_budget_exhausted(net->loop)) {
             struct batch *batch = io_thread->arrived;
             size_t expected = batch->taken;
 
-            while (batch->taken < batch->count && !loop_full(net->loop)) {
+            while (batch->taken < batch->count && !loop_budget_exhausted(net->loop)) {
                 if (batch->taken == expected) {
                     expected +=
                         client_conns_prefetch(net, &batch->messages[expected],
@@ -235,11 +235,11 @@ void io_threads_work(struct net_client *net)
             if (batch->taken < batch->count) {
                 break;
             }
-            give_back_first(io_thread);
+            return_oldest_batch(io_thread);
         }
     }
-    defer(net->io_threads[0], false);
-    net_memory_relieve(net);
+    update_deferral(net->io_threads[0], false);
+    net_memory_enforce_limit(net);
 }
 
 static void on_messages(evutil_socket_t fd, short what, void *arg)
@@ -249,7 +249,7 @@ static void on_messages(evutil_socket_t fd, short what, void *arg)
     (void)what;
     drain_eventfd((int)fd);
     for (size_t i = 1; i < net->io_threads_count; i++) {
-        arrive(net->io_threads[i], channel_receive(&net->io_threads[i]->up));
+        enqueue_batches(net->io_threads[i], channel_receive(&net->io_threads[i]->up));
     }
     io_threads_work(net);
 }
@@ -271,17 +271,17 @@ static void on_check_timer(evutil_socket_t fd, short what, void *arg)
         io_thread->stalled_checks =
             moves == io_thread->moves ? io_thread->stalled_checks + 1 : 0;
         io_thread->moves = moves;
-        if (io_thread->stalled_checks >= LATE_LOOKS) {
-            client_conns_excuse(net, io_thread);
+        if (io_thread->stalled_checks >= STALLED_CHECKS_MAX) {
+            client_conns_keep_sessions_alive(net, io_thread);
         }
     }
 }
 
 void io_threads_open(struct net_client *net, bool secure)
 {
-    static const struct timeval every = {0, LOOK_MS * 1000L};
+    static const struct timeval every = {0, CHECK_INTERVAL_MS * 1000L};
     size_t threads = net->config->client_threads;
-    size_t greeters = threads > 0 ? threads : 1;
+    size_t handshake_threads = threads > 0 ? threads : 1;
     struct io_thread *own = add_io_thread(net);
 
     net->messages_fd = make_eventfd();
@@ -290,7 +290,7 @@ void io_threads_open(struct net_client *net, bool secure)
     CHECK(event_add(&net->messages_event, NULL) == 0);
     own->sockets.base = net->base;
     own->sockets.loop = net->loop;
-    own->sockets.take = take_directly;
+    own->sockets.deliver = handle_local_message;
     own->sockets.arg = net;
     channel_init(&own->up, net->messages_fd, net->messages_fd, UP_MAX);
     channel_init(&own->down, net->messages_fd, net->messages_fd, DOWN_MAX);
@@ -298,10 +298,10 @@ void io_threads_open(struct net_client *net, bool secure)
     CHECK(event_assign(&net->check_timer, net->base, -1, EV_PERSIST,
                        on_check_timer, net) == 0);
     for (size_t i = 0; i < threads; i++) {
-        add_thread(net, false);
+        start_client_thread(net, false);
     }
-    for (size_t i = 0; secure && i < greeters; i++) {
-        add_thread(net, true);
+    for (size_t i = 0; secure && i < handshake_threads; i++) {
+        start_client_thread(net, true);
     }
     if (net->io_threads_count > 1) {
         CHECK(event_add(&net->check_timer, &every) == 0);
@@ -327,7 +327,7 @@ bool io_threads_have_work(const struct net_client *net)
 {
     for (size_t i = 0; i < net->io_threads_count; i++) {
         if (channel_is_filling(&net->io_threads[i]->down) ||
-            may_take(net->io_threads[i])) {
+            may_handle_batch(net->io_threads[i])) {
             return true;
         }
     }
@@ -347,7 +347,7 @@ static void send_directly(struct io_thread *io_thread)
     }
     message->bytes = slice_after(
         message->bytes, client_socket_send_now(message->sock, message->bytes));
-    client_sockets_give_back(&io_thread->sockets);
+    client_sockets_end_borrow(&io_thread->sockets);
     if (message->bytes.len == 0) {
         channel_drop_message(&io_thread->down);
     }
@@ -373,14 +373,14 @@ void io_threads_flush(struct net_client *net, struct arena **bytes)
         }
         channel_send(down, block);
     }
-    defer(own, true);
+    update_deferral(own, true);
     if (client_sockets_have_work(&own->sockets)) {
         client_sockets_flush(&own->sockets);
     }
-    net_memory_relieve(net);
-    arrive(own, channel_end_batch(&own->up, own->sockets.block));
+    net_memory_enforce_limit(net);
+    enqueue_batches(own, channel_end_batch(&own->up, own->sockets.block));
     own->sockets.block = NULL;
-    defer(own, false);
+    update_deferral(own, false);
 }
 
 void io_threads_stop(struct net_client *net)
@@ -402,9 +402,9 @@ static void close_io_thread(struct io_thread *io_thread)
 {
     struct net_thread *thread = io_thread->thread;
 
-    arrive(io_thread, channel_receive(&io_thread->up));
+    enqueue_batches(io_thread, channel_receive(&io_thread->up));
     while (io_thread->arrived != NULL) {
-        give_back_first(io_thread);
+        return_oldest_batch(io_thread);
     }
     client_sockets_finish(&io_thread->sockets);
     channel_finish(&io_thread->up);

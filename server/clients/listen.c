@@ -24,29 +24,29 @@
 
 static const uint8_t mapped[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
 
-static int fail(const struct net_endpoint *place, const char *reason)
+static int log_listen_failure(const struct net_endpoint *endpoint, const char *reason)
 {
     struct log_line line;
 
     log_begin(&line, LOG_ERROR, "listen_failed");
-    log_text(&line, "address", place->address != NULL ? place->address : "*");
-    log_int(&line, "port", place->port);
+    log_text(&line, "address", endpoint->address != NULL ? endpoint->address : "*");
+    log_int(&line, "port", endpoint->port);
     log_text(&line, "reason", reason);
     log_end(&line);
     return ERR_IO;
 }
 
-static unsigned options_of(const struct config *config)
+static unsigned socket_options(const struct config *config)
 {
     return SOCKET_NO_DELAY | (config->tcp_keep_alive ? SOCKET_KEEP_ALIVE : 0);
 }
 
-static int backlog_of(const struct config *config)
+static int listen_backlog(const struct config *config)
 {
     return config->listen_backlog > 0 ? config->listen_backlog : BACKLOG;
 }
 
-void net_listen_key(const struct sockaddr_storage *from, uint8_t key[16],
+void net_address_to_key(const struct sockaddr_storage *from, uint8_t key[16],
                     uint16_t *port)
 {
     if (from->ss_family == AF_INET) {
@@ -65,7 +65,7 @@ void net_listen_key(const struct sockaddr_storage *from, uint8_t key[16],
     }
 }
 
-static bool came_before(const struct addrinfo *all, const struct addrinfo *at)
+static bool is_duplicate_address(const struct addrinfo *all, const struct addrinfo *at)
 {
     for (; all != at; all = all->ai_next) {
         if (all->ai_addrlen == at->ai_addrlen &&
@@ -77,32 +77,32 @@ static bool came_before(const struct addrinfo *all, const struct addrinfo *at)
 }
 
 /* Returns a listening socket, or a negative errno value. */
-static int bind_one(const struct config *config, const struct addrinfo *at,
+static int listen_on_address(const struct config *config, const struct addrinfo *at,
                     uint16_t port)
 {
     struct sockaddr_storage address = {0};
 
     memcpy(&address, at->ai_addr, at->ai_addrlen);
     resolver_set_port((struct sockaddr *)&address, port);
-    return socket_listen(&address, at->ai_addrlen, options_of(config),
-                         backlog_of(config));
+    return socket_listen(&address, at->ai_addrlen, socket_options(config),
+                         listen_backlog(config));
 }
 
 /* Listens on the same port at each resolved address. Skips addresses that this
  * machine does not have, because /etc/hosts often lists ::1 even without IPv6.
  * Returns the number of sockets, or a negative errno value. */
-static int bind_each(const struct net_endpoint *place,
+static int listen_on_addresses(const struct net_endpoint *endpoint,
                      const struct addrinfo *found, int fds[NET_LISTENERS_MAX])
 {
-    uint16_t port = place->port;
+    uint16_t port = endpoint->port;
     int count = 0, fd = -EADDRNOTAVAIL;
 
     for (const struct addrinfo *at = found;
          at != NULL && count < NET_LISTENERS_MAX; at = at->ai_next) {
-        if (came_before(found, at)) {
+        if (is_duplicate_address(found, at)) {
             continue;
         }
-        fd = bind_one(place->config, at, port);
+        fd = listen_on_address(endpoint->config, at, port);
         if (fd >= 0) {
             fds[count++] = fd;
             port = socket_port(fd);
@@ -119,17 +119,17 @@ static int bind_each(const struct net_endpoint *place,
 /* Resolves the host name and listens on its addresses. Returns the number of
  * sockets or a negative errno value, or 0 if the name does not resolve to an
  * address of this machine. Sets *why on failure. */
-static int bind_name(const struct net_endpoint *place,
+static int bind_name(const struct net_endpoint *endpoint,
                      int fds[NET_LISTENERS_MAX], const char **why)
 {
     struct addrinfo *found;
-    int count, err = resolve(place->address, 0, -1, -1, &found);
+    int count, err = resolve(endpoint->address, 0, -1, -1, &found);
 
     if (err != 0) {
         *why = gai_strerror(err);
         return 0;
     }
-    count = bind_each(place, found, fds);
+    count = listen_on_addresses(endpoint, found, fds);
     freeaddrinfo(found);
     *why = count < 0 ? errno_text(-count) : NULL;
     return count == -EADDRNOTAVAIL ? 0 : count;
@@ -138,23 +138,23 @@ static int bind_name(const struct net_endpoint *place,
 /* Calls bind_name(), and on an ensemble member retries until the name resolves
  * to a local address. Kubernetes publishes a pod's name or new address only
  * some time after the pod starts. */
-static int bind_name_patiently(const struct net_endpoint *place,
+static int bind_name_with_retry(const struct net_endpoint *endpoint,
                                int fds[NET_LISTENERS_MAX], const char **why)
 {
     static const struct timespec second = {1, 0};
-    int count = bind_name(place, fds, why);
+    int count = bind_name(endpoint, fds, why);
 
-    for (int i = 0; count == 0 && place->config->ensemble; i++) {
+    for (int i = 0; count == 0 && endpoint->config->ensemble; i++) {
         if (i % LOG_EVERY_S == 0) {
             struct log_line line;
 
             log_begin(&line, LOG_WARN, "own_name_unknown");
-            log_text(&line, "host", place->address);
+            log_text(&line, "host", endpoint->address);
             log_text(&line, "reason", *why);
             log_end(&line);
         }
         (void)nanosleep(&second, NULL);
-        count = bind_name(place, fds, why);
+        count = bind_name(endpoint, fds, why);
     }
     return count;
 }
@@ -162,7 +162,7 @@ static int bind_name_patiently(const struct net_endpoint *place,
 /* Logs a warning if the host name unexpectedly resolves only to loopback
  * addresses. Debian's installer maps the machine's own name to 127.0.1.1 in
  * /etc/hosts. */
-static void log_hidden(const struct net_endpoint *place, const int *fds,
+static void warn_if_loopback_only(const struct net_endpoint *endpoint, const int *fds,
                        int count)
 {
     struct log_line line;
@@ -174,14 +174,14 @@ static void log_hidden(const struct net_endpoint *place, const int *fds,
         uint16_t port;
 
         CHECK(getsockname(fds[i], (struct sockaddr *)&at, &len) == 0);
-        net_listen_key(&at, key, &port);
+        net_address_to_key(&at, key, &port);
         if (!address_is_local(key)) {
             return;
         }
     }
-    if (count > 0 && !address_host_is_local(place->address)) {
+    if (count > 0 && !address_host_is_local(endpoint->address)) {
         log_begin(&line, LOG_WARN, "own_name_local");
-        log_text(&line, "host", place->address);
+        log_text(&line, "host", endpoint->address);
         log_text(&line, "reason",
                  "this machine has only loopback addresses for it (see "
                  "/etc/hosts): clients on other machines cannot connect");
@@ -189,29 +189,29 @@ static void log_hidden(const struct net_endpoint *place, const int *fds,
     }
 }
 
-int net_listen_open(const struct net_endpoint *place,
+int net_listen_open(const struct net_endpoint *endpoint,
                     int fds[NET_LISTENERS_MAX], uint16_t *port)
 {
     const char *why;
     int count;
 
-    if (place->address == NULL || config_is_any(place->address)) {
-        fds[0] = socket_listen_any(place->port, options_of(place->config),
-                                   backlog_of(place->config));
+    if (endpoint->address == NULL || config_is_wildcard_address(endpoint->address)) {
+        fds[0] = socket_listen_any(endpoint->port, socket_options(endpoint->config),
+                                   listen_backlog(endpoint->config));
         count = fds[0] >= 0 ? 1 : 0;
         why = fds[0] < 0 ? errno_text(-fds[0]) : NULL;
     } else {
-        count = bind_name_patiently(place, fds, &why);
-        log_hidden(place, fds, count);
+        count = bind_name_with_retry(endpoint, fds, &why);
+        warn_if_loopback_only(endpoint, fds, count);
     }
     if (count <= 0) {
-        return fail(place, why);
+        return log_listen_failure(endpoint, why);
     }
     *port = socket_port(fds[0]);
     return count;
 }
 
-void net_listen_text(const uint8_t key[16], char *text, size_t size)
+void net_address_format(const uint8_t key[16], char *text, size_t size)
 {
     bool four = memcmp(key, mapped, sizeof(mapped)) == 0;
 

@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #define PATH_SIZE 4096
-#define ROOM_MIN ((uint64_t)4 * 1024 * 1024)
+#define HEADROOM_MIN ((uint64_t)4 * 1024 * 1024)
 
-static uint64_t least(uint64_t a, uint64_t b)
+static uint64_t min_limit(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
 }
@@ -39,7 +39,7 @@ static uint64_t read_limit(const char *name)
 /* Returns the lowest limit of a cgroup and its ancestors, and overwrites path.
  * In a container, path may be the host's path and not exist. The top directory
  * is then the container's cgroup. */
-static uint64_t of_group(const char *mount, char *path, const char *file)
+static uint64_t cgroup_path_limit(const char *mount, char *path, const char *file)
 {
     uint64_t max = UINT64_MAX;
     char name[PATH_SIZE * 2];
@@ -48,7 +48,7 @@ static uint64_t of_group(const char *mount, char *path, const char *file)
         char *slash = strrchr(path, '/');
 
         (void)snprintf(name, sizeof(name), "%s%s/%s", mount, path, file);
-        max = least(max, read_limit(name));
+        max = min_limit(max, read_limit(name));
         if (slash == NULL) {
             return max;
         }
@@ -58,7 +58,7 @@ static uint64_t of_group(const char *mount, char *path, const char *file)
 
 /* Returns the memory limit for one line of /proc/self/cgroup, which looks like
  * "4:cpu,memory:/path" in cgroup v1 and "0::/path" in v2. */
-static uint64_t of_line(const char *root, char *line)
+static uint64_t cgroup_line_limit(const char *root, char *line)
 {
     char mount[PATH_SIZE];
     char *names = strchr(line, ':');
@@ -76,7 +76,7 @@ static uint64_t of_line(const char *root, char *line)
     }
     (void)snprintf(mount, sizeof(mount), "%s/sys/fs/cgroup%s", root,
                    unified ? "" : "/memory");
-    return of_group(mount, path,
+    return cgroup_path_limit(mount, path,
                     unified ? "memory.max" : "memory.limit_in_bytes");
 }
 
@@ -92,7 +92,7 @@ uint64_t memory_cgroup_max(const char *root)
         return max;
     }
     while (fgets(line, sizeof(line), file) != NULL) {
-        max = least(max, of_line(root, line));
+        max = min_limit(max, cgroup_line_limit(root, line));
     }
     (void)fclose(file); /* The file was only read. */
     return max;
@@ -105,18 +105,18 @@ uint64_t memory_usable(void)
     struct rlimit limit;
 
     if (getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
-        max = least(max, limit.rlim_cur);
+        max = min_limit(max, limit.rlim_cur);
     }
     if (getrlimit(RLIMIT_DATA, &limit) == 0 &&
         limit.rlim_cur != RLIM_INFINITY) {
-        max = least(max, limit.rlim_cur);
+        max = min_limit(max, limit.rlim_cur);
     }
-    return least(max, memory_cgroup_max(""));
+    return min_limit(max, memory_cgroup_max(""));
 }
 
 uint64_t memory_limit(uint64_t given, uint64_t share, uint64_t reply_max)
 {
-    uint64_t least_max = reply_max + ROOM_MIN, max = memory_usable() / share;
+    uint64_t least_max = reply_max + HEADROOM_MIN, max = memory_usable() / share;
 
     if (given != 0) {
         return given;

@@ -9,41 +9,41 @@
 
 /* The default limit is the usable memory divided by this number. The data tree
  * needs the rest. */
-#define SHARE 4
+#define MEMORY_DIVISOR 4
 /* Upper bound for the limit on the total unsent output. */
 #define UNSENT_MAX ((size_t)256 * 1024 * 1024)
 /* Connections are closed until usage is 1/ROOM_SHARE below the limit, so that
  * the next request does not exceed it again immediately. */
-#define ROOM_SHARE 16
+#define HEADROOM_DIVISOR 16
 /* Connections are grouped into size classes, four per power of two, so that a
  * single pass finds the largest ones. */
 #define CLASSES (64 * 4)
 /* Maximum number of connections closed per call, to keep each step short. */
 #define CLOSES_MAX 500
-/* A connection that was active within the last MOVING_MS is ranked by only
+/* A connection that was active within the last ACTIVE_MS is ranked by only
  * 1/MOVING_SHARE of its memory, because a large request or reply in transit is
  * normal. */
-#define MOVING_MS 1000
-#define MOVING_SHARE 16
+#define ACTIVE_MS 1000
+#define ACTIVE_DIVISOR 16
 
 /* Returns the memory held for a client by its socket, its connection and the
  * replica. */
-static size_t held_of(const struct net_client *net,
+static size_t connection_memory(const struct net_client *net,
                       const struct client_conn *conn)
 {
     return atomic_load_explicit(&conn->sock->memory, memory_order_relaxed) +
-           conn->input.capacity + loop_client_held(net->loop, conn->id);
+           conn->input.capacity + loop_client_memory(net->loop, conn->id);
 }
 
-static unsigned class_of(const struct client_conn *conn, size_t held,
+static unsigned size_class(const struct client_conn *conn, size_t held,
                          int64_t now_ms)
 {
     int64_t moved_ms =
-        atomic_load_explicit(&conn->sock->moved_ms, memory_order_relaxed);
+        atomic_load_explicit(&conn->sock->last_io_ms, memory_order_relaxed);
     unsigned bits;
 
-    if (now_ms - moved_ms < MOVING_MS) {
-        held /= MOVING_SHARE;
+    if (now_ms - moved_ms < ACTIVE_MS) {
+        held /= ACTIVE_DIVISOR;
     }
     if (held < 4) {
         return 0;
@@ -56,7 +56,7 @@ void net_memory_init(struct net_client *net)
 {
     struct net_total *total = &net->total;
 
-    total->held_max = memory_limit(net->config->client_memory_max, SHARE,
+    total->held_max = memory_limit(net->config->client_memory_max, MEMORY_DIVISOR,
                                    net->config->reply_size_max);
     total->unsent_max =
         total->held_max / 2 < UNSENT_MAX ? total->held_max / 2 : UNSENT_MAX;
@@ -64,10 +64,10 @@ void net_memory_init(struct net_client *net)
 
 /* Returns the memory held for all clients, excluding connections that are
  * already being closed to free it. */
-static size_t held_in_all(const struct net_client *net)
+static size_t total_client_memory(const struct net_client *net)
 {
     size_t held = atomic_load_explicit(&net->total.held, memory_order_relaxed) +
-                  loop_clients_held(net->loop);
+                  loop_total_client_memory(net->loop);
 
     return held > net->closing_bytes ? held - net->closing_bytes : 0;
 }
@@ -75,14 +75,14 @@ static size_t held_in_all(const struct net_client *net)
 /* Returns true if the connection may be closed to free memory. A connection in
  * its TLS handshake is exempt, because it holds little and may be moving to
  * another thread. */
-static bool may_close(const struct client_conn *conn)
+static bool can_close_for_memory(const struct client_conn *conn)
 {
     return conn != NULL && conn->closing_bytes == 0 && conn->opened;
 }
 
 /* Returns the highest size class such that closing it and all higher classes
  * frees at least `wanted` bytes. */
-static unsigned find_class(const struct net_client *net, size_t wanted,
+static unsigned find_cutoff_class(const struct net_client *net, size_t wanted,
                            int64_t now_ms)
 {
     size_t sums[CLASSES] = {0};
@@ -92,10 +92,10 @@ static unsigned find_class(const struct net_client *net, size_t wanted,
     for (size_t i = 0; i < net->slots.used; i++) {
         const struct client_conn *conn = net->slots.conns[i];
 
-        if (may_close(conn)) {
-            size_t held = held_of(net, conn);
+        if (can_close_for_memory(conn)) {
+            size_t held = connection_memory(net, conn);
 
-            sums[class_of(conn, held, now_ms)] += held;
+            sums[size_class(conn, held, now_ms)] += held;
         }
     }
     while (class > 0 && freed < wanted) {
@@ -104,7 +104,7 @@ static unsigned find_class(const struct net_client *net, size_t wanted,
     return class;
 }
 
-static size_t close_holder(struct net_client *net, struct client_conn *conn,
+static size_t close_for_memory(struct net_client *net, struct client_conn *conn,
                            size_t held)
 {
     static const char why[] = "holds most of what clients may hold";
@@ -121,9 +121,9 @@ static size_t close_holder(struct net_client *net, struct client_conn *conn,
     return held;
 }
 
-void net_memory_relieve(struct net_client *net)
+void net_memory_enforce_limit(struct net_client *net)
 {
-    size_t held = held_in_all(net);
+    size_t held = total_client_memory(net);
     size_t wanted, freed = 0;
     unsigned last, closes = 0;
     int64_t now_ms;
@@ -132,8 +132,8 @@ void net_memory_relieve(struct net_client *net)
         return;
     }
     now_ms = clock_monotonic_ms();
-    wanted = held - net->total.held_max + net->total.held_max / ROOM_SHARE;
-    last = find_class(net, wanted, now_ms);
+    wanted = held - net->total.held_max + net->total.held_max / HEADROOM_DIVISOR;
+    last = find_cutoff_class(net, wanted, now_ms);
     /* The first pass closes all connections above the cutoff class. The second
      * closes as many in that class as necessary. */
     for (int same = 0; same < 2; same++) {
@@ -142,13 +142,13 @@ void net_memory_relieve(struct net_client *net)
             unsigned class;
             size_t held_here;
 
-            if (!may_close(conn)) {
+            if (!can_close_for_memory(conn)) {
                 continue;
             }
-            held_here = held_of(net, conn);
-            class = class_of(conn, held_here, now_ms);
+            held_here = connection_memory(net, conn);
+            class = size_class(conn, held_here, now_ms);
             if (same ? class == last && freed < wanted : class > last) {
-                freed += close_holder(net, conn, held_here);
+                freed += close_for_memory(net, conn, held_here);
                 if (++closes == CLOSES_MAX) {
                     return; /* The next call will continue. */
                 }

@@ -6,18 +6,18 @@
 #include "base/log.h"
 #include "server/clients/clients_internal.h"
 
-void net_from_text(const struct net_from *from, char *text, size_t size)
+void net_format_remote_address(const struct net_from *from, char *text, size_t size)
 {
     char address[64];
     bool six;
 
-    net_listen_text(from->key, address, sizeof(address));
+    net_address_format(from->key, address, sizeof(address));
     six = strchr(address, ':') != NULL;
     (void)snprintf(text, size, six ? "/[%s]:%u" : "/%s:%u", address,
                    from->port);
 }
 
-static void begin(struct log_line *line, const char *event,
+static void begin_refusal_line(struct log_line *line, const char *event,
                   const struct net_from *from, const char *why)
 {
     log_begin(line, LOG_WARN, event);
@@ -25,7 +25,7 @@ static void begin(struct log_line *line, const char *event,
     if (from != NULL) {
         char address[64];
 
-        net_listen_text(from->key, address, sizeof(address));
+        net_address_format(from->key, address, sizeof(address));
         log_text(line, "address", address);
         log_int(line, "port", from->port);
     }
@@ -35,7 +35,7 @@ void net_log_refused(const struct net_from *from, const char *why)
 {
     struct log_line line;
 
-    begin(&line, "client_refused", from, why);
+    begin_refusal_line(&line, "client_refused", from, why);
     log_end(&line);
 }
 
@@ -43,7 +43,7 @@ void net_log_tls_refused(const struct net_from *from, const char *reason)
 {
     struct log_line line;
 
-    begin(&line, "client_refused", from, "the TLS handshake failed");
+    begin_refusal_line(&line, "client_refused", from, "the TLS handshake failed");
     log_text(&line, "tls", reason);
     log_end(&line);
 }
@@ -53,7 +53,7 @@ void net_log_too_big(const char *event, const struct net_from *from,
 {
     struct log_line line;
 
-    begin(&line, event, from, size->why);
+    begin_refusal_line(&line, event, from, size->why);
     log_int(&line, "bytes", size->bytes);
     log_int(&line, "limit", size->max);
     if (size->key != NULL) {

@@ -22,12 +22,12 @@
 
 /* Appends bytes to the socket's input buffer. The buffer grows only with the
  * bytes received, never according to an untrusted length field. */
-static void keep(struct client_socket *sock, struct slice bytes)
+static void buffer_input(struct client_socket *sock, struct slice bytes)
 {
     size_t before = sock->input.capacity;
 
     if (bytes.len > 0) {
-        atomic_store_explicit(&sock->moved_ms, clock_monotonic_ms(),
+        atomic_store_explicit(&sock->last_io_ms, clock_monotonic_ms(),
                               memory_order_relaxed);
         buf_append(&sock->input, bytes);
         client_socket_add_memory(sock, sock->input.capacity - before);
@@ -49,18 +49,18 @@ static uint32_t frame_size_max(const struct client_socket *sock)
 {
     uint32_t size_max = sock->sockets->config->frame_size_max;
 
-    return sock->begun || size_max < FIRST_FRAME_MAX ? size_max
+    return sock->established || size_max < FIRST_FRAME_MAX ? size_max
                                                      : FIRST_FRAME_MAX;
 }
 
 /* Returns true if an oversized frame can be rejected and skipped without
  * closing the connection. */
-static bool may_skip(const struct client_socket *sock, uint32_t len)
+static bool can_skip_oversized_frame(const struct client_socket *sock, uint32_t len)
 {
-    return sock->begun && len <= SKIPPED_MAX;
+    return sock->established && len <= SKIPPED_MAX;
 }
 
-const char *client_socket_other_protocol(uint32_t first)
+const char *client_socket_wrong_protocol(uint32_t first)
 {
     static const char *const methods[] = {"GET ", "HEAD", "POST",
                                           "PUT ", "OPTI", "CONN"};
@@ -81,11 +81,11 @@ const char *client_socket_other_protocol(uint32_t first)
     return NULL;
 }
 
-static void close_on_length(struct client_socket *sock, uint32_t len)
+static void close_for_bad_length(struct client_socket *sock, uint32_t len)
 {
     static const char why[] = "frame length is negative or too big";
     uint32_t max = frame_size_max(sock);
-    const char *who = sock->begun ? NULL : client_socket_other_protocol(len);
+    const char *who = sock->established ? NULL : client_socket_wrong_protocol(len);
 
     if (who != NULL) {
         client_socket_refuse(sock, who);
@@ -109,15 +109,15 @@ static size_t refuse_frame(struct client_socket *sock, struct slice bytes)
     uint32_t len = bytes_load32(bytes.ptr);
     uint8_t head[HEAD_SIZE];
 
-    if (!may_skip(sock, len)) {
-        close_on_length(sock, len);
+    if (!can_skip_oversized_frame(sock, len)) {
+        close_for_bad_length(sock, len);
         return 0;
     }
     if (bytes.len < HEAD_SIZE) {
         return 0;
     }
     if ((int32_t)bytes_load32(bytes.ptr + LENGTH_SIZE) < 0) {
-        close_on_length(sock, len);
+        close_for_bad_length(sock, len);
         return 0;
     }
     net_log_too_big("request_refused", &sock->from,
@@ -134,7 +134,7 @@ static size_t refuse_frame(struct client_socket *sock, struct slice bytes)
     return HEAD_SIZE;
 }
 
-static size_t skip(struct client_socket *sock, size_t available)
+static size_t skip_rejected_bytes(struct client_socket *sock, size_t available)
 {
     uint32_t part =
         sock->skipped < available ? sock->skipped : (uint32_t)available;
@@ -145,7 +145,7 @@ static size_t skip(struct client_socket *sock, size_t available)
 
 /* Returns the total length of the complete frames at the start of bytes. Sets
  * *too_big if an oversized frame follows them. */
-static size_t measure(struct client_socket *sock, struct slice bytes,
+static size_t measure_complete_frames(struct client_socket *sock, struct slice bytes,
                       bool *too_big)
 {
     size_t end = 0;
@@ -162,8 +162,8 @@ static size_t measure(struct client_socket *sock, struct slice bytes,
             break;
         }
         end += LENGTH_SIZE + (size_t)len;
-        if (!sock->begun) {
-            client_socket_mark_begun(sock);
+        if (!sock->established) {
+            client_socket_mark_established(sock);
         }
     }
     return end;
@@ -171,7 +171,7 @@ static size_t measure(struct client_socket *sock, struct slice bytes,
 
 /* Passes all complete frames to the connection. Returns the remaining bytes,
  * which are the start of an incomplete frame. */
-static struct slice notify_frames(struct client_socket *sock,
+static struct slice forward_frames(struct client_socket *sock,
                                   struct slice bytes)
 {
     bool too_big = true;
@@ -179,8 +179,8 @@ static struct slice notify_frames(struct client_socket *sock,
     while (too_big && sock->stream.fd >= 0) {
         size_t used;
 
-        bytes = slice_after(bytes, skip(sock, bytes.len));
-        used = measure(sock, bytes, &too_big);
+        bytes = slice_after(bytes, skip_rejected_bytes(sock, bytes.len));
+        used = measure_complete_frames(sock, bytes, &too_big);
         if (used > 0) {
             client_socket_notify(sock, CONN_FRAMES,
                                  slice_make(bytes.ptr, used));
@@ -199,16 +199,16 @@ static struct slice notify_frames(struct client_socket *sock,
 
 /* Passes the complete frames in sock->input to the connection, and keeps any
  * incomplete frame. */
-static void notify_kept_frames(struct client_socket *sock)
+static void forward_buffered_frames(struct client_socket *sock)
 {
     struct buf kept = sock->input;
     struct slice rest;
 
     client_socket_sub_memory(sock, kept.capacity);
     sock->input = (struct buf){0};
-    rest = notify_frames(sock, buf_bytes(&kept));
+    rest = forward_frames(sock, buf_bytes(&kept));
     if (sock->stream.fd >= 0) {
-        keep(sock, rest);
+        buffer_input(sock, rest);
     }
     buf_finish(&kept);
 }
@@ -221,7 +221,7 @@ static bool fill_input(struct client_socket *sock, size_t size,
     size_t missing = size - sock->input.len;
     size_t taken = min_size(missing, bytes->len);
 
-    keep(sock, slice_make(bytes->ptr, taken));
+    buffer_input(sock, slice_make(bytes->ptr, taken));
     *bytes = slice_after(*bytes, taken);
     return taken == missing;
 }
@@ -229,7 +229,7 @@ static bool fill_input(struct client_socket *sock, size_t size,
 /* Completes the partial frame in sock->input with data from *bytes. Returns
  * true if sock->input now holds the complete frame, or the header of an
  * oversized frame. */
-static bool complete(struct client_socket *sock, struct slice *bytes)
+static bool complete_buffered_frame(struct client_socket *sock, struct slice *bytes)
 {
     uint32_t len;
 
@@ -241,42 +241,42 @@ static bool complete(struct client_socket *sock, struct slice *bytes)
     if (len <= frame_size_max(sock)) {
         return fill_input(sock, LENGTH_SIZE + (size_t)len, bytes);
     }
-    if (may_skip(sock, len)) {
+    if (can_skip_oversized_frame(sock, len)) {
         return fill_input(sock, HEAD_SIZE, bytes);
     }
-    close_on_length(sock, len);
+    close_for_bad_length(sock, len);
     return false;
 }
 
-static void take(struct client_socket *sock, struct slice bytes)
+static void handle_input(struct client_socket *sock, struct slice bytes)
 {
     if (sock->input.len > 0) {
-        if (!complete(sock, &bytes)) {
+        if (!complete_buffered_frame(sock, &bytes)) {
             /* The frame is still incomplete, or the socket was closed. */
             return;
         }
-        notify_kept_frames(sock);
+        forward_buffered_frames(sock);
     }
     if (sock->stream.fd >= 0) {
-        bytes = notify_frames(sock, bytes);
+        bytes = forward_frames(sock, bytes);
     }
     if (sock->stream.fd >= 0) {
-        keep(sock, bytes);
+        buffer_input(sock, bytes);
     }
 }
 
 /* Passes a four-letter command to the connection once its argument has arrived
  * (only stmk has one). Until then, the handshake timeout applies. */
-static void take_word(struct client_socket *sock, const char *word)
+static void handle_four_letter_command(struct client_socket *sock, const char *word)
 {
     struct slice rest = slice_after(buf_bytes(&sock->input), LENGTH_SIZE);
 
-    if (config_word_allowed(sock->sockets->config, word) &&
-        admin_wants_bytes(word, rest)) {
+    if (config_four_letter_allowed(sock->sockets->config, word) &&
+        admin_needs_argument(word, rest)) {
         return;
     }
-    client_socket_mark_begun(sock);
-    sock->asked = true;
+    client_socket_mark_established(sock);
+    sock->got_command = true;
     client_socket_notify(sock, CONN_WORD, buf_bytes(&sock->input));
     client_socket_free_input(sock);
 }
@@ -284,7 +284,7 @@ static void take_word(struct client_socket *sock, const char *word)
 /* Determines whether the connection starts with a frame length or a four-letter
  * command. Returns true if the caller must process bytes as frames, or false if
  * bytes has been consumed here. */
-static bool detect_word(struct client_socket *sock, struct slice bytes)
+static bool detect_four_letter_command(struct client_socket *sock, struct slice bytes)
 {
     const char *word;
 
@@ -293,52 +293,52 @@ static bool detect_word(struct client_socket *sock, struct slice bytes)
         sock->speaks_frames = true;
         return true;
     }
-    keep(sock, bytes);
+    buffer_input(sock, bytes);
     if (sock->input.len < LENGTH_SIZE) {
         return false;
     }
     word = frame_four_letter_word(sock->input.data);
     if (word == NULL) {
         sock->speaks_frames = true;
-        notify_kept_frames(sock);
+        forward_buffered_frames(sock);
     } else {
-        take_word(sock, word);
+        handle_four_letter_command(sock, word);
     }
     return false;
 }
 
 /* Returns true if reading must be postponed because the loop has not caught up
  * or the memory limit is exceeded. */
-static bool is_blocked(struct client_socket *sock)
+static bool postpone_read_if_busy(struct client_socket *sock)
 {
     struct client_sockets *sockets = sock->sockets;
 
     if (sockets->loop != NULL) {
-        if (!loop_full(sockets->loop)) {
+        if (!loop_budget_exhausted(sockets->loop)) {
             return false;
         }
         if (!stream_has_input(&sock->stream)) {
             /* The read event will fire again in the next wake-up. */
             return true;
         }
-    } else if (!channel_full(sockets->up) && !total_is_over(sockets->total)) {
+    } else if (!channel_full(sockets->up) && !client_memory_exceeded(sockets->total)) {
         return false;
     }
     list_remove(&sock->blocked);
     list_push_back(&sockets->blocked, &sock->blocked);
-    client_socket_watch(sock);
+    client_socket_update_events(sock);
     return true;
 }
 
 void client_sockets_unblock(struct client_sockets *sockets)
 {
     while (!list_empty(&sockets->blocked) && !channel_full(sockets->up) &&
-           !total_is_over(sockets->total)) {
+           !client_memory_exceeded(sockets->total)) {
         struct client_socket *sock =
             LIST_ENTRY(sockets->blocked.next, struct client_socket, blocked);
 
         list_remove(&sock->blocked);
-        client_socket_watch(sock);
+        client_socket_update_events(sock);
     }
 }
 
@@ -349,21 +349,21 @@ void client_socket_read(struct client_socket *sock)
     if (!client_socket_may_read(sock)) {
         /* Disable the read event until SOCKET_RESUME or a write enables it
          * again. */
-        client_socket_watch(sock);
+        client_socket_update_events(sock);
         return;
     }
-    if (is_blocked(sock)) {
+    if (postpone_read_if_busy(sock)) {
         return;
     }
     got = stream_recv(&sock->stream, sock->sockets->buffer, SOCKETS_BUFFER);
     if (got > 0) {
         struct slice bytes = slice_make(sock->sockets->buffer, (size_t)got);
 
-        if (sock->speaks_frames || detect_word(sock, bytes)) {
-            take(sock, bytes);
+        if (sock->speaks_frames || detect_four_letter_command(sock, bytes)) {
+            handle_input(sock, bytes);
         }
         if (sock->stream.fd >= 0 && stream_has_input(&sock->stream)) {
-            client_socket_watch(sock);
+            client_socket_update_events(sock);
         }
     } else if (got == 0 || (errno != EAGAIN && errno != EINTR)) {
         client_socket_close(sock, NULL);

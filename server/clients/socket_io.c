@@ -16,7 +16,7 @@
 #define TLS_HANDSHAKE 0x16 /* the first byte that a TLS client sends */
 /* Allow this many times the configured number of handshakes, because most
  * unfinished handshakes are waiting for the client and use no CPU. */
-#define UNFINISHED_TIMES 10
+#define UNFINISHED_FACTOR 10
 /* Maximum length of a client's identity, which is included in every request
  * forwarded to another server. */
 #define ID_MAX ((size_t)4096)
@@ -40,13 +40,13 @@ static int detect_protocol(struct client_socket *sock)
         return ERR_CLOSED;
     }
     if (first[0] == TLS_HANDSHAKE) {
-        sock->speaks = SOCKET_TLS;
-    } else if (sock->speaks == SOCKET_EITHER) {
-        sock->speaks = SOCKET_PLAIN;
+        sock->protocol = SOCKET_TLS;
+    } else if (sock->protocol == SOCKET_EITHER) {
+        sock->protocol = SOCKET_PLAIN;
     } else {
         who = got < (ssize_t)sizeof(first)
                   ? NULL
-                  : client_socket_other_protocol(bytes_load32(first));
+                  : client_socket_wrong_protocol(bytes_load32(first));
         client_socket_refuse(
             sock,
             who != NULL ? who : "does not speak TLS, which this port needs");
@@ -65,7 +65,7 @@ void client_socket_end_handshake(struct client_socket *sock)
     }
 }
 
-static int refuse(struct client_socket *sock, const char *reason)
+static int fail_handshake(struct client_socket *sock, const char *reason)
 {
     net_log_tls_refused(&sock->from, reason);
     client_socket_close(sock, "the TLS handshake failed");
@@ -74,13 +74,13 @@ static int refuse(struct client_socket *sock, const char *reason)
 
 /* Starts a TLS handshake. If too many are unfinished, closes the oldest,
  * because each one uses memory and its client may never complete it. */
-static void begin(struct client_socket *sock)
+static void begin_tls_handshake(struct client_socket *sock)
 {
     struct client_sockets *sockets = sock->sockets;
     uint32_t most = sockets->config->tls_handshakes_max;
 
-    if (most != 0 && sockets->unfinished_count / UNFINISHED_TIMES >= most) {
-        (void)refuse(LIST_ENTRY(sockets->unfinished.next, struct client_socket,
+    if (most != 0 && sockets->unfinished_count / UNFINISHED_FACTOR >= most) {
+        (void)fail_handshake(LIST_ENTRY(sockets->unfinished.next, struct client_socket,
                                 unfinished),
                      "too many are unfinished, and this was the oldest");
     }
@@ -89,22 +89,22 @@ static void begin(struct client_socket *sock)
     sock->stream.tls = tls_stream_create(sock->context, sock->stream.fd, NULL);
 }
 
-static int shake_hands(struct client_socket *sock)
+static int step_tls_handshake(struct client_socket *sock)
 {
     int err;
 
     if (sock->stream.tls == NULL) {
-        begin(sock);
+        begin_tls_handshake(sock);
     }
     err = tls_handshake(sock->stream.tls);
     return err == 0 || err == ERR_BUSY
                ? err
-               : refuse(sock, tls_reason(sock->stream.tls));
+               : fail_handshake(sock, tls_error_message(sock->stream.tls));
 }
 
 /* Extracts the client's identity from its certificate, if it presented one, and
  * verifies the client's address if that is configured. */
-static int identify(struct client_socket *sock, struct buf *id)
+static int identify_tls_client(struct client_socket *sock, struct buf *id)
 {
     const struct config_tls *config = &sock->sockets->config->client_tls;
     char address[64];
@@ -112,16 +112,16 @@ static int identify(struct client_socket *sock, struct buf *id)
     (void)tls_peer_id(sock->stream.tls, sock->sockets->ids,
                       id); /* On failure, id stays empty. */
     if (id->len > ID_MAX) {
-        return refuse(sock, "the name in the certificate is too long");
+        return fail_handshake(sock, "the name in the certificate is too long");
     }
     if (!config->check_client_name ||
         (id->len == 0 && config->client_auth != TLS_PEER_MUST)) {
         return 0;
     }
-    net_listen_text(sock->from.key, address, sizeof(address));
+    net_address_format(sock->from.key, address, sizeof(address));
     return tls_peer_matches(sock->stream.tls, address)
                ? 0
-               : refuse(sock,
+               : fail_handshake(sock,
                         "the certificate is not for the client's address");
 }
 
@@ -130,14 +130,14 @@ static void continue_handshake(struct client_socket *sock)
     int err = sock->stream.tls == NULL ? detect_protocol(sock) : 0;
     struct buf id = {0};
 
-    if (err == 0 && sock->speaks == SOCKET_TLS) {
-        err = shake_hands(sock);
+    if (err == 0 && sock->protocol == SOCKET_TLS) {
+        err = step_tls_handshake(sock);
         if (err == 0) {
-            err = identify(sock, &id);
+            err = identify_tls_client(sock, &id);
         }
     }
     if (err == ERR_BUSY) {
-        client_socket_watch(sock);
+        client_socket_update_events(sock);
     } else if (err == 0) {
         client_socket_end_handshake(sock);
         sock->opened = true;
@@ -171,9 +171,9 @@ void client_sockets_handshake(struct client_sockets *sockets)
 
 /* Updates the client's memory usage to include encrypted output that is still
  * unsent. */
-static void count_encrypted(struct client_socket *sock)
+static void account_tls_memory(struct client_socket *sock)
 {
-    size_t now = tls_memory(sock->stream.tls);
+    size_t now = tls_output_buffer_size(sock->stream.tls);
 
     if (now != sock->encrypted) {
         client_socket_sub_memory(sock, sock->encrypted);
@@ -213,7 +213,7 @@ static ssize_t encrypt_frame(struct client_socket *sock, struct slice bytes)
     struct frame_position ahead = sock->encrypting;
     ssize_t taken;
 
-    if (sock->asked) { /* The reply to a four-letter command has no frames. */
+    if (sock->got_command) { /* The reply to a four-letter command has no frames. */
         return tls_encrypt(sock->stream.tls, bytes.ptr, bytes.len);
     }
     taken = tls_encrypt(sock->stream.tls, bytes.ptr,
@@ -264,7 +264,7 @@ static ssize_t send_tls(struct client_socket *sock, const struct iovec *pieces,
     if (taken < 0 || (tls_flush(sock->stream.tls) < 0 && errno != EAGAIN)) {
         return -1;
     }
-    count_encrypted(sock);
+    account_tls_memory(sock);
     return taken;
 }
 
@@ -279,14 +279,14 @@ ssize_t client_socket_send(struct client_socket *sock,
                       : writev(sock->stream.fd, pieces, count);
 }
 
-bool client_socket_push(struct client_socket *sock)
+bool client_socket_flush_tls(struct client_socket *sock)
 {
     bool works = true;
 
     if (stream_has_output(&sock->stream)) {
         works = tls_flush(sock->stream.tls) == 0 || errno == EAGAIN ||
                 errno == EINTR;
-        count_encrypted(sock);
+        account_tls_memory(sock);
     }
     return works;
 }

@@ -12,7 +12,7 @@
 
 #define WRITES_MAX 2000 /* sockets written per wake-up */
 #define IOVS_MAX 64
-#define LOOK_AT_CLOCK_EVERY 32 /* number of writes between clock checks */
+#define CLOCK_CHECK_WRITES 32 /* number of writes between clock checks */
 #define FLUSH_US 5000          /* approximate time limit for one flush */
 #define GATHER_MAX 4096        /* smaller frames are joined by copying */
 /* Larger packets are always written by the socket's own thread. */
@@ -25,7 +25,7 @@
 /* Discards pending input and closes the socket. Calling close() with unread
  * input would reset the connection, and the client could lose the last
  * reply. */
-static void close_softly(struct client_socket *sock)
+static void close_gracefully(struct client_socket *sock)
 {
     (void)!stream_recv(&sock->stream, sock->sockets->buffer, SOCKETS_BUFFER);
     client_socket_close(sock, sock->why);
@@ -59,22 +59,22 @@ static void after_write(struct client_socket *sock)
 
     if (sock->closing && sock->output.unsent == 0 &&
         !stream_has_output(&sock->stream)) {
-        close_softly(sock);
+        close_gracefully(sock);
         return;
     }
     if (sock->output.unsent > sock->sockets->config->output_max &&
-        !sock->asked && !sock->closing) {
+        !sock->got_command && !sock->closing) {
         client_socket_refuse(sock, "too much unread output");
         return;
     }
-    if (sock->output.unsent == 0 && sock->begun && !sock->closing) {
+    if (sock->output.unsent == 0 && sock->established && !sock->closing) {
         list_remove(&sock->timed);
     }
     set_output_full(sock);
     if (was_choked != sock->output_full ||
         sock->writes !=
             (sock->output.unsent > 0 || stream_has_output(&sock->stream))) {
-        client_socket_watch(sock);
+        client_socket_update_events(sock);
     }
 }
 
@@ -100,22 +100,22 @@ static struct net_chunk *add_chunk(struct client_socket *sock, size_t wanted)
     return chunk;
 }
 
-static void set_moved(struct client_socket *sock, int64_t now_ms)
+static void record_activity(struct client_socket *sock, int64_t now_ms)
 {
-    atomic_store_explicit(&sock->moved_ms, now_ms, memory_order_relaxed);
+    atomic_store_explicit(&sock->last_io_ms, now_ms, memory_order_relaxed);
     if (!sock->closing) {
         sock->since_ms = now_ms;
     }
 }
 
 /* Copies bytes to the end of the unsent output. */
-static void append(struct client_socket *sock, struct slice bytes)
+static void buffer_output(struct client_socket *sock, struct slice bytes)
 {
     if (bytes.len == 0) {
         return;
     }
     if (sock->output.unsent == 0 && !sock->closing) {
-        set_moved(sock, clock_monotonic_ms());
+        record_activity(sock, clock_monotonic_ms());
         list_remove(&sock->timed);
         list_push_back(&sock->sockets->stuck, &sock->timed);
     }
@@ -137,7 +137,7 @@ static void append(struct client_socket *sock, struct slice bytes)
     }
 }
 
-static void drop_sent(struct client_socket *sock, size_t sent)
+static void drop_sent_bytes(struct client_socket *sock, size_t sent)
 {
     sock->output.unsent -= sent;
     (void)atomic_fetch_sub_explicit(&sock->sockets->total->unsent, sent,
@@ -166,7 +166,7 @@ void client_socket_free_output(struct client_socket *sock)
 {
     sock->output.first_item = 0;
     if (sock->output.unsent > 0) {
-        drop_sent(sock, sock->output.unsent);
+        drop_sent_bytes(sock, sock->output.unsent);
     }
 }
 
@@ -190,8 +190,8 @@ static bool write_chunks(struct client_socket *sock)
         if (sent < 0) {
             return errno == EAGAIN || errno == EINTR;
         }
-        drop_sent(sock, (size_t)sent);
-        set_moved(sock, clock_monotonic_ms());
+        drop_sent_bytes(sock, (size_t)sent);
+        record_activity(sock, clock_monotonic_ms());
         if ((size_t)sent < wanted) {
             return true;
         }
@@ -201,7 +201,7 @@ static bool write_chunks(struct client_socket *sock)
 
 void client_socket_write(struct client_socket *sock)
 {
-    if (write_chunks(sock) && client_socket_push(sock)) {
+    if (write_chunks(sock) && client_socket_flush_tls(sock)) {
         after_write(sock);
     } else {
         client_socket_close(sock, NULL);
@@ -225,11 +225,11 @@ void client_socket_queue(struct client_socket *sock, struct slice packet)
     if (sock->closing) {
         return;
     }
-    sock->output.queued += sock->asked ? 0 : packet.len;
+    sock->output.queued += sock->got_command ? 0 : packet.len;
     if (sock->output.unsent > 0 ||
         (!list_empty(&sock->dirty) && sock->output.first_item == 0)) {
         /* The packet must follow the output that is already buffered. */
-        append(sock, packet);
+        buffer_output(sock, packet);
         client_socket_mark_dirty(sock);
         return;
     }
@@ -257,7 +257,7 @@ size_t client_socket_send_now(struct client_socket *sock, struct slice packet)
     ssize_t sent;
 
     if (packet.len > SEND_NOW_MAX || sock->stream.fd < 0 ||
-        sock->stream.tls != NULL || sock->closing || sock->asked ||
+        sock->stream.tls != NULL || sock->closing || sock->got_command ||
         sock->output.unsent > 0 || !list_empty(&sock->dirty) ||
         sock->output.queued + packet.len >=
             sock->sockets->config->output_mark) {
@@ -273,13 +273,13 @@ size_t client_socket_send_now(struct client_socket *sock, struct slice packet)
 
 /* Copies the socket's remaining items into its output buffer, skipping offset
  * bytes of the first item. */
-static void keep_items(struct client_socket *sock, size_t offset)
+static void buffer_items(struct client_socket *sock, size_t offset)
 {
     while (sock->output.first_item != 0) {
         const struct client_socket_item *item =
             &sock->sockets->items[sock->output.first_item - 1];
 
-        append(sock, slice_after(item->frame, offset));
+        buffer_output(sock, slice_after(item->frame, offset));
         offset = 0;
         sock->output.first_item = item->next;
     }
@@ -338,7 +338,7 @@ static void drop_items(struct client_socket *sock, size_t sent)
             &sock->sockets->items[sock->output.first_item - 1];
 
         if (sent < item->frame.len) {
-            keep_items(sock, sent);
+            buffer_items(sock, sent);
             return;
         }
         sent -= item->frame.len;
@@ -371,12 +371,12 @@ static bool write_items(struct client_socket *sock)
     return true;
 }
 
-static void flush_one(struct client_socket *sock)
+static void flush_socket(struct client_socket *sock)
 {
     if (sock->output.unsent > 0) {
         bool armed = sock->writes;
 
-        keep_items(sock, 0);
+        buffer_items(sock, 0);
         /* If the write event is registered, the socket is full and
          * on_socket_ready() will continue. */
         if (!armed) {
@@ -399,8 +399,8 @@ static void flush_list(struct list *list, int *writes, int64_t *until_us)
             LIST_ENTRY(list->next, struct client_socket, dirty);
 
         list_remove(&sock->dirty);
-        flush_one(sock);
-        if (++*writes % LOOK_AT_CLOCK_EVERY == 0) {
+        flush_socket(sock);
+        if (++*writes % CLOCK_CHECK_WRITES == 0) {
             int64_t now_us = clock_monotonic_us();
 
             if (*until_us == 0) {
@@ -427,8 +427,8 @@ void client_sockets_flush(struct client_sockets *sockets)
 
         list_remove(&sock->dirty);
         list_push_back(&sockets->late, &sock->dirty);
-        keep_items(sock, 0);
+        buffer_items(sock, 0);
     }
     sockets->items_count = 0;
-    client_sockets_free_ended(sockets);
+    client_sockets_free_closed(sockets);
 }

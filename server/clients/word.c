@@ -12,10 +12,10 @@
 
 /* Sends net->text to the client, after copying it into the arena that holds the
  * current wake-up's packets. */
-static void answer(struct net_client *net, struct client_conn *conn)
+static void send_command_output(struct net_client *net, struct client_conn *conn)
 {
     struct slice text =
-        arena_copy(loop_bytes(net->loop), buf_bytes(&net->text));
+        arena_copy(loop_output_arena(net->loop), buf_bytes(&net->text));
 
     if (text.len > 0) {
         client_conn_send(conn,
@@ -23,7 +23,7 @@ static void answer(struct net_client *net, struct client_conn *conn)
     }
 }
 
-void net_word_end(struct client_conn *conn)
+void four_letter_end(struct client_conn *conn)
 {
     if (conn->word->job != NULL) {
         admin_end(conn->word->job);
@@ -33,14 +33,14 @@ void net_word_end(struct client_conn *conn)
     conn->word = NULL;
 }
 
-static void end_answer(struct net_client *net, struct client_conn *conn)
+static void finish_command(struct net_client *net, struct client_conn *conn)
 {
-    net_word_end(conn);
+    four_letter_end(conn);
     client_conn_free_input(net, conn);
     client_conn_finish(conn, "four-letter word answered");
 }
 
-static void refuse_word(struct net_client *net, struct client_conn *conn)
+static void refuse_command(struct net_client *net, struct client_conn *conn)
 {
     buf_clear(&net->text);
     buf_printf(&net->text,
@@ -50,11 +50,11 @@ static void refuse_word(struct net_client *net, struct client_conn *conn)
                           SLICE_LITERAL(FRAME_VERSION_QUERY))) {
         buf_append_text(&net->text, "corral-" PACKAGE_VERSION "\n");
     }
-    answer(net, conn);
-    end_answer(net, conn);
+    send_command_output(net, conn);
+    finish_command(net, conn);
 }
 
-void net_word_begin(struct net_client *net, struct client_conn *conn)
+void four_letter_begin(struct net_client *net, struct client_conn *conn)
 {
     const char *text = frame_four_letter_word(conn->input.data);
 
@@ -62,24 +62,24 @@ void net_word_begin(struct net_client *net, struct client_conn *conn)
     list_init(&conn->word->link);
     conn->word->conn = conn;
     conn->word->text = text;
-    if (config_word_allowed(net->config, text)) {
+    if (config_four_letter_allowed(net->config, text)) {
         list_push_back(admin_is_dump(text) ? &net->dumps : &net->words,
                        &conn->word->link);
     } else {
-        refuse_word(net, conn);
+        refuse_command(net, conn);
     }
 }
 
-static bool may_dump(const struct net_client *net)
+static bool can_start_dump(const struct net_client *net)
 {
     return !list_empty(&net->dumps) &&
            atomic_load(&net->total.unsent) <= net->total.unsent_max &&
            admin_may_dump(net->loop);
 }
 
-bool net_word_has_work(const struct net_client *net)
+bool four_letter_has_work(const struct net_client *net)
 {
-    return may_dump(net) || !list_empty(&net->words);
+    return can_start_dump(net) || !list_empty(&net->words);
 }
 
 /* Runs one slice of one command, in round-robin order. All output is buffered
@@ -87,12 +87,12 @@ bool net_word_has_work(const struct net_client *net)
  * a client must not be able to prolong it. A dump therefore starts only while
  * there is little unsent output. Other commands always run, because they are
  * short and are needed most when memory is tight. */
-void net_word_work(struct net_client *net)
+void four_letter_work(struct net_client *net)
 {
     struct net_word *word;
     bool done;
 
-    if (may_dump(net)) {
+    if (can_start_dump(net)) {
         word = LIST_ENTRY(net->dumps.next, struct net_word, link);
         list_remove(&word->link);
         list_push_front(&net->words, &word->link);
@@ -110,8 +110,8 @@ void net_word_work(struct net_client *net)
     }
     buf_clear(&net->text);
     done = admin_step(word->job, &net->text);
-    answer(net, word->conn);
+    send_command_output(net, word->conn);
     if (done) {
-        end_answer(net, word->conn);
+        finish_command(net, word->conn);
     }
 }

@@ -26,7 +26,7 @@ static const char *find_scheme(const char *text)
 
 /* Returns the length of the first identity in text. X.509 ids contain commas,
  * so a comma ends an identity only if a scheme follows it. */
-static size_t find_end(const char *text)
+static size_t identity_length(const char *text)
 {
     size_t end = strcspn(text, ",");
 
@@ -44,7 +44,7 @@ static size_t find_end(const char *text)
 /* Returns true if id seems to contain a second identity whose scheme was
  * omitted. A comma inside a certificate subject is either escaped with a
  * backslash or followed by NAME=VALUE. */
-static bool has_next(const char *scheme, struct slice id)
+static bool contains_second_identity(const char *scheme, struct slice id)
 {
     for (size_t i = 0; i < id.len; i++) {
         struct slice rest = parse_until(slice_after(id, i + 1), ',');
@@ -62,7 +62,7 @@ static bool has_next(const char *scheme, struct slice id)
 
 /* Returns an error message if id is not valid for the scheme, or NULL if it
  * is. */
-static const char *find_fault(const char *scheme, struct slice id)
+static const char *validate_identity(const char *scheme, struct slice id)
 {
     const uint8_t *colon = id.len > 0 ? memchr(id.ptr, ':', id.len) : NULL;
     struct address_prefix prefix;
@@ -80,47 +80,47 @@ static const char *find_fault(const char *scheme, struct slice id)
                    ? NULL
                    : "ip wants an address, perhaps with /BITS";
     }
-    if (has_next(scheme, id)) {
+    if (contains_second_identity(scheme, id)) {
         return "each identity wants its scheme: sasl:A, sasl:B";
     }
     return id.len > 0 ? NULL : "an id is missing";
 }
 
-bool config_administrators_take(struct config_parser *parser, char **lines,
+bool config_parse_administrators(struct config_parser *parser, char **lines,
                                 const struct config_entry *entry)
 {
     const char *rest = entry->value;
-    const char *slip = config_find_typo(rest);
+    const char *typo = config_find_typo(rest);
     struct buf list = {0};
 
-    if (config_has_control(rest)) {
-        slip = ": a value with control characters";
+    if (config_has_control_char(rest)) {
+        typo = ": a value with control characters";
     }
-    while (*rest != '\0' && *slip == '\0') {
+    while (*rest != '\0' && *typo == '\0') {
         const char *scheme = find_scheme(rest);
         const char *fault = "identities are digest:..., sasl:..., x509:... or "
                             "ip:..., with commas between them";
-        size_t len = find_end(rest);
+        size_t len = identity_length(rest);
 
         if (scheme != NULL) {
             size_t before = strlen(scheme) + 1;
             struct slice id =
                 slice_trim(slice_make(rest + before, len - before));
 
-            fault = find_fault(scheme, id);
+            fault = validate_identity(scheme, id);
             buf_printf(&list, "%s:%.*s\n", scheme, (int)id.len,
                        (const char *)id.ptr);
         }
         if (fault != NULL) {
-            config_problem(parser, entry->line, "%s: %s", entry->key, fault);
+            config_error(parser, entry->line, "%s: %s", entry->key, fault);
             buf_finish(&list);
             return false;
         }
         rest += len;
         rest += strspn(rest, ", \t");
     }
-    if (*slip != '\0') {
-        config_problem(parser, entry->line, "%s%s", entry->key, slip);
+    if (*typo != '\0') {
+        config_error(parser, entry->line, "%s%s", entry->key, typo);
         buf_finish(&list);
         return false;
     }

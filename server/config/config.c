@@ -19,7 +19,7 @@
 #include "server/config/secrets.h"
 
 #define OUTPUT_SPARE (16 * 1024 * 1024)
-#define REPLY_SIZE_LEAST (16U * 1024 * 1024)
+#define REPLY_SIZE_MIN (16U * 1024 * 1024)
 #define REPLY_SPARE (1024U * 1024)
 
 /* Sets the defaults that apply both with and without a zoo.cfg. dataDir has no
@@ -82,16 +82,16 @@ static void set_defaults(struct config *config)
     };
 }
 
-uint64_t config_data_max(const struct config *config)
+uint64_t config_max_znode_size(const struct config *config)
 {
-    return (config->reply_size_max < REPLY_SIZE_LEAST
-                ? REPLY_SIZE_LEAST
+    return (config->reply_size_max < REPLY_SIZE_MIN
+                ? REPLY_SIZE_MIN
                 : config->reply_size_max) -
            REPLY_SPARE;
 }
 
 /* Computes the unset settings whose defaults depend on other settings. */
-static void derive(struct config *config)
+static void set_derived_defaults(struct config *config)
 {
     int64_t min = config->session_timeout_ms_min;
     int64_t max = config->session_timeout_ms_max;
@@ -107,8 +107,8 @@ static void derive(struct config *config)
     /* Make replies large enough to return any data that can be written. */
     if (config->reply_size_max == 0) {
         config->reply_size_max = config->frame_size_max + REPLY_SPARE;
-        if (config->reply_size_max < REPLY_SIZE_LEAST) {
-            config->reply_size_max = REPLY_SIZE_LEAST;
+        if (config->reply_size_max < REPLY_SIZE_MIN) {
+            config->reply_size_max = REPLY_SIZE_MIN;
         }
     }
     if (config->output_max == 0) {
@@ -137,7 +137,7 @@ void config_init(struct config *config)
      * number of watches. */
     config->words = mem_copy_text("conf,cons,crst,dirs,dump,envi,gtmk,hash,"
                                   "isro,mntr,ruok,srst,srvr,stat,stmk");
-    derive(config);
+    set_derived_defaults(config);
 }
 
 void config_finish(struct config *config)
@@ -163,52 +163,52 @@ void config_finish(struct config *config)
     *config = (struct config){0};
 }
 
-static void take_unknown(struct config_parser *parser,
+static void report_unknown_key(struct config_parser *parser,
                          const struct config_entry *entry)
 {
-    const char *slip = config_key_typo(entry->key);
-    char shown[CONFIG_SHOWN_SIZE];
+    const char *typo = config_key_typo(entry->key);
+    char shown[CONFIG_SANITIZED_SIZE];
 
-    (void)config_shown(entry->key, shown);
-    if (*slip != '\0') {
-        config_problem(parser, entry->line, "unknown key %s%s", shown, slip);
+    (void)config_sanitize(entry->key, shown);
+    if (*typo != '\0') {
+        config_error(parser, entry->line, "unknown key %s%s", shown, typo);
     } else {
-        config_problem(parser, entry->line,
+        config_error(parser, entry->line,
                        "unknown key %s; the nearest known one is %s", shown,
                        config_key_nearest(entry->key));
     }
 }
 
-static void take_entry(struct config_parser *parser,
+static void apply_entry(struct config_parser *parser,
                        const struct config_entry *entry)
 {
     const struct config_key *key = config_key_find(entry->key);
     bool harmless;
 
     if (key == NULL) {
-        take_unknown(parser, entry);
+        report_unknown_key(parser, entry);
         return;
     }
     harmless = (key->class == CONFIG_NOT_YET || key->class == CONFIG_REFUSED) &&
-               config_value_harmless(key, entry->value);
-    if (!harmless && !config_value_take(parser, key, entry)) {
+               config_value_is_harmless(key, entry->value);
+    if (!harmless && !config_value_store(parser, key, entry)) {
         return;
     }
     if (key->class == CONFIG_IGNORED) {
         buf_printf(&parser->ignored, "%s%s", parser->ignored.len > 0 ? "," : "",
                    entry->key);
     } else if (key->class == CONFIG_NOT_YET && !harmless) {
-        config_key_line(parser, false, "has no effect yet", entry,
+        config_report_key(parser, false, "has no effect yet", entry,
                         key->instead != NULL ? key->instead : "");
     } else if (key->class == CONFIG_REFUSED && !harmless) {
-        config_key_line(parser, true,
+        config_report_key(parser, true,
                         key->instead != NULL ? "not supported"
                                              : "not supported yet",
                         entry, key->instead != NULL ? key->instead : "");
     }
 }
 
-static int by_key(const void *a, const void *b)
+static int compare_entries_by_key(const void *a, const void *b)
 {
     const struct config_entry *const *x = a;
     const struct config_entry *const *y = b;
@@ -219,8 +219,8 @@ static int by_key(const void *a, const void *b)
 
 /* Marks all but the last occurrence of each key as overridden, as in Java, and
  * warns about the duplicates. Duplicate server lines are left for
- * config_server_take() to report as errors. */
-static void find_doubles(struct config_parser *parser, size_t from)
+ * config_add_server() to report as errors. */
+static void mark_duplicate_keys(struct config_parser *parser, size_t from)
 {
     size_t count = parser->entries_count - from;
     struct config_entry **sorted = MEM_ARRAY(struct config_entry *, count + 1);
@@ -228,16 +228,16 @@ static void find_doubles(struct config_parser *parser, size_t from)
     for (size_t i = 0; i < count; i++) {
         sorted[i] = &parser->entries[from + i];
     }
-    qsort(sorted, count, sizeof(struct config_entry *), by_key);
+    qsort(sorted, count, sizeof(struct config_entry *), compare_entries_by_key);
     for (size_t i = 0; i + 1 < count; i++) {
-        char shown[CONFIG_SHOWN_SIZE];
+        char shown[CONFIG_SANITIZED_SIZE];
 
         if (strcmp(sorted[i]->key, sorted[i + 1]->key) == 0 &&
             strncmp(sorted[i]->key, "server.", 7) != 0) {
             sorted[i]->overridden = true;
             config_warning(parser, sorted[i + 1]->line,
                            "%s was given in line %zu too; this one counts",
-                           config_shown(sorted[i]->key, shown),
+                           config_sanitize(sorted[i]->key, shown),
                            sorted[i]->line);
         }
     }
@@ -258,19 +258,19 @@ bool config_entries_add(struct config_parser *parser, struct slice bytes)
 {
     size_t from = parser->entries_count;
     struct buf text = {0};
-    bool whole = config_text_take(parser, bytes, &text);
+    bool whole = config_text_decode(parser, bytes, &text);
 
     if (whole) {
         config_text_split(parser, buf_bytes(&text));
         config_drop_unsafe_prefixed(parser, from);
-        find_doubles(parser, from);
+        mark_duplicate_keys(parser, from);
     }
     buf_wipe(&text);
     return whole;
 }
 
 /* Applies the data directory from the command line, which overrides dataDir. */
-static void overrule_data_dir(struct config_parser *parser)
+static void override_data_dir(struct config_parser *parser)
 {
     struct config *config = parser->config;
 
@@ -286,7 +286,7 @@ static void overrule_data_dir(struct config_parser *parser)
     config->data_dir = mem_copy_text(parser->data_dir);
 }
 
-static void join_timeouts(struct config_parser *parser)
+static void check_timeouts(struct config_parser *parser)
 {
     struct config *config = parser->config;
     int64_t min = config->session_timeout_ms_min;
@@ -295,13 +295,13 @@ static void join_timeouts(struct config_parser *parser)
     min = min < 0 ? (int64_t)config->tick_ms * 2 : min;
     max = max < 0 ? (int64_t)config->tick_ms * 20 : max;
     if (min > max) {
-        config_problem(parser, config_line(parser, "minSessionTimeout"),
+        config_error(parser, config_key_line_number(parser, "minSessionTimeout"),
                        "minSessionTimeout: %" PRId64
                        " is over maxSessionTimeout, %" PRId64,
                        min, max);
     }
     if (config->leader_timeout_ms < config->leader_heartbeat_ms * 2) {
-        config_problem(parser, config_line(parser, "leaderTimeoutMs"),
+        config_error(parser, config_key_line_number(parser, "leaderTimeoutMs"),
                        "leaderTimeoutMs: %d is less than two "
                        "leaderHeartbeatMs, %d",
                        config->leader_timeout_ms, config->leader_heartbeat_ms);
@@ -312,10 +312,10 @@ static void join_timeouts(struct config_parser *parser)
  * clientPort=0 disables the plaintext port, as in ZooKeeper up to 3.8, because
  * a TLS server must not accept plaintext on a random port. If clientPortAddress
  * is also set, which those ZooKeeper versions reject, 0 selects a free port. */
-static void join_client_port(struct config_parser *parser)
+static void resolve_client_port(struct config_parser *parser)
 {
     struct config *config = parser->config;
-    size_t line = config_line(parser, "clientPort");
+    size_t line = config_key_line_number(parser, "clientPort");
 
     config->client_port_given =
         line != 0 && (config->client_port != 0 || config->secure_port == 0 ||
@@ -329,63 +329,63 @@ static void join_client_port(struct config_parser *parser)
 
 /* Validates the admin.* keys. Also applies the default port of ZooKeeper's
  * Prometheus metrics provider, which is 7000. */
-static void join_admin(struct config_parser *parser)
+static void check_admin_settings(struct config_parser *parser)
 {
     static const char prometheus[] =
         "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
     struct config_admin *admin = &parser->config->admin;
 
-    admin->port_given = config_line(parser, "admin.serverPort") != 0;
+    admin->port_given = config_key_line_number(parser, "admin.serverPort") != 0;
     if (admin->url != NULL && admin->url[0] != '/') {
-        config_problem(parser, config_line(parser, "admin.commandURL"),
+        config_error(parser, config_key_line_number(parser, "admin.commandURL"),
                        "admin.commandURL: it must begin with /");
     }
     if (admin->metrics_class != NULL &&
         strcmp(admin->metrics_class, prometheus) == 0 &&
-        config_line(parser, "metricsProvider.httpPort") == 0 &&
-        config_line(parser, "metricsProvider.httpsPort") == 0) {
+        config_key_line_number(parser, "metricsProvider.httpPort") == 0 &&
+        config_key_line_number(parser, "metricsProvider.httpsPort") == 0) {
         admin->metrics_port = 7000;
     }
 }
 
 /* Validates the keys that depend on one another. */
-static void join(struct config_parser *parser)
+static void check_dependent_keys(struct config_parser *parser)
 {
     struct config *config = parser->config;
 
-    join_client_port(parser);
-    if (config->data_dir == NULL && config_line(parser, "dataDir") == 0) {
-        config_problem(parser, 0, "dataDir is not set");
+    resolve_client_port(parser);
+    if (config->data_dir == NULL && config_key_line_number(parser, "dataDir") == 0) {
+        config_error(parser, 0, "dataDir is not set");
     }
     config_paths_check(parser);
-    config_tls_join(parser);
-    config_ensemble_join(parser);
+    config_tls_validate(parser);
+    config_ensemble_validate(parser);
     if (!config->ensemble) {
-        config_ensemble_settle(parser);
+        config_identify_own_server(parser);
     }
-    join_timeouts(parser);
-    join_admin(parser);
-    config_sasl_join(parser);
+    check_timeouts(parser);
+    check_admin_settings(parser);
+    config_sasl_validate(parser);
     if (config->output_max != 0 && config->output_max < config->output_mark) {
-        config_problem(parser, config_line(parser, "outputMax"),
+        config_error(parser, config_key_line_number(parser, "outputMax"),
                        "outputMax is less than outputMark");
     }
     if (config->client_memory_max != 0 &&
         config->client_memory_max < config->output_mark) {
-        config_problem(parser, config_line(parser, "clientMemoryMax"),
+        config_error(parser, config_key_line_number(parser, "clientMemoryMax"),
                        "clientMemoryMax is less than outputMark");
     }
     if (!config->force_sync) {
-        config_warning(parser, config_line(parser, "forceSync"),
+        config_warning(parser, config_key_line_number(parser, "forceSync"),
                        "forceSync=no: a power cut loses acknowledged writes");
     }
     if (config->skip_acl) {
-        config_warning(parser, config_line(parser, "skipACL"),
+        config_warning(parser, config_key_line_number(parser, "skipACL"),
                        "skipACL=yes: no ACL is checked");
     }
 }
 
-static void parse(struct config_parser *parser, struct slice text)
+static void parse_config_text(struct config_parser *parser, struct slice text)
 {
     const char *name = parser->name;
     struct config *config = parser->config;
@@ -396,17 +396,17 @@ static void parse(struct config_parser *parser, struct slice text)
     if (!config_entries_add(parser, text)) {
         return;
     }
-    config_dynamic_split(parser);
+    config_read_dynamic_file(parser);
     for (size_t i = 0; i < parser->entries_count; i++) {
         parser->name = parser->entries[i].file;
         if (!parser->entries[i].overridden) {
-            take_entry(parser, &parser->entries[i]);
+            apply_entry(parser, &parser->entries[i]);
         }
     }
     parser->name = name;
-    overrule_data_dir(parser);
-    join(parser);
-    derive(config);
+    override_data_dir(parser);
+    check_dependent_keys(parser);
+    set_derived_defaults(config);
     if (parser->ignored.len > 0) {
         config->ignored = text_copy(buf_bytes(&parser->ignored));
     }
@@ -418,7 +418,7 @@ int config_parse(struct config *config, const char *name, const char *text,
     struct config_parser parser = {
         .config = config, .name = name, .report = report, .arg = arg};
 
-    parse(&parser, slice_make(text, len));
+    parse_config_text(&parser, slice_make(text, len));
     parser_finish(&parser);
     return parser.errors == 0 ? 0 : ERR_INVALID;
 }
@@ -439,15 +439,15 @@ static void check_secret_file(struct config_parser *parser, const char *key,
         return;
     }
     if (stat(file, &status) != 0) {
-        config_warning(parser, config_line(parser, key), "%s: %s", key,
+        config_warning(parser, config_key_line_number(parser, key), "%s: %s", key,
                        errno_text(errno));
     } else if ((status.st_mode & S_IROTH) != 0) {
-        config_warning(parser, config_line(parser, key),
+        config_warning(parser, config_key_line_number(parser, key),
                        "%s: everybody can read it", key);
     }
 }
 
-static void check_secrets(struct config_parser *parser)
+static void check_secret_files(struct config_parser *parser)
 {
     const char *file = parser->config->quorum_secret_file;
     struct config_secrets secrets;
@@ -459,7 +459,7 @@ static void check_secrets(struct config_parser *parser)
         return;
     }
     if (config_secrets_read(file, &secrets, &why) != 0) {
-        config_problem(parser, config_line(parser, "quorumSecretFile"),
+        config_error(parser, config_key_line_number(parser, "quorumSecretFile"),
                        "quorumSecretFile: %.*s", (int)why.len,
                        (const char *)why.data);
     } else {
@@ -477,20 +477,20 @@ static void check_files(struct config_parser *parser)
     const char *const dirs[] = {config->data_dir, config->log_dir};
 
     for (size_t i = 0; i < 2 && !config->data_dir_autocreate; i++) {
-        char shown[CONFIG_SHOWN_SIZE];
+        char shown[CONFIG_SANITIZED_SIZE];
 
         if (!is_directory(dirs[i])) {
-            config_problem(parser, config_line(parser, "datadir.autocreate"),
+            config_error(parser, config_key_line_number(parser, "datadir.autocreate"),
                            "%s is not a directory, and it may not be made",
-                           config_shown(dirs[i], shown));
+                           config_sanitize(dirs[i], shown));
             return;
         }
     }
-    check_secrets(parser);
+    check_secret_files(parser);
     if (config->ensemble) {
-        config_ensemble_settle(parser);
+        config_identify_own_server(parser);
     }
-    config_tls_try(parser);
+    config_tls_check_files(parser);
     config_sasl_read(parser);
 }
 
@@ -503,7 +503,7 @@ static void report_to_stderr(void *arg, bool error, const char *text)
         log_flush(); /* print earlier warnings first */
         (void)fprintf(stderr, "corrald: %s\n", text);
     } else {
-        log_one(LOG_WARN, "config", "text", text);
+        log_single_field(LOG_WARN, "config", "text", text);
     }
 }
 
@@ -518,20 +518,20 @@ int config_read(struct config *config, const char *file, const char *data_dir)
     /* `file` may point into config, which parsing frees. */
     char *name = mem_copy_text(file);
 
-    if (text_file_bytes(file, CONFIG_FILE_MAX, &bytes) != 0) {
+    if (text_file_read_raw(file, CONFIG_FILE_MAX, &bytes) != 0) {
         (void)fprintf(stderr, "corrald: %s: %s\n", file, errno_text(errno));
         buf_finish(&bytes);
         mem_free(name);
         return ERR_IO;
     }
     parser.name = name;
-    parse(&parser, buf_bytes(&bytes));
+    parse_config_text(&parser, buf_bytes(&bytes));
     if (parser.errors == 0) {
         check_files(&parser);
     }
     config->file = name;
     if (config->ignored != NULL) {
-        log_one(LOG_INFO, "config_ignored", "keys", config->ignored);
+        log_single_field(LOG_INFO, "config_ignored", "keys", config->ignored);
     }
     buf_finish(&bytes);
     parser_finish(&parser);
@@ -556,7 +556,7 @@ void config_print(const struct config *config, struct buf *out)
         /* Print the server lines as comments if they came from a
          * dynamicConfigFile. */
         buf_append_text(out, config->dynamic_file != NULL ? "# " : "");
-        config_server_print(config_server_shown(config, i), "", out);
+        config_server_print(config_server_in_print_order(config, i), "", out);
         buf_append_text(out, "\n");
     }
     if (config->votes != NULL && config->dynamic_file == NULL) {
@@ -564,7 +564,7 @@ void config_print(const struct config *config, struct buf *out)
     }
 }
 
-bool config_word_allowed(const struct config *config, const char *word)
+bool config_four_letter_allowed(const struct config *config, const char *word)
 {
     /* Always allow the commands that tools depend on: zkServer.sh status uses
      * srvr, corral status uses hlth, and read-only clients use isro to find a

@@ -177,7 +177,7 @@ void config_init(struct config *config);
 void config_finish(struct config *config);
 /* Returns the size in bytes of the largest znode that clients are guaranteed to
  * be able to read and back up. */
-uint64_t config_data_max(const struct config *config);
+uint64_t config_max_znode_size(const struct config *config);
 
 /* Reads a zoo.cfg, using ZooKeeper's defaults for missing keys. config must be
  * initialized, and its contents are replaced. data_dir, unless it is NULL,
@@ -203,15 +203,15 @@ bool config_has_key(const char *name);
 bool config_setting_is_unsafe(const char *key, const char *value);
 /* Returns the key that matches `letters` when case and punctuation are ignored,
  * or NULL. For example, SSL_KEYSTORE_LOCATION matches ssl.keyStore.location. */
-const char *config_key_of_letters(const char *letters);
-bool config_word_allowed(const struct config *config, const char *word);
+const char *config_key_find_loosely(const char *letters);
+bool config_four_letter_allowed(const struct config *config, const char *word);
 /* Checks a nonexistent path for obvious mistakes, such as quotes, or a ~ or
  * variable that no shell expanded. Returns a description of the mistake, or
  * NULL if the path exists or looks correct. */
 const char *config_path_typo(const char *path);
 
 /* Returns true for a wildcard address. As in Java, 0.0.0.0 also covers IPv6. */
-static inline bool config_is_any(const char *address)
+static inline bool config_is_wildcard_address(const char *address)
 {
     return strcmp(address, "0.0.0.0") == 0 || strcmp(address, "::") == 0;
 }
@@ -224,19 +224,19 @@ void config_members_set(struct config *config, struct server_line *lines,
 const struct server_line *config_server_find(const struct config *config,
                                              uint64_t id);
 /* Returns this server's own server.N line, or NULL. */
-const struct server_line *config_self(const struct config *config);
+const struct server_line *config_own_server_line(const struct config *config);
 /* Returns true if any server other than this one is configured. */
-bool config_has_others(const struct config *config);
+bool config_has_other_servers(const struct config *config);
 /* The file in the data directory that stores the membership when zoo.cfg is not
  * writable. It contains "version=ZXID" and the members, and takes precedence if
  * the members in zoo.cfg are older. */
-#define CONFIG_KEPT_MEMBERS "members"
+#define CONFIG_MEMBERS_FILE "members"
 /* Returns true if this server is an observer that connects to an observer
  * master instead of the leader. */
-bool config_is_fed(const struct config *config);
+bool config_uses_observer_master(const struct config *config);
 /* Appends the membership in the format of ZooKeeper's /zookeeper/config.
  * Appends nothing for a standalone server. */
-void config_members_text(const struct config *config, struct buf *out);
+void config_format_members(const struct config *config, struct buf *out);
 /* Appends a copy of the zoo.cfg text in which a reference to the
  * dynamicConfigFile replaces the server lines. `own` is this server's line in
  * the dynamic file. If `all` is true, adds quorumListenOnAllIPs=true, because

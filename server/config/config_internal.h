@@ -76,7 +76,7 @@ const struct config_key *config_key_find(const char *name);
 const char *config_key_nearest(const char *name);
 const struct config_key *config_keys(size_t *count);
 
-struct config_place {
+struct config_location {
     const char *file; /* not owned by this structure */
     size_t line;      /* 0 refers to the whole file */
 };
@@ -100,14 +100,14 @@ struct config_parser {
     size_t entries_count, entries_capacity;
     struct buf ignored; /* comma-separated list of ignored keys */
     /* where each of config->servers was defined */
-    struct config_place servers[CONFIG_SERVERS_MAX];
+    struct config_location servers[CONFIG_SERVERS_MAX];
     /* the data directory from the command line, or NULL */
     const char *data_dir;
     bool files; /* the parser may read other files */
 };
 
 /* Reports an error at the given line. Line 0 refers to the whole file. */
-void config_problem(struct config_parser *parser, size_t line,
+void config_error(struct config_parser *parser, size_t line,
                     const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void config_warning(struct config_parser *parser, size_t line,
@@ -115,22 +115,22 @@ void config_warning(struct config_parser *parser, size_t line,
     __attribute__((format(printf, 3, 4)));
 /* Reports an error or a warning about a key in the form "WHAT: KEY
  * (FILE:LINE)MORE". */
-void config_key_line(struct config_parser *parser, bool error, const char *what,
+void config_report_key(struct config_parser *parser, bool error, const char *what,
                      const struct config_entry *entry, const char *more);
 /* Returns the number of the line that sets key, or 0 if the key is not set. */
-size_t config_line(const struct config_parser *parser, const char *key);
-/* The size of the buffer for config_shown(). */
-#define CONFIG_SHOWN_SIZE 80
+size_t config_key_line_number(const struct config_parser *parser, const char *key);
+/* The size of the buffer for config_sanitize(). */
+#define CONFIG_SANITIZED_SIZE 80
 /* Prepares untrusted text for an error message by truncating it and replacing
  * unprintable characters. Returns the buffer `shown`. */
-const char *config_shown(const char *text, char shown[CONFIG_SHOWN_SIZE]);
+const char *config_sanitize(const char *text, char shown[CONFIG_SANITIZED_SIZE]);
 
 /* Adds a file's settings to parser->entries and marks duplicate keys. Returns
  * false if the file is not valid text. */
 bool config_entries_add(struct config_parser *parser, struct slice bytes);
 /* Decodes the bytes of a file into text. Returns false after reporting an error
  * if they are not valid text. */
-bool config_text_take(struct config_parser *parser, struct slice bytes,
+bool config_text_decode(struct config_parser *parser, struct slice bytes,
                       struct buf *text);
 bool config_line_is_comment(struct slice line); /* also true for a blank line */
 /* Returns true if the line ends in an odd number of backslashes, so that the
@@ -151,51 +151,51 @@ const char *config_find_typo(const char *value);
 /* Returns a hint of the form ": HINT" about a likely mistake in an unknown key,
  * or "". */
 const char *config_key_typo(const char *key);
-bool config_has_invisible(const char *text);
+bool config_has_invisible_char(const char *text);
 /* Returns true if text contains a control character, which no value may
  * contain. */
-bool config_has_control(const char *text);
+bool config_has_control_char(const char *text);
 /* Checks the paths of the directories and log files. Call this function after
  * all keys have been read. */
 void config_paths_check(struct config_parser *parser);
 void config_path_check(struct config_parser *parser, const char *key,
                        const char *path);
-/* config_tls_join() validates the ssl.* keys. config_tls_try() then loads the
+/* config_tls_validate() validates the ssl.* keys. config_tls_check_files() then loads the
  * files that they name, if TLS is enabled. */
-void config_tls_join(struct config_parser *parser);
-void config_tls_try(struct config_parser *parser);
+void config_tls_validate(struct config_parser *parser);
+void config_tls_check_files(struct config_parser *parser);
 
 /* Validates the entry's value and stores it. Returns false after reporting an
  * error. */
-bool config_value_take(struct config_parser *parser,
+bool config_value_store(struct config_parser *parser,
                        const struct config_key *key,
                        const struct config_entry *entry);
 /* Returns true if a NOT_YET or REFUSED key has no effect with this value. */
-bool config_value_harmless(const struct config_key *key, const char *value);
+bool config_value_is_harmless(const struct config_key *key, const char *value);
 void config_value_print(const struct config *config,
                         const struct config_key *key, struct buf *out);
 /* Parses all of text as a decimal or 0x-prefixed integer. Returns false if it
  * is not one. */
-bool config_value_int(const char *text, int64_t *value);
+bool config_parse_int(const char *text, int64_t *value);
 
 /* Adds a group.N or weight.N entry to config->votes. */
-void config_votes_take(struct config_parser *parser,
+void config_add_votes_entry(struct config_parser *parser,
                        const struct config_entry *entry);
 /* Adds a server.N entry to config->servers. */
-void config_server_take(struct config_parser *parser,
+void config_add_server(struct config_parser *parser,
                         const struct config_entry *entry);
 /* Adds a migrateFrom.server.N entry to config->sources. */
-void config_source_take(struct config_parser *parser,
+void config_add_migration_source(struct config_parser *parser,
                         const struct config_entry *entry);
 /* Parses text as a host name or IP address and returns a copy without brackets,
  * or NULL if it is invalid. The caller must free the result. */
-char *config_server_host(const char *text);
+char *config_parse_host(const char *text);
 /* Reports an error or a warning about the server line with the given index. */
 void config_server_report(struct config_parser *parser, bool error,
                           size_t index, const char *what);
 /* Returns the server line at the given position when the lines are ordered by
  * N. server.0 comes first, although its internal id is the highest. */
-const struct server_line *config_server_shown(const struct config *config,
+const struct server_line *config_server_in_print_order(const struct config *config,
                                               size_t index);
 /* Appends a server line in zoo.cfg format, without a newline. The argument
  * `any` is printed in place of a missing client address. */
@@ -208,33 +208,33 @@ void config_text_print(const char *key, struct slice text, struct buf *out);
 bool config_is_sha1(struct slice text);
 /* Parses the list of administrators and replaces *lines with it. Returns false
  * after reporting an error. */
-bool config_administrators_take(struct config_parser *parser, char **lines,
+bool config_parse_administrators(struct config_parser *parser, char **lines,
                                 const struct config_entry *entry);
 /* Appends the entry's value to *lines as a new line. Returns false after
  * reporting an error. */
-bool config_lines_take(struct config_parser *parser, char **lines,
+bool config_lines_append(struct config_parser *parser, char **lines,
                        const struct config_entry *entry);
 void config_lines_print(const char *family, const char *lines, struct buf *out);
 /* Adds the provider named by an authProvider.X entry to the bit mask
  * *providers. Returns false after reporting an error. */
-bool config_provider_take(struct config_parser *parser, uint32_t *providers,
+bool config_add_provider(struct config_parser *parser, uint32_t *providers,
                           const struct config_entry *entry);
 void config_provider_print(uint32_t providers, struct buf *out);
 
 /* Checks that the keys for SASL and for required authentication schemes are
  * consistent. */
-void config_sasl_join(struct config_parser *parser);
+void config_sasl_validate(struct config_parser *parser);
 /* Reads jaas.conf, if one is configured. */
 void config_sasl_read(struct config_parser *parser);
 /* Parses and applies the contents of a jaas.conf file. */
-void config_sasl_take(struct config_parser *parser, struct slice bytes);
+void config_sasl_parse_jaas(struct config_parser *parser, struct slice bytes);
 
 /* Adds the entries of the dynamicConfigFile, if one is configured. */
-void config_dynamic_split(struct config_parser *parser);
+void config_read_dynamic_file(struct config_parser *parser);
 /* Validates the server lines. This runs before the server's own id is known. */
-void config_ensemble_join(struct config_parser *parser);
+void config_ensemble_validate(struct config_parser *parser);
 /* Determines this server's id from dataDir/myid or from the only server line,
  * and applies the settings in that server's line. */
-void config_ensemble_settle(struct config_parser *parser);
+void config_identify_own_server(struct config_parser *parser);
 
 #endif

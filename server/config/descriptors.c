@@ -22,12 +22,12 @@ enum {
 };
 
 /* Limits a number of descriptors to the range from 1 to max. */
-static size_t share(size_t of, size_t max)
+static size_t clamp_share(size_t of, size_t max)
 {
     return of == 0 ? 1 : min_size(of, max);
 }
 
-struct descriptors descriptors_share(const struct config *config)
+struct descriptors descriptors_get_limits(const struct config *config)
 {
     size_t threads = 2 * (size_t)config->client_threads + 1;
     size_t reserved =
@@ -40,11 +40,11 @@ struct descriptors descriptors_share(const struct config *config)
     left = limit.rlim_cur > reserved * 2 ? limit.rlim_cur - reserved
                                          : limit.rlim_cur / 2;
     if (config->admin.enabled) {
-        shares.http = share(left / 8, HTTP_MAX);
-        shares.http_sessions = share(left / 8 / SESSION, SESSIONS_MAX);
+        shares.http = clamp_share(left / 8, HTTP_MAX);
+        shares.http_sessions = clamp_share(left / 8 / SESSION, SESSIONS_MAX);
     }
     if (config->admin.metrics_port != 0) {
-        shares.metrics = share(left / 32, METRICS_MAX);
+        shares.metrics = clamp_share(left / 32, METRICS_MAX);
     }
     shares.clients =
         left - shares.http - shares.metrics - shares.http_sessions * SESSION;

@@ -15,6 +15,6 @@ struct descriptors {
 };
 
 /* Computes each limit from the process's current RLIMIT_NOFILE. */
-struct descriptors descriptors_share(const struct config *config);
+struct descriptors descriptors_get_limits(const struct config *config);
 
 #endif

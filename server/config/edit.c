@@ -7,7 +7,7 @@
 #include "base/text_file.h"
 #include "server/config/config_internal.h"
 
-static bool has_key(struct slice line, const char *key)
+static bool line_sets_key(struct slice line, const char *key)
 {
     static const char zookeeper[] = "zookeeper.";
     size_t len = strlen(key);
@@ -26,7 +26,7 @@ static bool has_key(struct slice line, const char *key)
 /* Returns true if the line sets clientPort to a port other than the one in this
  * server's line. The server line takes precedence, and a conflicting value
  * would be an error. */
-static bool is_other_port(struct slice line, uint16_t port)
+static bool is_conflicting_client_port(struct slice line, uint16_t port)
 {
     char text[8];
     int len = snprintf(text, sizeof(text), "%u", port);
@@ -34,32 +34,32 @@ static bool is_other_port(struct slice line, uint16_t port)
     while (line.len > 0 && line.ptr[line.len - 1] <= ' ') {
         line.len--;
     }
-    return port != 0 && has_key(line, "clientPort") &&
+    return port != 0 && line_sets_key(line, "clientPort") &&
            (line.len < (size_t)len + 1 ||
             memcmp(line.ptr + line.len - len, text, (size_t)len) != 0 ||
             strchr("=: \t", line.ptr[line.len - (size_t)len - 1]) == NULL);
 }
 
-static bool is_dropped(struct slice line, const struct server_line *own,
+static bool should_drop_line(struct slice line, const struct server_line *own,
                        bool all)
 {
     static const char *const keys[] = {"server.", "group.", "weight.",
                                        "dynamicConfigFile", "peerType"};
 
     for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
-        if (has_key(line, keys[i])) {
+        if (line_sets_key(line, keys[i])) {
             return true;
         }
     }
-    if (all && has_key(line, "quorumListenOnAllIPs")) {
+    if (all && line_sets_key(line, "quorumListenOnAllIPs")) {
         return true;
     }
-    if (own->client_host != NULL && !config_is_any(own->client_host) &&
-        has_key(line, "clientPortAddress")) {
+    if (own->client_host != NULL && !config_is_wildcard_address(own->client_host) &&
+        line_sets_key(line, "clientPortAddress")) {
         /* clientPortAddress could conflict with the server line. */
         return true;
     }
-    return is_other_port(line, own->client_port);
+    return is_conflicting_client_port(line, own->client_port);
 }
 
 void config_edit_members(struct slice text, const char *dynamic,
@@ -67,15 +67,15 @@ void config_edit_members(struct slice text, const char *dynamic,
                          struct buf *out)
 {
     struct slice whole = text, line;
-    bool goes_on = false, dropped = false;
+    bool continues = false, dropped = false;
 
-    while (text_take_line(&text, &line)) {
-        bool remark = !goes_on && config_line_is_comment(line);
+    while (text_next_line(&text, &line)) {
+        bool is_comment = !continues && config_line_is_comment(line);
 
-        if (!goes_on) {
-            dropped = !remark && is_dropped(line, own, all);
+        if (!continues) {
+            dropped = !is_comment && should_drop_line(line, own, all);
         }
-        goes_on = !remark && config_line_continues(line);
+        continues = !is_comment && config_line_continues(line);
         if (!dropped) {
             buf_append(out, slice_make(whole.ptr, whole.len - text.len));
         }
@@ -84,7 +84,7 @@ void config_edit_members(struct slice text, const char *dynamic,
     if (out->len > 0 && out->data[out->len - 1] != '\n') {
         buf_append_text(out, "\n");
     }
-    if (goes_on && !dropped) {
+    if (continues && !dropped) {
         buf_append_text(out, "\n"); /* terminate the last line's continuation */
     }
     if (all) {

@@ -19,7 +19,7 @@
 
 /* Returns the membership version from the hexadecimal suffix of a file name,
  * such as zoo.cfg.dynamic.1f, or 0 if there is no such suffix. */
-static uint64_t zxid_of_name(const char *name)
+static uint64_t version_from_file_name(const char *name)
 {
     const char *end = strrchr(name, '.');
     uint64_t zxid = 0;
@@ -36,48 +36,48 @@ static bool is_member_key(const char *key)
            strncmp(key, "weight.", 7) == 0;
 }
 
-static void check_dynamic(struct config_parser *parser, size_t from)
+static void check_dynamic_entries(struct config_parser *parser, size_t from)
 {
     for (size_t i = from; i < parser->entries_count; i++) {
         struct config_entry *entry = &parser->entries[i];
-        char shown[CONFIG_SHOWN_SIZE];
+        char shown[CONFIG_SANITIZED_SIZE];
 
         if (is_member_key(entry->key)) {
             continue;
         }
         entry->overridden = true;
         if (strcmp(entry->key, "version") == 0) {
-            config_problem(parser, entry->line,
+            config_error(parser, entry->line,
                            "the version of a dynamicConfigFile stands at the "
                            "end of its name, not in it");
         } else {
-            config_problem(parser, entry->line,
+            config_error(parser, entry->line,
                            "%s: only server.N lines belong here",
-                           config_shown(entry->key, shown));
+                           config_sanitize(entry->key, shown));
         }
     }
 }
 
-static void read_dynamic(struct config_parser *parser, const char *path)
+static void read_dynamic_entries(struct config_parser *parser, const char *path)
 {
     const char *name = parser->name;
     size_t from = parser->entries_count;
     struct buf bytes = {0};
 
     parser->name = path;
-    if (text_file_bytes(path, CONFIG_FILE_MAX, &bytes) != 0) {
-        config_problem(parser, 0, "%s%s", errno_text(errno),
+    if (text_file_read_raw(path, CONFIG_FILE_MAX, &bytes) != 0) {
+        config_error(parser, 0, "%s%s", errno_text(errno),
                        config_find_typo(path));
     } else {
         /* Ignore the result, because any error has been reported. */
         (void)config_entries_add(parser, buf_bytes(&bytes));
-        check_dynamic(parser, from);
+        check_dynamic_entries(parser, from);
     }
     parser->name = name;
     buf_finish(&bytes);
 }
 
-static const char *value_of(const struct config_parser *parser, const char *key)
+static const char *find_entry_value(const struct config_parser *parser, const char *key)
 {
     const char *value = NULL;
 
@@ -93,7 +93,7 @@ static const char *value_of(const struct config_parser *parser, const char *key)
 
 /* Uses the membership saved in the data directory if it is newer than the one
  * in zoo.cfg. Returns true if it was used. */
-static bool take_kept(struct config_parser *parser, const char *dynamic)
+static bool use_saved_members(struct config_parser *parser, const char *dynamic)
 {
     const char *name = parser->name, *dir = parser->data_dir;
     struct buf bytes = {0};
@@ -101,14 +101,14 @@ static bool take_kept(struct config_parser *parser, const char *dynamic)
     zxid_t version = 0;
     char *path;
 
-    dir = dir != NULL ? dir : value_of(parser, "dataDir");
-    path = text_printf("%s/" CONFIG_KEPT_MEMBERS, dir != NULL ? dir : "");
+    dir = dir != NULL ? dir : find_entry_value(parser, "dataDir");
+    path = text_printf("%s/" CONFIG_MEMBERS_FILE, dir != NULL ? dir : "");
     if (parser->files && dir != NULL &&
-        text_file_bytes(path, CONFIG_FILE_MAX, &bytes) == 0) {
+        text_file_read_raw(path, CONFIG_FILE_MAX, &bytes) == 0) {
         version = members_text_version(buf_bytes(&bytes));
     }
     mem_free(path);
-    if (version <= (dynamic != NULL ? zxid_of_name(dynamic) : 0)) {
+    if (version <= (dynamic != NULL ? version_from_file_name(dynamic) : 0)) {
         buf_finish(&bytes);
         return false;
     }
@@ -120,7 +120,7 @@ static bool take_kept(struct config_parser *parser, const char *dynamic)
                              strcmp(entry->key, "peerType") == 0;
     }
     parser->config->members_zxid = version;
-    parser->name = CONFIG_KEPT_MEMBERS;
+    parser->name = CONFIG_MEMBERS_FILE;
     /* Ignore the result, because any error has been reported. */
     (void)config_entries_add(parser, buf_bytes(&bytes));
     for (size_t i = from; i < parser->entries_count; i++) {
@@ -131,56 +131,56 @@ static bool take_kept(struct config_parser *parser, const char *dynamic)
     return true;
 }
 
-void config_dynamic_split(struct config_parser *parser)
+void config_read_dynamic_file(struct config_parser *parser)
 {
-    const char *path = value_of(parser, "dynamicConfigFile");
+    const char *path = find_entry_value(parser, "dynamicConfigFile");
 
-    if (take_kept(parser, path)) {
+    if (use_saved_members(parser, path)) {
         return;
     }
-    if (path == NULL || *path == '\0' || config_has_control(path)) {
-        return; /* config_value_take() reports a bad path */
+    if (path == NULL || *path == '\0' || config_has_control_char(path)) {
+        return; /* config_value_store() reports a bad path */
     }
     for (size_t i = 0; i < parser->entries_count; i++) {
         struct config_entry *entry = &parser->entries[i];
 
         if (is_member_key(entry->key)) {
-            config_problem(parser, entry->line,
+            config_error(parser, entry->line,
                            "%s belongs into the dynamicConfigFile when there "
                            "is one",
                            entry->key);
             entry->overridden = true;
         }
     }
-    parser->config->members_zxid = zxid_of_name(path);
+    parser->config->members_zxid = version_from_file_name(path);
     if (parser->files) {
-        read_dynamic(parser, path);
+        read_dynamic_entries(parser, path);
     }
 }
 
 /* Returns true if the members come from a committed membership change.
  * Validation is then relaxed, because a server must be able to start with any
  * list that it wrote itself. */
-static bool are_recorded(const struct config *config)
+static bool members_are_committed(const struct config *config)
 {
     return config->members_zxid != 0;
 }
 
 /* Reports a problem with a server line. It is an error in a manually edited
  * list, and only a warning in a committed membership. */
-static void report_line(struct config_parser *parser, size_t index,
+static void report_server_line(struct config_parser *parser, size_t index,
                         const char *what)
 {
-    config_server_report(parser, !are_recorded(parser->config), index, what);
+    config_server_report(parser, !members_are_committed(parser->config), index, what);
 }
 
-static bool has_port(const struct server_line *line, uint16_t port)
+static bool uses_peer_port(const struct server_line *line, uint16_t port)
 {
     return line->quorum_port == port || line->election_port == port;
 }
 
 /* Reports two servers on the same host that use the same port. */
-static void check_pair(struct config_parser *parser, size_t first,
+static void check_port_conflict(struct config_parser *parser, size_t first,
                        size_t second)
 {
     const struct server_line *a = &parser->config->servers[first];
@@ -191,9 +191,9 @@ static void check_pair(struct config_parser *parser, size_t first,
     if (strcasecmp(a->host, b->host) != 0) {
         return;
     }
-    if (has_port(a, b->quorum_port)) {
+    if (uses_peer_port(a, b->quorum_port)) {
         port = b->quorum_port;
-    } else if (has_port(a, b->election_port)) {
+    } else if (uses_peer_port(a, b->election_port)) {
         port = b->election_port;
     } else if (b->client_port != 0 && a->client_port == b->client_port &&
                (a->client_host == NULL || b->client_host == NULL ||
@@ -206,7 +206,7 @@ static void check_pair(struct config_parser *parser, size_t first,
             "port %u of %.255s is that of server.%" PRIu64 " too (%.128s:%zu)",
             port, b->host, server_number(a->id), parser->servers[first].file,
             parser->servers[first].line);
-        report_line(parser, second, text);
+        report_server_line(parser, second, text);
     }
 }
 
@@ -218,13 +218,13 @@ static void check_addresses(struct config_parser *parser)
         const struct server_line *line = &config->servers[i];
 
         if (line->quorum_port == line->election_port) {
-            report_line(parser, i, "quorum and election port are the same");
+            report_server_line(parser, i, "quorum and election port are the same");
         }
-        if (line->client_port != 0 && has_port(line, line->client_port)) {
-            report_line(parser, i, "the client port is one of the other two");
+        if (line->client_port != 0 && uses_peer_port(line, line->client_port)) {
+            report_server_line(parser, i, "the client port is one of the other two");
         }
         for (size_t j = 0; j < i; j++) {
-            check_pair(parser, j, i);
+            check_port_conflict(parser, j, i);
         }
     }
 }
@@ -246,10 +246,10 @@ static void check_voters(struct config_parser *parser, size_t voters)
     size_t servers = config->servers_count;
 
     if (servers == 0 && !config->standalone_enabled) {
-        config_problem(parser, config_line(parser, "standaloneEnabled"),
+        config_error(parser, config_key_line_number(parser, "standaloneEnabled"),
                        "standaloneEnabled: false needs server.N lines");
     } else if (servers == 0 && config->observer_wanted) {
-        config_problem(parser, config_line(parser, "peerType"),
+        config_error(parser, config_key_line_number(parser, "peerType"),
                        "peerType: an observer needs server.N lines");
     } else if (servers == 1 && voters == 0) {
         config_server_report(parser, true, 0,
@@ -258,7 +258,7 @@ static void check_voters(struct config_parser *parser, size_t voters)
         config_server_report(parser, true, 0,
                              "all servers are observers: nobody could vote");
     } else if (servers > 1 && voters == 1 && config->standalone_enabled &&
-               !are_recorded(config)) {
+               !members_are_committed(config)) {
         config_server_report(
             parser, true, 0,
             "one voter and observers need standaloneEnabled=false");
@@ -269,23 +269,23 @@ static void check_voters(struct config_parser *parser, size_t voters)
     }
 }
 
-static void check_limits(struct config_parser *parser)
+static void check_ensemble_timeouts(struct config_parser *parser)
 {
     const struct config *config = parser->config;
     int64_t least = config->session_timeout_ms_min;
     /* A standalone server that was grown into an ensemble by a command still
      * has its old zoo.cfg, so boot.c supplies defaults for the limits. */
-    bool has_grown = are_recorded(config);
+    bool has_grown = members_are_committed(config);
 
     if (config->init_limit == 0 && !has_grown) {
-        config_problem(parser, 0, "initLimit is not set: an ensemble needs it");
+        config_error(parser, 0, "initLimit is not set: an ensemble needs it");
     }
     if (config->sync_limit == 0 && !has_grown) {
-        config_problem(parser, 0, "syncLimit is not set: an ensemble needs it");
+        config_error(parser, 0, "syncLimit is not set: an ensemble needs it");
     }
     least = least < 0 ? (int64_t)config->tick_ms * 2 : least;
     if (config->leader_timeout_ms > least / 2) {
-        config_warning(parser, config_line(parser, "leaderTimeoutMs"),
+        config_warning(parser, config_key_line_number(parser, "leaderTimeoutMs"),
                        "leaderTimeoutMs: %d is over half of the shortest "
                        "session time-out, %" PRId64 ": when a leader dies, "
                        "clients give up first",
@@ -293,13 +293,13 @@ static void check_limits(struct config_parser *parser)
     }
 }
 
-void config_members_text(const struct config *config, struct buf *out)
+void config_format_members(const struct config *config, struct buf *out)
 {
     if (!config->ensemble) {
         return;
     }
     for (size_t i = 0; i < config->servers_count; i++) {
-        config_server_print(config_server_shown(config, i), "0.0.0.0:", out);
+        config_server_print(config_server_in_print_order(config, i), "0.0.0.0:", out);
         buf_append_text(out, "\n");
     }
     if (config->votes != NULL) {
@@ -309,7 +309,7 @@ void config_members_text(const struct config *config, struct buf *out)
 }
 
 /* Validates the group.N and weight.N lines against the server lines. */
-static void check_votes(struct config_parser *parser)
+static void check_groups_and_weights(struct config_parser *parser)
 {
     struct config *config = parser->config;
     struct buf text = {0};
@@ -322,35 +322,35 @@ static void check_votes(struct config_parser *parser)
         return;
     }
     arena = arena_create(4096);
-    config_members_text(config, &text);
-    wrong = members_text_read(buf_bytes(&text), arena, &list);
+    config_format_members(config, &text);
+    wrong = members_text_parse(buf_bytes(&text), arena, &list);
     for (size_t i = 0; i < list.count; i++) {
         votes = votes || list.items[i].weight > 0;
     }
     wrong = wrong == NULL && !votes ? "nobody has a vote" : wrong;
     if (wrong != NULL) {
-        config_problem(parser, 0, "group.N, weight.N: %s", wrong);
+        config_error(parser, 0, "group.N, weight.N: %s", wrong);
     }
     arena_destroy(arena);
     buf_finish(&text);
 }
 
-void config_ensemble_join(struct config_parser *parser)
+void config_ensemble_validate(struct config_parser *parser)
 {
     struct config *config = parser->config;
     size_t voters = count_voters(config);
 
     config->ensemble = config->servers_count > 0 &&
                        (voters > 1 || !config->standalone_enabled ||
-                        (are_recorded(config) && config->servers_count > 1));
+                        (members_are_committed(config) && config->servers_count > 1));
     if (config->ensemble) {
         config->my_id = 0; /* unknown until dataDir/myid is read */
     }
     check_voters(parser, voters);
     check_addresses(parser);
     if (config->ensemble) {
-        check_limits(parser);
-        check_votes(parser);
+        check_ensemble_timeouts(parser);
+        check_groups_and_weights(parser);
     }
 }
 
@@ -365,7 +365,7 @@ const struct server_line *config_server_find(const struct config *config,
     return NULL;
 }
 
-const struct server_line *config_self(const struct config *config)
+const struct server_line *config_own_server_line(const struct config *config)
 {
     return config_server_find(config, config->my_id);
 }
@@ -373,10 +373,10 @@ const struct server_line *config_self(const struct config *config)
 void config_members_set(struct config *config, struct server_line *lines,
                         size_t count, uint64_t zxid)
 {
-    const struct server_line *self = config_self(config);
+    const struct server_line *self = config_own_server_line(config);
 
     if (self != NULL) {
-        config->own_was_any |= config_is_any(self->host);
+        config->own_was_any |= config_is_wildcard_address(self->host);
         server_line_finish(&config->own);
         config->own = server_line_copy(self);
     }
@@ -391,30 +391,30 @@ void config_members_set(struct config *config, struct server_line *lines,
 
 /* Parses this server's id from the first non-blank line of myid, or reports an
  * error. parser->name must be the path of myid. */
-static void take_my_id(struct config_parser *parser, struct slice my_id,
+static void parse_my_id(struct config_parser *parser, struct slice my_id,
                        const char *servers_file)
 {
     const struct config *config = parser->config;
-    char shown[CONFIG_SHOWN_SIZE];
+    char shown[CONFIG_SANITIZED_SIZE];
     struct slice line = {0};
     char *text;
     int64_t id;
 
-    while (line.len == 0 && text_take_line(&my_id, &line)) {
+    while (line.len == 0 && text_next_line(&my_id, &line)) {
         line = slice_trim(line);
     }
     text = text_copy(line);
-    if (!config_value_int(text, &id)) {
-        config_problem(parser, 0, "\"%s\" is not a number",
-                       config_shown(text, shown));
+    if (!config_parse_int(text, &id)) {
+        config_error(parser, 0, "\"%s\" is not a number",
+                       config_sanitize(text, shown));
     } else if (id < 0 || id > SERVER_NUMBER_MAX) {
-        config_problem(parser, 0, "%" PRId64 " is not between 0 and %d", id,
+        config_error(parser, 0, "%" PRId64 " is not between 0 and %d", id,
                        SERVER_NUMBER_MAX);
-    } else if (config_server_find(config, server_id_of((uint64_t)id)) == NULL) {
-        config_problem(parser, 0, "there is no server.%" PRId64 " in %.256s",
+    } else if (config_server_find(config, server_id_from_number((uint64_t)id)) == NULL) {
+        config_error(parser, 0, "there is no server.%" PRId64 " in %.256s",
                        id, servers_file);
     } else {
-        parser->config->my_id = server_id_of((uint64_t)id);
+        parser->config->my_id = server_id_from_number((uint64_t)id);
     }
     mem_free(text);
 }
@@ -429,14 +429,14 @@ static void read_my_id(struct config_parser *parser)
     struct buf bytes = {0}, text = {0};
 
     parser->name = path;
-    if (text_file_bytes(path, MY_ID_SIZE_MAX, &bytes) == 0) {
-        if (config_text_take(parser, buf_bytes(&bytes), &text)) {
-            take_my_id(parser, buf_bytes(&text), parser->servers[0].file);
+    if (text_file_read_raw(path, MY_ID_SIZE_MAX, &bytes) == 0) {
+        if (config_text_decode(parser, buf_bytes(&bytes), &text)) {
+            parse_my_id(parser, buf_bytes(&text), parser->servers[0].file);
         }
     } else if (errno != ENOENT) {
-        config_problem(parser, 0, "%s", errno_text(errno));
+        config_error(parser, 0, "%s", errno_text(errno));
     } else if (config->ensemble) {
-        config_problem(parser, 0,
+        config_error(parser, 0,
                        "there is no such file: it holds the N of this server's "
                        "server.N line");
     }
@@ -447,15 +447,15 @@ static void read_my_id(struct config_parser *parser)
 }
 
 /* Applies the client address and port from this server's line. */
-static void take_client_address(struct config_parser *parser,
+static void apply_client_address(struct config_parser *parser,
                                 const struct server_line *line)
 {
     struct config *config = parser->config;
-    bool named = line->client_host != NULL && !config_is_any(line->client_host);
+    bool named = line->client_host != NULL && !config_is_wildcard_address(line->client_host);
 
     if (config->client_port_given && config->client_port != line->client_port &&
-        !are_recorded(config)) {
-        config_problem(parser, config_line(parser, "clientPort"),
+        !members_are_committed(config)) {
+        config_error(parser, config_key_line_number(parser, "clientPort"),
                        "clientPort: %u is not the %u of server.%" PRIu64,
                        config->client_port, line->client_port,
                        server_number(line->id));
@@ -463,15 +463,15 @@ static void take_client_address(struct config_parser *parser,
     config->client_port = line->client_port;
     config->client_port_given = true;
     if (named && config->client_address != NULL &&
-        !config_is_any(config->client_address) &&
+        !config_is_wildcard_address(config->client_address) &&
         strcasecmp(config->client_address, line->client_host) != 0 &&
-        !are_recorded(config)) {
-        char shown[CONFIG_SHOWN_SIZE];
+        !members_are_committed(config)) {
+        char shown[CONFIG_SANITIZED_SIZE];
 
-        config_problem(parser, config_line(parser, "clientPortAddress"),
+        config_error(parser, config_key_line_number(parser, "clientPortAddress"),
                        "clientPortAddress: %s is not the %.255s of "
                        "server.%" PRIu64,
-                       config_shown(config->client_address, shown),
+                       config_sanitize(config->client_address, shown),
                        line->client_host, server_number(line->id));
     } else if (named) {
         mem_free(config->client_address);
@@ -479,7 +479,7 @@ static void take_client_address(struct config_parser *parser,
     }
 }
 
-void config_ensemble_settle(struct config_parser *parser)
+void config_identify_own_server(struct config_parser *parser)
 {
     struct config *config = parser->config;
     const struct server_line *line;
@@ -491,13 +491,13 @@ void config_ensemble_settle(struct config_parser *parser)
             read_my_id(parser);
         }
     }
-    line = config_self(config);
+    line = config_own_server_line(config);
     if (line != NULL && line->client_port != 0) {
-        take_client_address(parser, line);
+        apply_client_address(parser, line);
     }
-    if (line != NULL && config_line(parser, "peerType") != 0 &&
+    if (line != NULL && config_key_line_number(parser, "peerType") != 0 &&
         config->observer_wanted != line->observer) {
-        config_warning(parser, config_line(parser, "peerType"),
+        config_warning(parser, config_key_line_number(parser, "peerType"),
                        "peerType: server.%" PRIu64
                        " is %s by its line, which counts",
                        server_number(line->id),
@@ -505,20 +505,20 @@ void config_ensemble_settle(struct config_parser *parser)
     }
     if (!config->client_port_given && config->secure_port == 0 &&
         parser->errors == errors) {
-        config_problem(parser, 0,
+        config_error(parser, 0,
                        "clientPort is not set: nobody could connect");
     }
 }
 
-bool config_has_others(const struct config *config)
+bool config_has_other_servers(const struct config *config)
 {
     return config->servers_count > 1 ||
-           (config->servers_count == 1 && config_self(config) == NULL);
+           (config->servers_count == 1 && config_own_server_line(config) == NULL);
 }
 
-bool config_is_fed(const struct config *config)
+bool config_uses_observer_master(const struct config *config)
 {
-    const struct server_line *self = config_self(config);
+    const struct server_line *self = config_own_server_line(config);
 
     return config->observer_port != 0 && config->ensemble && self != NULL &&
            self->observer;

@@ -13,16 +13,16 @@
 enum token {
     TOKEN_END,
     TOKEN_TEXT, /* a bare word or a quoted string */
-    TOKEN_SIGN, /* one of the characters { } = ; */
-    TOKEN_BROKEN,
+    TOKEN_PUNCTUATION, /* one of the characters { } = ; */
+    TOKEN_ERROR,
 };
 
-struct section {
+struct jaas_section {
     struct map_link link;
     char *name;
 };
 
-struct reader {
+struct jaas_parser {
     struct jaas *jaas;
     struct map sections; /* the sections seen so far, by name */
     struct slice rest;
@@ -34,58 +34,58 @@ struct reader {
 
 /* Records a syntax error, unless one has been recorded already, and returns
  * false. */
-static bool fail(struct reader *reader, const char *error)
+static bool set_syntax_error(struct jaas_parser *reader, const char *error)
 {
     if (reader->jaas->error == NULL) {
         reader->jaas->error = error;
         reader->jaas->error_line = reader->line;
     }
-    reader->token = TOKEN_BROKEN;
+    reader->token = TOKEN_ERROR;
     return false;
 }
 
 /* ---- tokenizer, compatible with java.io.StreamTokenizer ---- */
 
 /* Returns true if the next byte is the last byte of a line terminator. */
-static bool ends_line(struct slice rest)
+static bool at_line_end(struct slice rest)
 {
     return rest.ptr[0] == '\n' ||
            (rest.ptr[0] == '\r' && (rest.len == 1 || rest.ptr[1] != '\n'));
 }
 
-static void skip(struct reader *reader, size_t count)
+static void skip_bytes(struct jaas_parser *reader, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        reader->next_line += ends_line(slice_after(reader->rest, i)) ? 1 : 0;
+        reader->next_line += at_line_end(slice_after(reader->rest, i)) ? 1 : 0;
     }
     reader->rest = slice_after(reader->rest, count);
 }
 
-static bool is_next(const struct reader *reader, const char *text)
+static bool input_starts_with(const struct jaas_parser *reader, const char *text)
 {
     return slice_starts_with(reader->rest, slice_from_text(text));
 }
 
 /* Skips whitespace and comments. Returns false if a comment is unterminated. */
-static bool skip_blanks(struct reader *reader)
+static bool skip_space_and_comments(struct jaas_parser *reader)
 {
     while (reader->rest.len > 0) {
-        if (is_next(reader, "//")) {
-            while (reader->rest.len > 0 && !ends_line(reader->rest)) {
-                skip(reader, 1);
+        if (input_starts_with(reader, "//")) {
+            while (reader->rest.len > 0 && !at_line_end(reader->rest)) {
+                skip_bytes(reader, 1);
             }
-        } else if (is_next(reader, "/*")) {
+        } else if (input_starts_with(reader, "/*")) {
             reader->line = reader->next_line;
-            skip(reader, 2);
-            while (reader->rest.len > 0 && !is_next(reader, "*/")) {
-                skip(reader, 1);
+            skip_bytes(reader, 2);
+            while (reader->rest.len > 0 && !input_starts_with(reader, "*/")) {
+                skip_bytes(reader, 1);
             }
             if (reader->rest.len == 0) {
-                return fail(reader, "a comment without its end, */");
+                return set_syntax_error(reader, "a comment without its end, */");
             }
-            skip(reader, 2);
+            skip_bytes(reader, 2);
         } else if (*reader->rest.ptr <= ' ') {
-            skip(reader, 1);
+            skip_bytes(reader, 1);
         } else {
             return true;
         }
@@ -95,7 +95,7 @@ static bool skip_blanks(struct reader *reader)
 
 /* Parses an escape of up to three octal digits and appends the character as
  * UTF-8. */
-static void take_octal(struct reader *reader)
+static void scan_octal_escape(struct jaas_parser *reader)
 {
     size_t digits_max = *reader->rest.ptr <= '3' ? 3 : 2;
     unsigned value = 0;
@@ -104,7 +104,7 @@ static void take_octal(struct reader *reader)
                        *reader->rest.ptr >= '0' && *reader->rest.ptr <= '7';
          i++) {
         value = value * 8 + (*reader->rest.ptr - '0');
-        skip(reader, 1);
+        skip_bytes(reader, 1);
     }
     if (value < 0x80) {
         *buf_extend(&reader->text, 1) = (uint8_t)value;
@@ -116,7 +116,7 @@ static void take_octal(struct reader *reader)
     }
 }
 
-static void take_escape(struct reader *reader)
+static void scan_escape(struct jaas_parser *reader)
 {
     static const char names[] = "abfnrtv";
     static const char meant[] = "\a\b\f\n\r\t\v";
@@ -124,61 +124,61 @@ static void take_escape(struct reader *reader)
     const char *name = c == '\0' ? NULL : strchr(names, c);
 
     if (c >= '0' && c <= '7') {
-        take_octal(reader);
+        scan_octal_escape(reader);
         return;
     }
     *buf_extend(&reader->text, 1) =
         name == NULL ? c : (uint8_t)meant[name - names];
-    skip(reader, 1);
+    skip_bytes(reader, 1);
 }
 
-static void take_quoted(struct reader *reader)
+static void scan_quoted_string(struct jaas_parser *reader)
 {
-    skip(reader, 1);
+    skip_bytes(reader, 1);
     while (reader->rest.len > 0 && *reader->rest.ptr != '"' &&
            *reader->rest.ptr != '\n' && *reader->rest.ptr != '\r') {
         if (*reader->rest.ptr == '\\' && reader->rest.len > 1) {
-            skip(reader, 1);
-            take_escape(reader);
+            skip_bytes(reader, 1);
+            scan_escape(reader);
         } else {
             *buf_extend(&reader->text, 1) = *reader->rest.ptr;
-            skip(reader, 1);
+            skip_bytes(reader, 1);
         }
     }
     if (reader->rest.len == 0 || *reader->rest.ptr != '"') {
-        (void)fail(reader, "a quote that does not end in its line");
+        (void)set_syntax_error(reader, "a quote that does not end in its line");
         return;
     }
-    skip(reader, 1);
+    skip_bytes(reader, 1);
     reader->token = TOKEN_TEXT;
 }
 
-static bool is_word(uint8_t c)
+static bool is_word_char(uint8_t c)
 {
     return isalnum(c) || c >= 0x80 || (c != '\0' && strchr("_-$*.", c) != NULL);
 }
 
-static void take_other(struct reader *reader)
+static void reject_unexpected_char(struct jaas_parser *reader)
 {
     switch (*reader->rest.ptr) {
         case '#':
-            (void)fail(reader, "a comment begins with //, not with #");
+            (void)set_syntax_error(reader, "a comment begins with //, not with #");
             break;
         case '\'':
-            (void)fail(reader, "single quotes: write double ones");
+            (void)set_syntax_error(reader, "single quotes: write double ones");
             break;
         default:
-            (void)fail(reader, "a value with such a sign needs double quotes");
+            (void)set_syntax_error(reader, "a value with such a sign needs double quotes");
             break;
     }
 }
 
-static void next(struct reader *reader)
+static void next_token(struct jaas_parser *reader)
 {
     uint8_t c;
 
     buf_clear(&reader->text);
-    if (reader->token == TOKEN_BROKEN || !skip_blanks(reader)) {
+    if (reader->token == TOKEN_ERROR || !skip_space_and_comments(reader)) {
         return;
     }
     reader->line = reader->next_line;
@@ -188,64 +188,64 @@ static void next(struct reader *reader)
     }
     c = *reader->rest.ptr;
     if (c == '"') {
-        take_quoted(reader);
+        scan_quoted_string(reader);
     } else if (c != '\0' && strchr("{}=;", c) != NULL) {
-        reader->token = TOKEN_SIGN;
+        reader->token = TOKEN_PUNCTUATION;
         reader->sign = (char)c;
-        skip(reader, 1);
-    } else if (is_word(c)) {
+        skip_bytes(reader, 1);
+    } else if (is_word_char(c)) {
         reader->token = TOKEN_TEXT;
-        while (reader->rest.len > 0 && is_word(*reader->rest.ptr)) {
+        while (reader->rest.len > 0 && is_word_char(*reader->rest.ptr)) {
             *buf_extend(&reader->text, 1) = *reader->rest.ptr;
-            skip(reader, 1);
+            skip_bytes(reader, 1);
         }
     } else {
-        take_other(reader);
+        reject_unexpected_char(reader);
     }
 }
 
 /* ---- parser for sections, modules and options ---- */
 
-static bool is_sign(const struct reader *reader, char sign)
+static bool is_punctuation(const struct jaas_parser *reader, char sign)
 {
-    return reader->token == TOKEN_SIGN && reader->sign == sign;
+    return reader->token == TOKEN_PUNCTUATION && reader->sign == sign;
 }
 
-static bool take_sign(struct reader *reader, char sign, const char *error)
+static bool expect_punctuation(struct jaas_parser *reader, char sign, const char *error)
 {
-    if (!is_sign(reader, sign)) {
-        return fail(reader, error);
+    if (!is_punctuation(reader, sign)) {
+        return set_syntax_error(reader, error);
     }
-    next(reader);
+    next_token(reader);
     return true;
 }
 
 /* Consumes a text token and returns a copy, which the caller must free. Returns
  * NULL after recording an error. */
-static char *take_text(struct reader *reader, const char *error)
+static char *expect_text(struct jaas_parser *reader, const char *error)
 {
     char *text;
 
     if (reader->token != TOKEN_TEXT) {
-        (void)fail(reader, error);
+        (void)set_syntax_error(reader, error);
         return NULL;
     }
     if (reader->text.len > 0 &&
         memchr(reader->text.data, '\0', reader->text.len) != NULL) {
-        (void)fail(reader, "a zero byte in a value");
+        (void)set_syntax_error(reader, "a zero byte in a value");
         return NULL;
     }
     *buf_extend(&reader->text, 1) = '\0';
     text = mem_copy_text((const char *)reader->text.data);
-    next(reader);
+    next_token(reader);
     return text;
 }
 
-static bool take_flag(struct reader *reader)
+static bool parse_control_flag(struct jaas_parser *reader)
 {
     static const char *const flags[] = {"required", "requisite", "sufficient",
                                         "optional"};
-    char *flag = take_text(reader, "a module without a flag: write required "
+    char *flag = expect_text(reader, "a module without a flag: write required "
                                    "behind its class");
     bool known = false;
 
@@ -253,14 +253,14 @@ static bool take_flag(struct reader *reader)
         known |= strcasecmp(flag, flags[i]) == 0;
     }
     if (flag != NULL && !known) {
-        (void)fail(reader, "behind a module's class stands required, "
+        (void)set_syntax_error(reader, "behind a module's class stands required, "
                            "requisite, sufficient or optional");
     }
     mem_free(flag);
     return known;
 }
 
-static bool take_option(struct reader *reader, struct jaas_module *module)
+static bool parse_option(struct jaas_parser *reader, struct jaas_module *module)
 {
     struct jaas_option *option;
 
@@ -269,20 +269,20 @@ static bool take_option(struct reader *reader, struct jaas_module *module)
                  module->options_count + 1, sizeof(*module->options));
     option = &module->options[module->options_count++];
     *option = (struct jaas_option){NULL, NULL};
-    option->name = take_text(reader, "a module without a ; at its end");
+    option->name = expect_text(reader, "a module without a ; at its end");
     if (option->name == NULL ||
-        !take_sign(reader, '=',
+        !expect_punctuation(reader, '=',
                    "an option is name=\"value\"; a module ends with a ;")) {
         return false;
     }
-    option->value = take_text(reader, "an option without a value");
+    option->value = expect_text(reader, "an option without a value");
     if (option->value != NULL && strstr(option->value, "${") != NULL) {
-        return fail(reader, "a Java property, ${...}: write its value");
+        return set_syntax_error(reader, "a Java property, ${...}: write its value");
     }
     return option->value != NULL;
 }
 
-static bool take_module(struct reader *reader, const char *section)
+static bool parse_module(struct jaas_parser *reader, const char *section)
 {
     struct jaas *jaas = reader->jaas;
     struct jaas_module *module;
@@ -292,52 +292,52 @@ static bool take_module(struct reader *reader, const char *section)
     module = &jaas->modules[jaas->count++];
     *module = (struct jaas_module){.section = mem_copy_text(section),
                                    .line = reader->line};
-    module->class = take_text(reader, "a section without a } at its end");
-    if (module->class == NULL || !take_flag(reader)) {
+    module->class = expect_text(reader, "a section without a } at its end");
+    if (module->class == NULL || !parse_control_flag(reader)) {
         return false;
     }
-    while (!is_sign(reader, ';')) {
-        if (!take_option(reader, module)) {
+    while (!is_punctuation(reader, ';')) {
+        if (!parse_option(reader, module)) {
             return false;
         }
     }
-    next(reader);
+    next_token(reader);
     return true;
 }
 
-static bool take_section(struct reader *reader)
+static bool parse_section(struct jaas_parser *reader)
 {
-    char *name = take_text(reader, "a section begins with its name");
-    struct section *section;
-    bool whole;
+    char *name = expect_text(reader, "a section begins with its name");
+    struct jaas_section *section;
+    bool ok;
 
     if (name == NULL) {
         return false;
     }
     if (map_find_bytes(&reader->sections, slice_from_text(name)) != NULL) {
         mem_free(name);
-        return fail(reader, "a second section of this name");
+        return set_syntax_error(reader, "a second section of this name");
     }
-    section = MEM_NEW(struct section);
+    section = MEM_NEW(struct jaas_section);
     section->name = name;
     map_add_bytes(&reader->sections, &section->link, slice_from_text(name));
-    whole = take_sign(reader, '{', "behind a section's name stands {");
-    while (whole && !is_sign(reader, '}')) {
-        whole = take_module(reader, name);
+    ok = expect_punctuation(reader, '{', "behind a section's name stands {");
+    while (ok && !is_punctuation(reader, '}')) {
+        ok = parse_module(reader, name);
     }
-    if (!whole) {
+    if (!ok) {
         return false;
     }
-    next(reader);
-    return take_sign(reader, ';', "behind a section's } stands a ;");
+    next_token(reader);
+    return expect_punctuation(reader, ';', "behind a section's } stands a ;");
 }
 
-static void drop_sections(struct reader *reader)
+static void free_sections(struct jaas_parser *reader)
 {
     struct map_link *link = map_first(&reader->sections);
 
     while (link != NULL) {
-        struct section *section = MAP_ENTRY(link, struct section, link);
+        struct jaas_section *section = MAP_ENTRY(link, struct jaas_section, link);
 
         link = map_next(&reader->sections, link);
         mem_free(section->name);
@@ -348,15 +348,15 @@ static void drop_sections(struct reader *reader)
 
 int jaas_parse(struct slice text, struct jaas *jaas)
 {
-    struct reader reader = {.jaas = jaas, .rest = text, .next_line = 1};
+    struct jaas_parser reader = {.jaas = jaas, .rest = text, .next_line = 1};
 
     *jaas = (struct jaas){0};
     map_init(&reader.sections, 0);
-    next(&reader);
-    while (reader.token != TOKEN_END && reader.token != TOKEN_BROKEN) {
-        (void)take_section(&reader);
+    next_token(&reader);
+    while (reader.token != TOKEN_END && reader.token != TOKEN_ERROR) {
+        (void)parse_section(&reader);
     }
-    drop_sections(&reader);
+    free_sections(&reader);
     buf_finish(&reader.text);
     return jaas->error == NULL ? 0 : ERR_INVALID;
 }

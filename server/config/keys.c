@@ -482,7 +482,7 @@ const struct config_key *config_keys(size_t *count)
 }
 
 /* Returns true if name is a pattern that ends in ".*", ".X" or ".N". */
-static bool is_family(const char *name)
+static bool is_key_pattern(const char *name)
 {
     size_t len = strlen(name);
 
@@ -491,7 +491,7 @@ static bool is_family(const char *name)
             name[len - 1] == 'N');
 }
 
-static bool all_digits(const char *text)
+static bool is_all_digits(const char *text)
 {
     for (const char *c = text; *c != '\0'; c++) {
         if (!isdigit((unsigned char)*c)) {
@@ -501,7 +501,7 @@ static bool all_digits(const char *text)
     return *text != '\0';
 }
 
-static bool in_family(const char *family, const char *name)
+static bool matches_key_pattern(const char *family, const char *name)
 {
     /* length of the prefix, including the dot */
     size_t stem = strlen(family) - 1;
@@ -509,7 +509,7 @@ static bool in_family(const char *family, const char *name)
     if (strncmp(family, name, stem) != 0 || name[stem] == '\0') {
         return false;
     }
-    return family[stem] != 'N' || all_digits(name + stem);
+    return family[stem] != 'N' || is_all_digits(name + stem);
 }
 
 const struct config_key *config_key_find(const char *name)
@@ -523,9 +523,9 @@ const struct config_key *config_key_find(const char *name)
         }
     }
     for (size_t i = 0; i < KEYS_COUNT; i++) {
-        if (is_family(keys[i].name)) {
+        if (is_key_pattern(keys[i].name)) {
             /* If several patterns match, choose the longest. */
-            if (in_family(keys[i].name, name) &&
+            if (matches_key_pattern(keys[i].name, name) &&
                 (found == NULL || strlen(keys[i].name) > strlen(found->name))) {
                 found = &keys[i];
             }
@@ -543,7 +543,7 @@ bool config_has_key(const char *name)
 
 /* Returns true if the two names are equal when case and punctuation are
  * ignored. */
-static bool has_letters(const char *name, const char *letters)
+static bool names_match_loosely(const char *name, const char *letters)
 {
     do {
         name += strcspn(name, ALPHANUMERIC);
@@ -556,10 +556,10 @@ static bool has_letters(const char *name, const char *letters)
     return true;
 }
 
-const char *config_key_of_letters(const char *letters)
+const char *config_key_find_loosely(const char *letters)
 {
     for (size_t i = 0; i < KEYS_COUNT; i++) {
-        if (!is_family(keys[i].name) && has_letters(keys[i].name, letters)) {
+        if (!is_key_pattern(keys[i].name) && names_match_loosely(keys[i].name, letters)) {
             return keys[i].name;
         }
     }

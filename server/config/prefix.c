@@ -72,13 +72,13 @@ static const struct rule {
 };
 
 /* Returns the rule that lists this setting as unsafe, or NULL. */
-static const struct rule *find_rule(const char *name, const char *value)
+static const struct rule *find_unsafe_rule(const char *name, const char *value)
 {
     const struct config_key *key = config_key_find(name);
 
     for (size_t i = 0; key != NULL && i < ARRAY_SIZE(rules); i++) {
         if (strcmp(rules[i].key, key->name) == 0) {
-            return text_has_token(rules[i].safe_values, value) ? NULL
+            return text_has_word_nocase(rules[i].safe_values, value) ? NULL
                                                                : &rules[i];
         }
     }
@@ -87,12 +87,12 @@ static const struct rule *find_rule(const char *name, const char *value)
 
 bool config_setting_is_unsafe(const char *key, const char *value)
 {
-    const struct rule *rule = find_rule(key, value);
+    const struct rule *rule = find_unsafe_rule(key, value);
 
     return rule != NULL && rule->only_with == NULL;
 }
 
-static bool has_unprefixed(const struct config_parser *parser, const char *key)
+static bool has_unprefixed_key(const struct config_parser *parser, const char *key)
 {
     for (size_t i = 0; i < parser->entries_count; i++) {
         if (!parser->entries[i].prefixed &&
@@ -103,23 +103,23 @@ static bool has_unprefixed(const struct config_parser *parser, const char *key)
     return false;
 }
 
-static bool is_ignored(const struct config_parser *parser,
+static bool should_ignore_entry(const struct config_parser *parser,
                        const struct config_entry *entry)
 {
     const struct rule *rule =
-        entry->prefixed ? find_rule(entry->key, entry->value) : NULL;
+        entry->prefixed ? find_unsafe_rule(entry->key, entry->value) : NULL;
 
     return rule != NULL &&
-           (rule->only_with == NULL || has_unprefixed(parser, rule->only_with));
+           (rule->only_with == NULL || has_unprefixed_key(parser, rule->only_with));
 }
 
 void config_drop_unsafe_prefixed(struct config_parser *parser, size_t from)
 {
     for (size_t i = from; i < parser->entries_count;) {
         struct config_entry *entry = &parser->entries[i];
-        char shown[CONFIG_SHOWN_SIZE];
+        char shown[CONFIG_SANITIZED_SIZE];
 
-        if (!is_ignored(parser, entry)) {
+        if (!should_ignore_entry(parser, entry)) {
             i++;
             continue;
         }
@@ -127,7 +127,7 @@ void config_drop_unsafe_prefixed(struct config_parser *parser, size_t from)
                        "zookeeper.%s is ignored, as in ZooKeeper, because it "
                        "could weaken security or durability (remove the prefix "
                        "to apply it)",
-                       config_shown(entry->key, shown));
+                       config_sanitize(entry->key, shown));
         mem_free(entry->key);
         mem_free(entry->value);
         parser->entries_count--;

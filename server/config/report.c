@@ -5,11 +5,11 @@
 
 #include "server/config/config_internal.h"
 
-const char *config_shown(const char *text, char shown[CONFIG_SHOWN_SIZE])
+const char *config_sanitize(const char *text, char shown[CONFIG_SANITIZED_SIZE])
 {
     size_t len = 0;
 
-    while (text[len] != '\0' && len < CONFIG_SHOWN_SIZE - 4) {
+    while (text[len] != '\0' && len < CONFIG_SANITIZED_SIZE - 4) {
         unsigned char c = (unsigned char)text[len];
 
         shown[len] = text[len];
@@ -39,7 +39,7 @@ report_at(struct config_parser *parser, bool error, size_t line,
     parser->report(parser->arg, error, text);
 }
 
-void config_problem(struct config_parser *parser, size_t line,
+void config_error(struct config_parser *parser, size_t line,
                     const char *format, ...)
 {
     va_list args;
@@ -59,19 +59,19 @@ void config_warning(struct config_parser *parser, size_t line,
     va_end(args);
 }
 
-void config_key_line(struct config_parser *parser, bool error, const char *what,
+void config_report_key(struct config_parser *parser, bool error, const char *what,
                      const struct config_entry *entry, const char *more)
 {
-    char text[1024], shown[CONFIG_SHOWN_SIZE];
+    char text[1024], shown[CONFIG_SANITIZED_SIZE];
 
     (void)snprintf(text, sizeof(text), "%s: %s (%.256s:%zu)%s", what,
-                   config_shown(entry->key, shown), parser->name, entry->line,
+                   config_sanitize(entry->key, shown), parser->name, entry->line,
                    more);
     parser->errors += error ? 1 : 0;
     parser->report(parser->arg, error, text);
 }
 
-size_t config_line(const struct config_parser *parser, const char *key)
+size_t config_key_line_number(const struct config_parser *parser, const char *key)
 {
     for (size_t i = 0; i < parser->entries_count; i++) {
         const struct config_entry *entry = &parser->entries[i];

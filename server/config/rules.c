@@ -28,7 +28,7 @@ struct name_rules {
 /* Consumes the input up to and including the character `end`. Returns a copy of
  * the text before that character, or NULL if it is missing. The caller must
  * free the result. */
-static char *take_until(const char **rest, char end)
+static char *consume_until(const char **rest, char end)
 {
     const char *at = strchr(*rest, end);
     char *text;
@@ -43,7 +43,7 @@ static char *take_until(const char **rest, char end)
 
 /* Compiles a POSIX regular expression. Rejects the Java-only constructs that
  * would mean something else in POSIX. */
-static bool compile(regex_t *regex, const char *text, bool whole)
+static bool compile_regex(regex_t *regex, const char *text, bool anchor)
 {
     static const char *const javas[] = {
         "(?",  "*?",  "+?",  "??",  "*+",  "++",  "?+",  "&&", "\\d",
@@ -54,14 +54,14 @@ static bool compile(regex_t *regex, const char *text, bool whole)
     for (size_t i = 0; javas[i] != NULL; i++) {
         good &= strstr(text, javas[i]) == NULL;
     }
-    anchored = text_printf(whole ? "^(%s)$" : "%s", text);
+    anchored = text_printf(anchor ? "^(%s)$" : "%s", text);
     good = good && regcomp(regex, anchored, REG_EXTENDED) == 0;
     mem_free(anchored);
     return good;
 }
 
 /* Parses the [N:FORMAT] part of a rule. */
-static bool take_format(const char **rest, struct name_rule *rule)
+static bool parse_format(const char **rest, struct name_rule *rule)
 {
     if (**rest != '[' || !isdigit((unsigned char)(*rest)[1]) ||
         (*rest)[2] != ':') {
@@ -69,12 +69,12 @@ static bool take_format(const char **rest, struct name_rule *rule)
     }
     rule->parts = (size_t)((*rest)[1] - '0');
     *rest += 3;
-    rule->format = take_until(rest, ']');
+    rule->format = consume_until(rest, ']');
     return rule->format != NULL;
 }
 
 /* Parses the optional (REGEX) part of a rule. */
-static bool take_match(const char **rest, struct name_rule *rule)
+static bool parse_match_regex(const char **rest, struct name_rule *rule)
 {
     char *text;
 
@@ -82,14 +82,14 @@ static bool take_match(const char **rest, struct name_rule *rule)
         return true;
     }
     (*rest)++;
-    text = take_until(rest, ')');
-    rule->matches = text != NULL && compile(&rule->match, text, true);
+    text = consume_until(rest, ')');
+    rule->matches = text != NULL && compile_regex(&rule->match, text, true);
     mem_free(text);
     return rule->matches;
 }
 
 /* Parses the optional s/REGEX/TEXT/ part of a rule, which may end in g. */
-static bool take_replacement(const char **rest, struct name_rule *rule)
+static bool parse_replacement(const char **rest, struct name_rule *rule)
 {
     char *from;
 
@@ -97,16 +97,16 @@ static bool take_replacement(const char **rest, struct name_rule *rule)
         return true;
     }
     *rest += 2;
-    from = take_until(rest, '/');
-    rule->to = from == NULL ? NULL : take_until(rest, '/');
-    rule->replaces = rule->to != NULL && compile(&rule->from, from, false);
+    from = consume_until(rest, '/');
+    rule->to = from == NULL ? NULL : consume_until(rest, '/');
+    rule->replaces = rule->to != NULL && compile_regex(&rule->from, from, false);
     mem_free(from);
     rule->everywhere = **rest == 'g';
     *rest += rule->everywhere ? 1 : 0;
     return rule->replaces;
 }
 
-static bool take_rule(const char **rest, struct name_rule *rule)
+static bool parse_rule(const char **rest, struct name_rule *rule)
 {
     if (strncmp(*rest, "DEFAULT", 7) == 0) {
         *rest += 7;
@@ -117,8 +117,8 @@ static bool take_rule(const char **rest, struct name_rule *rule)
         return false;
     }
     *rest += 5;
-    return take_format(rest, rule) && take_match(rest, rule) &&
-           take_replacement(rest, rule);
+    return parse_format(rest, rule) && parse_match_regex(rest, rule) &&
+           parse_replacement(rest, rule);
 }
 
 void name_rules_free(struct name_rules *rules)
@@ -152,7 +152,7 @@ struct name_rules *name_rules_parse(const char *text, const char **why)
         rules->items = mem_grow(rules->items, &rules->capacity,
                                 rules->count + 1, sizeof(*rules->items));
         rules->items[rules->count] = (struct name_rule){0};
-        if (!take_rule(&text, &rules->items[rules->count++])) {
+        if (!parse_rule(&text, &rules->items[rules->count++])) {
             name_rules_free(rules);
             *why = "DEFAULT, or RULE:[N:FORMAT](REGEX)s/REGEX/TEXT/ with "
                    "regular expressions of POSIX";
@@ -169,7 +169,7 @@ struct name_rules *name_rules_parse(const char *text, const char **why)
 
 /* Expands a rule's format, in which $0 is the realm and $1 and $2 are the
  * principal's components. */
-static void put_together(const char *format, const char *const parts[3],
+static void expand_format(const char *format, const char *const parts[3],
                          struct buf *out)
 {
     for (const char *c = format; *c != '\0'; c++) {
@@ -202,7 +202,7 @@ static void append_replacement(const char *to, const char *text,
     }
 }
 
-static void replace(const struct name_rule *rule, const char *text,
+static void apply_substitution(const struct name_rule *rule, const char *text,
                     struct buf *out)
 {
     regmatch_t groups[GROUPS_MAX];
@@ -225,7 +225,7 @@ static void replace(const struct name_rule *rule, const char *text,
     buf_append_text(out, text);
 }
 
-static bool apply(const struct name_rule *rule, const char *const parts[3],
+static bool apply_rule(const struct name_rule *rule, const char *const parts[3],
                   struct buf *name)
 {
     struct buf base = {0};
@@ -235,11 +235,11 @@ static bool apply(const struct name_rule *rule, const char *const parts[3],
     if (rule->parts != (parts[2] == NULL ? 1 : 2)) {
         return false;
     }
-    put_together(rule->format, parts, &base);
+    expand_format(rule->format, parts, &base);
     text = buf_text(&base);
     fits = !rule->matches || regexec(&rule->match, text, 0, NULL, 0) == 0;
     if (fits && rule->replaces) {
-        replace(rule, text, name);
+        apply_substitution(rule, text, name);
     } else if (fits) {
         buf_append_text(name, text);
     }
@@ -262,7 +262,7 @@ bool name_rules_apply(const struct name_rules *rules,
             buf_append_text(name, parts[1]);
             return true;
         }
-        if (!items[i].is_default && apply(&items[i], parts, name)) {
+        if (!items[i].is_default && apply_rule(&items[i], parts, name)) {
             struct slice made = slice_after(buf_bytes(name), before);
 
             /* As in Hadoop, reject a result that is empty or still contains "/"

@@ -42,14 +42,14 @@ void config_sasl_finish(struct config_sasl *sasl)
 
 /* ---- zoo.cfg keys ---- */
 
-bool config_lines_take(struct config_parser *parser, char **lines,
+bool config_lines_append(struct config_parser *parser, char **lines,
                        const struct config_entry *entry)
 {
     size_t len = *lines == NULL ? 0 : strlen(*lines);
     size_t more = strlen(entry->value);
 
-    if (config_has_control(entry->value)) {
-        config_problem(parser, entry->line,
+    if (config_has_control_char(entry->value)) {
+        config_error(parser, entry->line,
                        "%s: a value with control characters", entry->key);
         return false;
     }
@@ -94,7 +94,7 @@ static const struct {
 };
 #define PROVIDERS_COUNT ARRAY_SIZE(providers_known)
 
-bool config_provider_take(struct config_parser *parser, uint32_t *providers,
+bool config_add_provider(struct config_parser *parser, uint32_t *providers,
                           const struct config_entry *entry)
 {
     for (size_t i = 0; i < PROVIDERS_COUNT; i++) {
@@ -106,7 +106,7 @@ bool config_provider_take(struct config_parser *parser, uint32_t *providers,
     if (entry->value[0] == '\0') {
         return true;
     }
-    config_problem(parser, entry->line,
+    config_error(parser, entry->line,
                    strstr(entry->value, "X509ZNodeGroupAclProvider") != NULL
                        ? "%s: X509ZNodeGroupAclProvider is not supported: ACLs "
                          "name certificates, by X509AuthenticationProvider"
@@ -126,7 +126,7 @@ void config_provider_print(uint32_t providers, struct buf *out)
     }
 }
 
-static bool is_scheme(struct slice name)
+static bool is_known_scheme(struct slice name)
 {
     for (size_t i = 0; i < PROVIDERS_COUNT; i++) {
         if (slice_equal_text(name, providers_known[i].scheme)) {
@@ -143,8 +143,8 @@ static void check_schemes(struct config_parser *parser, const char *schemes)
     for (const char *name = schemes; *name != '\0';
          name += len + (name[len] != '\0' ? 1 : 0)) {
         len = strcspn(name, ", ");
-        if (len > 0 && !is_scheme(slice_make(name, len))) {
-            config_problem(parser, config_line(parser, "enforce.auth.schemes"),
+        if (len > 0 && !is_known_scheme(slice_make(name, len))) {
+            config_error(parser, config_key_line_number(parser, "enforce.auth.schemes"),
                            "enforce.auth.schemes: the schemes here are digest, "
                            "ip, sasl and x509, with commas between them");
             return;
@@ -152,7 +152,7 @@ static void check_schemes(struct config_parser *parser, const char *schemes)
     }
 }
 
-static void read_rules(struct config_parser *parser)
+static void parse_auth_to_local(struct config_parser *parser)
 {
     struct config_sasl *sasl = &parser->config->sasl;
     const char *why;
@@ -162,17 +162,17 @@ static void read_rules(struct config_parser *parser)
     }
     sasl->rules = name_rules_parse(sasl->rules_text, &why);
     if (sasl->rules == NULL) {
-        config_problem(parser, config_line(parser, "security.auth_to_local"),
+        config_error(parser, config_key_line_number(parser, "security.auth_to_local"),
                        "security.auth_to_local: each rule is %s", why);
     }
 }
 
-void config_sasl_join(struct config_parser *parser)
+void config_sasl_validate(struct config_parser *parser)
 {
     struct config *config = parser->config;
     bool sasl_alone = config->sasl_required;
 
-    read_rules(parser);
+    parse_auth_to_local(parser);
     if (config->sasl_required) {
         mem_free(config->schemes_required);
         config->schemes_required = mem_copy_text("sasl");
@@ -180,7 +180,7 @@ void config_sasl_join(struct config_parser *parser)
         mem_free(config->schemes_required);
         config->schemes_required = NULL;
     } else if (config->schemes_required == NULL) {
-        config_problem(parser, config_line(parser, "enforce.auth.enabled"),
+        config_error(parser, config_key_line_number(parser, "enforce.auth.enabled"),
                        "enforce.auth.enabled needs enforce.auth.schemes, such "
                        "as sasl");
     } else {
@@ -188,8 +188,8 @@ void config_sasl_join(struct config_parser *parser)
         sasl_alone = strcmp(config->schemes_required, "sasl") == 0;
     }
     if (config->sasl.file == NULL && sasl_alone) {
-        config_problem(parser,
-                       config_line(parser, config->sasl_required
+        config_error(parser,
+                       config_key_line_number(parser, config->sasl_required
                                                ? "sessionRequireClientSASLAuth"
                                                : "enforce.auth.schemes"),
                        "only clients with SASL may connect, and nobody can: "
@@ -206,7 +206,7 @@ void config_sasl_join(struct config_parser *parser)
 
 /* ---- jaas.conf ---- */
 
-static void replace(char **text, const char *with)
+static void replace_text(char **text, const char *with)
 {
     mem_free(*text);
     *text = mem_copy_text(with);
@@ -214,7 +214,7 @@ static void replace(char **text, const char *with)
 
 /* Returns the path without a file: prefix. Java also accepts the forms
  * file:/PATH and file:///PATH. */
-static const char *without_scheme(const char *path)
+static const char *strip_file_prefix(const char *path)
 {
     if (strncasecmp(path, "file:", 5) != 0) {
         return path;
@@ -243,7 +243,7 @@ static int compare_users(const void *left, const void *right)
 
 /* Merges users with the same name. As in Java, the last password is used. The
  * user keeps the position of the first occurrence. */
-static void join_users(struct config_sasl *sasl)
+static void merge_duplicate_users(struct config_sasl *sasl)
 {
     size_t count = sasl->users_count, left = 0;
     struct config_sasl_user **sorted =
@@ -274,7 +274,7 @@ static void join_users(struct config_sasl *sasl)
     sasl->users_count = left;
 }
 
-static const char *option(const struct jaas_module *module, const char *name)
+static const char *module_option(const struct jaas_module *module, const char *name)
 {
     const char *value = NULL;
 
@@ -286,32 +286,32 @@ static const char *option(const struct jaas_module *module, const char *name)
     return value;
 }
 
-static void take_kerberos(struct config_parser *parser,
+static void apply_kerberos_module(struct config_parser *parser,
                           const struct jaas_module *module)
 {
     struct config_sasl *sasl = &parser->config->sasl;
-    const char *principal = option(module, "principal");
-    const char *keytab = option(module, "keyTab");
-    const char *uses = option(module, "useKeyTab");
+    const char *principal = module_option(module, "principal");
+    const char *keytab = module_option(module, "keyTab");
+    const char *uses = module_option(module, "useKeyTab");
     const char *slash = principal == NULL ? NULL : strchr(principal, '/');
-    char shown[CONFIG_SHOWN_SIZE];
+    char shown[CONFIG_SANITIZED_SIZE];
 
     if (uses == NULL || strcasecmp(uses, "true") != 0) {
-        config_problem(parser, module->line,
+        config_error(parser, module->line,
                        "Krb5LoginModule: a server needs useKeyTab=true and its "
                        "keyTab");
     } else if (slash == NULL || slash == principal) {
-        config_problem(parser, module->line,
+        config_error(parser, module->line,
                        "Krb5LoginModule: principal is \"%s\", not of the form "
                        "zookeeper/HOST@REALM",
-                       config_shown(principal == NULL ? "" : principal, shown));
-    } else if (keytab != NULL && access(without_scheme(keytab), R_OK) != 0) {
-        config_problem(parser, module->line, "keyTab %s: %s",
-                       config_shown(keytab, shown), errno_text(errno));
+                       config_sanitize(principal == NULL ? "" : principal, shown));
+    } else if (keytab != NULL && access(strip_file_prefix(keytab), R_OK) != 0) {
+        config_error(parser, module->line, "keyTab %s: %s",
+                       config_sanitize(keytab, shown), errno_text(errno));
     } else {
-        replace(&sasl->principal, principal);
+        replace_text(&sasl->principal, principal);
         if (keytab != NULL) {
-            replace(&sasl->keytab, without_scheme(keytab));
+            replace_text(&sasl->keytab, strip_file_prefix(keytab));
         }
     }
 }
@@ -327,35 +327,35 @@ static const char options_known[] =
 
 /* Warns about empty passwords and unknown options. Java silently ignores a
  * misspelled option such as "usr_bob" or "keytab". */
-static void check_options(struct config_parser *parser,
+static void check_module_options(struct config_parser *parser,
                           const struct jaas_module *module)
 {
-    char shown[CONFIG_SHOWN_SIZE];
+    char shown[CONFIG_SANITIZED_SIZE];
 
     for (size_t i = 0; i < module->options_count; i++) {
-        const struct jaas_option *option = &module->options[i];
+        const struct jaas_option *module_option = &module->options[i];
         bool user =
-            strncmp(option->name, USER_PREFIX, strlen(USER_PREFIX)) == 0;
+            strncmp(module_option->name, USER_PREFIX, strlen(USER_PREFIX)) == 0;
 
-        if (user && option->value[0] == '\0') {
+        if (user && module_option->value[0] == '\0') {
             config_warning(parser, module->line,
                            "%s has an empty password: anybody can be this user",
-                           config_shown(option->name, shown));
-        } else if (!user && !text_has_word(options_known, option->name)) {
+                           config_sanitize(module_option->name, shown));
+        } else if (!user && !text_has_word(options_known, module_option->name)) {
             config_warning(parser, module->line, "%s has no effect",
-                           config_shown(option->name, shown));
+                           config_sanitize(module_option->name, shown));
         }
     }
 }
 
 /* Applies one login module. Like ZooKeeper, accepts users from a module of any
  * class, such as Kafka's PlainLoginModule. */
-static void take_module(struct config_parser *parser,
+static void apply_login_module(struct config_parser *parser,
                         const struct jaas_module *module)
 {
     struct config_sasl *sasl = &parser->config->sasl;
     size_t users = sasl->users_count;
-    char shown[CONFIG_SHOWN_SIZE];
+    char shown[CONFIG_SANITIZED_SIZE];
 
     for (size_t i = 0; i < module->options_count; i++) {
         const char *name = module->options[i].name;
@@ -367,56 +367,56 @@ static void take_module(struct config_parser *parser,
     }
     if (strcmp(module->class, KERBEROS_MODULE) == 0 ||
         strcmp(module->class, DIGEST_MODULE) == 0) {
-        check_options(parser, module);
+        check_module_options(parser, module);
     }
     if (strcmp(module->class, KERBEROS_MODULE) == 0) {
-        take_kerberos(parser, module);
+        apply_kerberos_module(parser, module);
     } else if (strcmp(module->class, DIGEST_MODULE) != 0 &&
                sasl->users_count == users) {
-        config_problem(parser, module->line,
+        config_error(parser, module->line,
                        "%s: of login modules without users only " DIGEST_MODULE
                        " and " KERBEROS_MODULE " are known here",
-                       config_shown(module->class, shown));
+                       config_sanitize(module->class, shown));
     }
 }
 
-static void take_section(struct config_parser *parser, const struct jaas *jaas)
+static void apply_server_section(struct config_parser *parser, const struct jaas *jaas)
 {
     struct config_sasl *sasl = &parser->config->sasl;
     const char *section = sasl->section != NULL ? sasl->section : "Server";
     size_t errors = parser->errors, line = 0;
-    char shown[CONFIG_SHOWN_SIZE];
+    char shown[CONFIG_SANITIZED_SIZE];
 
     for (size_t i = 0; i < jaas->count; i++) {
         if (strcmp(jaas->modules[i].section, section) == 0) {
             line = jaas->modules[i].line;
-            take_module(parser, &jaas->modules[i]);
+            apply_login_module(parser, &jaas->modules[i]);
         }
     }
-    join_users(sasl);
+    merge_duplicate_users(sasl);
     if (line == 0) {
-        config_problem(parser, 0,
+        config_error(parser, 0,
                        "no section %s with a login module; sasl.serverconfig "
                        "names another one",
-                       config_shown(section, shown));
+                       config_sanitize(section, shown));
     } else if (sasl->users_count == 0 && sasl->principal == NULL &&
                parser->errors == errors) {
-        config_problem(parser, line,
+        config_error(parser, line,
                        "nobody can authenticate: DigestLoginModule needs "
                        "user_NAME=\"PASSWORD\" for each user");
     }
 }
 
-void config_sasl_take(struct config_parser *parser, struct slice bytes)
+void config_sasl_parse_jaas(struct config_parser *parser, struct slice bytes)
 {
     struct buf text = {0};
     struct jaas jaas;
 
-    if (config_text_take(parser, bytes, &text)) {
+    if (config_text_decode(parser, bytes, &text)) {
         if (jaas_parse(buf_bytes(&text), &jaas) == 0) {
-            take_section(parser, &jaas);
+            apply_server_section(parser, &jaas);
         } else {
-            config_problem(parser, jaas.error_line, "%s", jaas.error);
+            config_error(parser, jaas.error_line, "%s", jaas.error);
         }
         jaas_finish(&jaas);
     }
@@ -429,50 +429,50 @@ void config_sasl_read(struct config_parser *parser)
     const char *name = parser->name;
     struct buf bytes = {0};
     const char *path;
-    char shown[CONFIG_SHOWN_SIZE];
+    char shown[CONFIG_SANITIZED_SIZE];
 
     if (sasl->file == NULL) {
         return;
     }
-    path = without_scheme(sasl->file);
-    if (text_file_bytes(path, CONFIG_FILE_MAX, &bytes) != 0) {
-        config_problem(parser, config_line(parser, FILE_KEY),
-                       FILE_KEY " %s: %s", config_shown(path, shown),
+    path = strip_file_prefix(sasl->file);
+    if (text_file_read_raw(path, CONFIG_FILE_MAX, &bytes) != 0) {
+        config_error(parser, config_key_line_number(parser, FILE_KEY),
+                       FILE_KEY " %s: %s", config_sanitize(path, shown),
                        errno_text(errno));
     } else {
         parser->name = path;
-        config_sasl_take(parser, buf_bytes(&bytes));
+        config_sasl_parse_jaas(parser, buf_bytes(&bytes));
         parser->name = name;
     }
     buf_wipe(&bytes);
 }
 
-static void log_report(void *arg, bool error, const char *text)
+static void log_config_problem(void *arg, bool error, const char *text)
 {
     (void)arg;
     (void)error;
-    log_one(LOG_WARN, "config", "text", text);
+    log_single_field(LOG_WARN, "config", "text", text);
 }
 
-static char *copy(const char *text)
+static char *copy_text_or_null(const char *text)
 {
     return text == NULL ? NULL : mem_copy_text(text);
 }
 
-int config_sasl_again(const struct config_sasl *sasl, struct config_sasl *fresh)
+int config_sasl_reload(const struct config_sasl *sasl, struct config_sasl *fresh)
 {
     struct config config = {
-        .sasl = {.file = copy(sasl->file),
-                 .section = copy(sasl->section),
-                 .super_password = copy(sasl->super_password),
-                 .super_users = copy(sasl->super_users),
-                 .rules_text = copy(sasl->rules_text),
+        .sasl = {.file = copy_text_or_null(sasl->file),
+                 .section = copy_text_or_null(sasl->section),
+                 .super_password = copy_text_or_null(sasl->super_password),
+                 .super_users = copy_text_or_null(sasl->super_users),
+                 .rules_text = copy_text_or_null(sasl->rules_text),
                  .remove_host = sasl->remove_host,
                  .remove_realm = sasl->remove_realm}};
     struct config_parser parser = {
-        .config = &config, .name = sasl->file, .report = log_report};
+        .config = &config, .name = sasl->file, .report = log_config_problem};
 
-    read_rules(&parser);
+    parse_auth_to_local(&parser);
     config_sasl_read(&parser);
     if (parser.errors > 0) {
         config_sasl_finish(&config.sasl);

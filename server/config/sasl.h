@@ -35,7 +35,7 @@ void config_sasl_finish(struct config_sasl *sasl);
 /* Fills in fresh with the zoo.cfg settings of sasl and the current contents of
  * jaas.conf. If the file has errors, logs them, leaves fresh empty and returns
  * ERR_INVALID. Any thread may call this function. */
-int config_sasl_again(const struct config_sasl *sasl,
+int config_sasl_reload(const struct config_sasl *sasl,
                       struct config_sasl *fresh);
 
 #endif

@@ -14,7 +14,7 @@
 
 /* Adds the secret on one line, skipping blank lines and comments. Returns an
  * error message, or NULL on success. */
-static const char *take_line(struct config_secrets *secrets, struct slice line)
+static const char *add_secret(struct config_secrets *secrets, struct slice line)
 {
     struct config_secret *secret = &secrets->items[secrets->count];
 
@@ -39,23 +39,23 @@ static const char *take_line(struct config_secrets *secrets, struct slice line)
 /* Adds the raw bytes of the first line as an extra secret, for compatibility.
  * Releases up to 0.2.0 did not decode the file, so a byte order mark, UTF-16 or
  * a lone \r became part of the secret, and such servers know only that form. */
-static void take_as_before(struct config_secrets *secrets, struct slice bytes,
+static void add_legacy_secret(struct config_secrets *secrets, struct slice bytes,
                            struct slice first)
 {
     bytes = slice_trim(parse_until(bytes, '\n'));
     if (first.len > 0 && first.ptr[0] != '#' && !slice_equal(bytes, first) &&
         secrets->count < CONFIG_SECRETS_MAX) {
-        (void)take_line(secrets, bytes);
+        (void)add_secret(secrets, bytes);
     }
 }
 
-static int take_lines(const char *file, struct slice text,
+static int parse_secret_lines(const char *file, struct slice text,
                       struct config_secrets *secrets, struct buf *why)
 {
     struct slice line;
 
-    for (size_t number = 1; text_take_line(&text, &line); number++) {
-        const char *wrong = take_line(secrets, slice_trim(line));
+    for (size_t number = 1; text_next_line(&text, &line); number++) {
+        const char *wrong = add_secret(secrets, slice_trim(line));
 
         if (wrong != NULL) {
             buf_printf(why, "%s:%zu: %s", file, number, wrong);
@@ -69,7 +69,7 @@ static int take_lines(const char *file, struct slice text,
     return 0;
 }
 
-static int take_bytes(const char *file, struct slice bytes,
+static int parse_secrets_file(const char *file, struct slice bytes,
                       struct config_secrets *secrets, struct buf *why)
 {
     struct buf text = {0};
@@ -80,12 +80,12 @@ static int take_bytes(const char *file, struct slice bytes,
     if (err != 0) {
         buf_printf(why, "%s: %s", file, wrong);
     } else {
-        err = take_lines(file, buf_bytes(&text), secrets, why);
+        err = parse_secret_lines(file, buf_bytes(&text), secrets, why);
     }
     if (err == 0) {
         rest = buf_bytes(&text);
-        (void)text_take_line(&rest, &first);
-        take_as_before(secrets, bytes, slice_trim(first));
+        (void)text_next_line(&rest, &first);
+        add_legacy_secret(secrets, bytes, slice_trim(first));
     }
     buf_wipe(&text);
     return err;
@@ -100,7 +100,7 @@ int config_secrets_read(const char *file, struct config_secrets *secrets,
                         struct buf *why)
 {
     struct buf bytes = {0};
-    int err = text_file_bytes(file, FILE_SIZE_MAX, &bytes);
+    int err = text_file_read_raw(file, FILE_SIZE_MAX, &bytes);
 
     *secrets = (struct config_secrets){0};
     if (err != 0) {
@@ -109,7 +109,7 @@ int config_secrets_read(const char *file, struct config_secrets *secrets,
         buf_printf(why, "%s: too long for a file of secrets", file);
         err = ERR_INVALID;
     } else {
-        err = take_bytes(file, buf_bytes(&bytes), secrets, why);
+        err = parse_secrets_file(file, buf_bytes(&bytes), secrets, why);
     }
     buf_wipe(&bytes);
     if (err != 0) {

@@ -7,7 +7,7 @@
 #include "server/config/config_internal.h"
 
 /* Returns false if text looks like an IP address but is not a valid one. */
-static bool is_address_or_name(const char *text)
+static bool is_valid_address_or_name(const char *text)
 {
     struct in6_addr six;
     struct in_addr four;
@@ -23,7 +23,7 @@ static bool is_address_or_name(const char *text)
            inet_aton(text, &four) != 0;
 }
 
-char *config_server_host(const char *text)
+char *config_parse_host(const char *text)
 {
     struct slice host = slice_from_text(text);
     char *copy;
@@ -34,11 +34,11 @@ char *config_server_host(const char *text)
             return NULL;
         }
     }
-    if (!server_line_is_host(host)) {
+    if (!server_line_host_is_valid(host)) {
         return NULL;
     }
     copy = text_copy(host);
-    if (!is_address_or_name(copy)) {
+    if (!is_valid_address_or_name(copy)) {
         mem_free(copy);
         return NULL;
     }
@@ -47,25 +47,25 @@ char *config_server_host(const char *text)
 
 /* Reports an error and returns true if another line already uses this id.
  * server.1 and server.01 are different keys with the same id. */
-static bool is_known_id(struct config_parser *parser,
+static bool report_if_duplicate_id(struct config_parser *parser,
                         const struct config_entry *entry, uint64_t id)
 {
     const struct server_line *known = config_server_find(parser->config, id);
 
     if (known != NULL) {
-        const struct config_place *place =
+        const struct config_location *location =
             &parser->servers[known - parser->config->servers];
 
-        config_problem(parser, entry->line,
+        config_error(parser, entry->line,
                        "%s: id %" PRIu64 " is given in %.256s:%zu too",
-                       entry->key, server_number(id), place->file, place->line);
+                       entry->key, server_number(id), location->file, location->line);
     }
     return known != NULL;
 }
 
 /* Inserts the line into an array that is sorted by id, and returns its
  * index. */
-static size_t insert_line(struct server_line **lines, size_t *count,
+static size_t insert_server_line(struct server_line **lines, size_t *count,
                           const struct server_line *line)
 {
     size_t at = (*count)++;
@@ -81,24 +81,24 @@ static size_t insert_line(struct server_line **lines, size_t *count,
 /* Parses value, which is all or part of the entry's value, into line. The
  * caller must release line on success. Returns false after reporting an
  * error. */
-static bool read_line(struct config_parser *parser,
+static bool parse_server_entry(struct config_parser *parser,
                       const struct config_entry *entry, struct slice value,
                       struct server_line *line)
 {
     const char *wrong;
     int64_t id;
 
-    if (!config_value_int(strrchr(entry->key, '.') + 1, &id) || id < 0 ||
+    if (!config_parse_int(strrchr(entry->key, '.') + 1, &id) || id < 0 ||
         id > SERVER_NUMBER_MAX) {
-        config_problem(parser, entry->line,
+        config_error(parser, entry->line,
                        "%.64s: the id is not between 0 and %d", entry->key,
                        SERVER_NUMBER_MAX);
         return false;
     }
-    line->id = server_id_of((uint64_t)id);
+    line->id = server_id_from_number((uint64_t)id);
     wrong = server_line_parse(value, line);
     if (wrong != NULL) {
-        config_problem(parser, entry->line,
+        config_error(parser, entry->line,
                        "%s: %s (host:quorum port:election port[:role]"
                        "[;[host:]client port])%s",
                        entry->key, wrong, config_find_typo(entry->value));
@@ -107,42 +107,42 @@ static bool read_line(struct config_parser *parser,
     return wrong == NULL;
 }
 
-static bool is_too_many(struct config_parser *parser,
+static bool report_if_too_many_servers(struct config_parser *parser,
                         const struct config_entry *entry, size_t count)
 {
     if (count == CONFIG_SERVERS_MAX) {
-        config_problem(parser, entry->line, "%s: more than %d servers",
+        config_error(parser, entry->line, "%s: more than %d servers",
                        entry->key, CONFIG_SERVERS_MAX);
     }
     return count == CONFIG_SERVERS_MAX;
 }
 
-void config_server_take(struct config_parser *parser,
+void config_add_server(struct config_parser *parser,
                         const struct config_entry *entry)
 {
     struct config *config = parser->config;
     struct server_line line = {0};
 
-    if (is_too_many(parser, entry, config->servers_count) ||
-        !read_line(parser, entry, slice_from_text(entry->value), &line)) {
+    if (report_if_too_many_servers(parser, entry, config->servers_count) ||
+        !parse_server_entry(parser, entry, slice_from_text(entry->value), &line)) {
         return;
     }
-    if (is_known_id(parser, entry, line.id)) {
+    if (report_if_duplicate_id(parser, entry, line.id)) {
         server_line_finish(&line);
     } else {
         size_t at =
-            insert_line(&config->servers, &config->servers_count, &line);
-        struct config_place *place = &parser->servers[at];
+            insert_server_line(&config->servers, &config->servers_count, &line);
+        struct config_location *location = &parser->servers[at];
 
-        memmove(place + 1, place,
-                (config->servers_count - 1 - at) * sizeof(*place));
-        *place = (struct config_place){entry->file, entry->line};
+        memmove(location + 1, location,
+                (config->servers_count - 1 - at) * sizeof(*location));
+        *location = (struct config_location){entry->file, entry->line};
     }
 }
 
-/* Only collects the lines. members_text_read() validates them once all servers
+/* Only collects the lines. members_text_parse() validates them once all servers
  * are known. */
-void config_votes_take(struct config_parser *parser,
+void config_add_votes_entry(struct config_parser *parser,
                        const struct config_entry *entry)
 {
     struct config *config = parser->config;
@@ -155,7 +155,7 @@ void config_votes_take(struct config_parser *parser,
 
 /* Removes the TLS client port that ZooKeeper 3.10 and later put after a second
  * semicolon. Corral never connects to ZooKeeper's client ports. */
-static struct slice without_tls_port(const char *value)
+static struct slice strip_tls_port(const char *value)
 {
     const char *first = strchr(value, ';');
     const char *second = first == NULL ? NULL : strchr(first + 1, ';');
@@ -164,32 +164,32 @@ static struct slice without_tls_port(const char *value)
                           : slice_make(value, (size_t)(second - value));
 }
 
-void config_source_take(struct config_parser *parser,
+void config_add_migration_source(struct config_parser *parser,
                         const struct config_entry *entry)
 {
     struct config *config = parser->config;
     struct server_line line = {0};
 
-    if (!is_too_many(parser, entry, config->sources_count) &&
-        read_line(parser, entry, without_tls_port(entry->value), &line)) {
-        (void)insert_line(&config->sources, &config->sources_count, &line);
+    if (!report_if_too_many_servers(parser, entry, config->sources_count) &&
+        parse_server_entry(parser, entry, strip_tls_port(entry->value), &line)) {
+        (void)insert_server_line(&config->sources, &config->sources_count, &line);
     }
 }
 
 void config_server_report(struct config_parser *parser, bool error,
                           size_t index, const char *what)
 {
-    const struct config_place *place = &parser->servers[index];
+    const struct config_location *location = &parser->servers[index];
     const char *name = parser->name;
 
-    parser->name = place->file;
-    (error ? config_problem : config_warning)(
-        parser, place->line, "server.%" PRIu64 ": %s",
+    parser->name = location->file;
+    (error ? config_error : config_warning)(
+        parser, location->line, "server.%" PRIu64 ": %s",
         server_number(parser->config->servers[index].id), what);
     parser->name = name;
 }
 
-const struct server_line *config_server_shown(const struct config *config,
+const struct server_line *config_server_in_print_order(const struct config *config,
                                               size_t index)
 {
     size_t count = config->servers_count;

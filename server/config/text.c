@@ -8,14 +8,14 @@
 
 /* The state of the line reader. Parsing follows Java's Properties.load(),
  * except that bytes above 127 are treated as UTF-8. */
-struct reader {
+struct properties_reader {
     struct slice rest;
     size_t line; /* 1-based number of the last line read */
 };
 
 /* A logical line, in which each line that ends in a backslash is joined with
  * the next. */
-struct logical {
+struct logical_line {
     struct buf text;
     size_t line; /* number of the first physical line */
 };
@@ -33,10 +33,10 @@ static struct slice trim_left(struct slice s)
     return s;
 }
 
-static bool take_line(struct reader *reader, struct slice *line)
+static bool read_physical_line(struct properties_reader *reader, struct slice *line)
 {
     reader->line++;
-    return text_take_line(&reader->rest, line);
+    return text_next_line(&reader->rest, line);
 }
 
 bool config_line_is_comment(struct slice line)
@@ -58,13 +58,13 @@ bool config_line_continues(struct slice line)
 
 /* Reads the next logical line, skipping blank lines and comments. Returns false
  * at the end of the text. */
-static bool take_logical(struct reader *reader, struct logical *logical)
+static bool read_logical_line(struct properties_reader *reader, struct logical_line *logical)
 {
     struct slice line;
 
     buf_clear(&logical->text);
     do {
-        if (!take_line(reader, &line)) {
+        if (!read_physical_line(reader, &line)) {
             return false;
         }
         line = trim_left(line);
@@ -72,7 +72,7 @@ static bool take_logical(struct reader *reader, struct logical *logical)
     logical->line = reader->line;
     while (config_line_continues(line)) {
         buf_append(&logical->text, slice_make(line.ptr, line.len - 1));
-        if (!take_line(reader, &line)) {
+        if (!read_physical_line(reader, &line)) {
             return true;
         }
         line = trim_left(line);
@@ -82,7 +82,7 @@ static bool take_logical(struct reader *reader, struct logical *logical)
 }
 
 /* Parses four hexadecimal digits as a UTF-16 code unit. */
-static bool take_unit(struct slice *s, uint32_t *unit)
+static bool parse_code_unit(struct slice *s, uint32_t *unit)
 {
     uint64_t value;
 
@@ -97,12 +97,12 @@ static bool take_unit(struct slice *s, uint32_t *unit)
 
 /* Parses the digits after \u and appends the character as UTF-8. A surrogate
  * pair consumes a second \u escape. */
-static bool take_unicode(struct slice *s, struct buf *out)
+static bool parse_unicode_escape(struct slice *s, struct buf *out)
 {
     uint32_t c, low;
     uint8_t bytes[4];
 
-    if (!take_unit(s, &c) || c == 0 || (c >= 0xdc00 && c < 0xe000)) {
+    if (!parse_code_unit(s, &c) || c == 0 || (c >= 0xdc00 && c < 0xe000)) {
         return false;
     }
     if (c >= 0xd800 && c < 0xdc00) {
@@ -110,7 +110,7 @@ static bool take_unicode(struct slice *s, struct buf *out)
             return false;
         }
         *s = slice_after(*s, 2);
-        if (!take_unit(s, &low) || low < 0xdc00 || low >= 0xe000) {
+        if (!parse_code_unit(s, &low) || low < 0xdc00 || low >= 0xe000) {
             return false;
         }
         c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
@@ -121,7 +121,7 @@ static bool take_unicode(struct slice *s, struct buf *out)
 
 /* Copies one character to out, resolving any escape. Returns false for an
  * invalid \u escape. */
-static bool take_character(struct slice *s, struct buf *out)
+static bool unescape_char(struct slice *s, struct buf *out)
 {
     static const char names[] = "tnrf";
     static const char meant[] = "\t\n\r\f";
@@ -133,7 +133,7 @@ static bool take_character(struct slice *s, struct buf *out)
         c = *s->ptr;
         *s = slice_after(*s, 1);
         if (c == 'u') {
-            return take_unicode(s, out);
+            return parse_unicode_escape(s, out);
         }
         name = c == '\0' ? NULL : strchr(names, c);
         if (name != NULL) {
@@ -146,11 +146,11 @@ static bool take_character(struct slice *s, struct buf *out)
 
 /* Parses the key, which ends at an unescaped '=', ':' or blank, and skips the
  * separator. */
-static bool take_key(struct slice *s, struct buf *key)
+static bool parse_key(struct slice *s, struct buf *key)
 {
     while (s->len > 0 && *s->ptr != '=' && *s->ptr != ':' &&
            !is_blank(*s->ptr)) {
-        if (!take_character(s, key)) {
+        if (!unescape_char(s, key)) {
             return false;
         }
     }
@@ -182,7 +182,7 @@ static void add_entry(struct config_parser *parser, const struct buf *key,
 
 /* Returns true if the key contains only printable ASCII, so that messages can
  * quote it. */
-static bool is_name(const struct buf *key)
+static bool is_printable_key(const struct buf *key)
 {
     for (size_t i = 0; i < key->len; i++) {
         if (key->data[i] <= ' ' || key->data[i] > '~') {
@@ -192,41 +192,41 @@ static bool is_name(const struct buf *key)
     return true;
 }
 
-static void odd_key(struct config_parser *parser, size_t line, struct buf *key)
+static void report_unprintable_key(struct config_parser *parser, size_t line, struct buf *key)
 {
-    char shown[CONFIG_SHOWN_SIZE];
+    char shown[CONFIG_SANITIZED_SIZE];
     const char *text = buf_text(key);
 
-    config_problem(
+    config_error(
         parser, line, "a key of odd characters: %s%s",
-        config_shown(text, shown),
-        config_has_invisible(text)
+        config_sanitize(text, shown),
+        config_has_invisible_char(text)
             ? ": an invisible one, such as a no-break space, is in it"
             : "");
 }
 
-static void take_entry(struct config_parser *parser,
-                       const struct logical *logical)
+static void parse_entry(struct config_parser *parser,
+                       const struct logical_line *logical)
 {
     struct slice rest = buf_bytes(&logical->text);
     struct buf key = {0}, value = {0};
-    bool whole = take_key(&rest, &key);
+    bool ok = parse_key(&rest, &key);
 
-    while (whole && rest.len > 0) {
-        whole = take_character(&rest, &value);
+    while (ok && rest.len > 0) {
+        ok = unescape_char(&rest, &value);
     }
-    if (!whole) {
-        config_problem(parser, logical->line,
+    if (!ok) {
+        config_error(parser, logical->line,
                        "a \\u without four hexadecimal digits");
     } else if (key.len == 0) {
-        config_problem(parser, logical->line, "a value without a key");
-    } else if (!is_name(&key)) {
-        odd_key(parser, logical->line, &key);
+        config_error(parser, logical->line, "a value without a key");
+    } else if (!is_printable_key(&key)) {
+        report_unprintable_key(parser, logical->line, &key);
     } else if (key.len > CONFIG_KEY_MAX) {
-        config_problem(parser, logical->line, "a key of over %d bytes",
+        config_error(parser, logical->line, "a key of over %d bytes",
                        CONFIG_KEY_MAX);
     } else if (value.len > CONFIG_VALUE_MAX) {
-        config_problem(parser, logical->line, "a value of over %d bytes",
+        config_error(parser, logical->line, "a value of over %d bytes",
                        CONFIG_VALUE_MAX);
     } else {
         add_entry(parser, &key, &value, logical->line);
@@ -235,14 +235,14 @@ static void take_entry(struct config_parser *parser,
     buf_finish(&value);
 }
 
-bool config_text_take(struct config_parser *parser, struct slice bytes,
+bool config_text_decode(struct config_parser *parser, struct slice bytes,
                       struct buf *text)
 {
     const char *why;
     size_t line = 1;
 
     if (bytes.len > CONFIG_FILE_MAX) {
-        config_problem(parser, 0, "larger than %zu bytes", CONFIG_FILE_MAX);
+        config_error(parser, 0, "larger than %zu bytes", CONFIG_FILE_MAX);
         return false;
     }
     if (text_decode(bytes, text, &why) == 0) {
@@ -251,22 +251,22 @@ bool config_text_take(struct config_parser *parser, struct slice bytes,
     for (size_t i = 0; i < text->len; i++) {
         line += text->data[i] == '\n' ? 1 : 0;
     }
-    config_problem(parser, line, "%s", why);
+    config_error(parser, line, "%s", why);
     return false;
 }
 
 void config_text_split(struct config_parser *parser, struct slice text)
 {
-    struct reader reader = {.rest = text};
-    struct logical logical = {{0}, 0};
+    struct properties_reader reader = {.rest = text};
+    struct logical_line logical = {{0}, 0};
 
-    while (take_logical(&reader, &logical)) {
+    while (read_logical_line(&reader, &logical)) {
         if (parser->entries_count == CONFIG_ENTRIES_MAX) {
-            config_problem(parser, logical.line, "more than %d settings",
+            config_error(parser, logical.line, "more than %d settings",
                            CONFIG_ENTRIES_MAX);
             break;
         }
-        take_entry(parser, &logical);
+        parse_entry(parser, &logical);
     }
     buf_finish(&logical.text);
 }

@@ -17,7 +17,7 @@
 
 #define PASSWORD_MAX 4096
 
-enum which { KEYS, CLIENT_KEYS, TRUST, SERVER_TRUST, STORES };
+enum store_kind { KEYS, CLIENT_KEYS, TRUST, SERVER_TRUST, STORES };
 
 static const struct {
     const char *key;
@@ -31,7 +31,7 @@ static const struct {
                       offsetof(struct config_tls, server_trust_store)},
 };
 
-static const struct config_store *store_at(const struct config_tls *tls,
+static const struct config_store *key_store_at(const struct config_tls *tls,
                                            size_t i)
 {
     return (const void *)((const char *)tls + stores[i].offset);
@@ -39,12 +39,12 @@ static const struct config_store *store_at(const struct config_tls *tls,
 
 /* Returns text, or NULL if it is empty. ZooKeeper treats an empty value as
  * unset. */
-static const char *given(const char *text)
+static const char *null_if_empty(const char *text)
 {
     return text != NULL && *text != '\0' ? text : NULL;
 }
 
-static int fail(const struct config_tls *tls, const char *key,
+static int format_key_error(const struct config_tls *tls, const char *key,
                 const char *cause, struct buf *why)
 {
     buf_printf(why, "%s%s: %s", tls->prefix, key, cause);
@@ -52,13 +52,13 @@ static int fail(const struct config_tls *tls, const char *key,
 }
 
 /* Determines the enabled TLS versions from a list such as "TLSv1.2,TLSv1.3". */
-static int read_versions(const struct config_tls *tls,
+static int parse_tls_versions(const struct config_tls *tls,
                          enum tls_versions *versions, struct buf *why)
 {
     const char *key =
-        given(tls->protocols) != NULL ? "enabledProtocols" : "protocol";
-    const char *rest = given(tls->protocols) != NULL ? given(tls->protocols)
-                                                     : given(tls->protocol);
+        null_if_empty(tls->protocols) != NULL ? "enabledProtocols" : "protocol";
+    const char *rest = null_if_empty(tls->protocols) != NULL ? null_if_empty(tls->protocols)
+                                                     : null_if_empty(tls->protocol);
     bool old = false, new = false;
 
     *versions = TLS_1_2_AND_1_3;
@@ -76,25 +76,25 @@ static int read_versions(const struct config_tls *tls,
         rest += len + (rest[len] != '\0' ? 1 : 0);
     }
     if (!old && !new) {
-        return fail(tls, key, "neither TLSv1.2 nor TLSv1.3 is in it", why);
+        return format_key_error(tls, key, "neither TLSv1.2 nor TLSv1.3 is in it", why);
     }
     *versions = old && new ? TLS_1_2_AND_1_3 : old ? TLS_1_2 : TLS_1_3;
     return 0;
 }
 
 /* Validates the TLS settings that can be checked without reading a file. */
-static int check_texts(const struct config_tls *tls, struct buf *why)
+static int check_tls_settings(const struct config_tls *tls, struct buf *why)
 {
     struct buf cause = {0};
     enum tls_versions versions;
-    int err = read_versions(tls, &versions, why);
+    int err = parse_tls_versions(tls, &versions, why);
 
-    if (err == 0 && given(tls->ciphers) != NULL &&
+    if (err == 0 && null_if_empty(tls->ciphers) != NULL &&
         tls_ciphers_check(tls->ciphers, &cause) != 0) {
-        err = fail(tls, "ciphersuites", buf_text(&cause), why);
+        err = format_key_error(tls, "ciphersuites", buf_text(&cause), why);
     }
-    if (err == 0 && tls->check_revoked && given(tls->revoked_file) == NULL) {
-        err = fail(tls, "crl",
+    if (err == 0 && tls->check_revoked && null_if_empty(tls->revoked_file) == NULL) {
+        err = format_key_error(tls, "crl",
                    "revoked certificates are read from a file, not from the "
                    "network: name it with crlFile",
                    why);
@@ -103,7 +103,7 @@ static int check_texts(const struct config_tls *tls, struct buf *why)
     return err;
 }
 
-int config_tls_id_rule(const struct config_tls_ids *ids,
+int config_tls_create_id_rule(const struct config_tls_ids *ids,
                        struct tls_id_rule **rule, struct buf *why)
 {
     struct tls_id_rule *match;
@@ -124,14 +124,14 @@ int config_tls_id_rule(const struct config_tls_ids *ids,
     /* Compile the match expression on its own first, so that an error names the
      * correct key. */
     buf_append_text(why, "ssl.x509.clientCertIdSanMatchRegex: ");
-    err = tls_id_rule_create((enum tls_id_type)ids->san_type, given(ids->match),
+    err = tls_id_rule_create((enum tls_id_type)ids->san_type, null_if_empty(ids->match),
                              NULL, 0, &match, why);
     tls_id_rule_destroy(match);
     if (err == 0) {
         buf_clear(why);
         buf_append_text(why, "ssl.x509.clientCertIdSanExtractRegex: ");
         err = tls_id_rule_create((enum tls_id_type)ids->san_type,
-                                 given(ids->match), given(ids->extract),
+                                 null_if_empty(ids->match), null_if_empty(ids->extract),
                                  ids->group, rule, why);
     }
     if (err == 0) {
@@ -142,7 +142,7 @@ int config_tls_id_rule(const struct config_tls_ids *ids,
 
 /* The buffers that hold a key store's password and the name of its
  * configuration key. */
-struct opened {
+struct store_buffers {
     char name[64];
     struct buf password;
     struct buf saved; /* the raw contents of the password file */
@@ -152,12 +152,12 @@ struct opened {
  * raw contents as an alternative password, because if OpenSSL encrypted the key
  * with the same file, the password includes any byte order mark and carriage
  * return. */
-static int read_password(const char *file, struct opened *opened,
+static int read_password_file(const char *file, struct store_buffers *buffers,
                          struct tls_store *store, const char **wrong)
 {
-    struct buf *password = &opened->password, *saved = &opened->saved;
+    struct buf *password = &buffers->password, *saved = &buffers->saved;
 
-    if (text_file_bytes(file, PASSWORD_MAX, saved) != 0) {
+    if (text_file_read_raw(file, PASSWORD_MAX, saved) != 0) {
         *wrong = errno_text(errno);
         return ERR_IO;
     }
@@ -168,7 +168,7 @@ static int read_password(const char *file, struct opened *opened,
     if (text_decode(buf_bytes(saved), password, wrong) != 0) {
         return ERR_MALFORMED;
     }
-    password->len = text_without_end(buf_bytes(password)).len;
+    password->len = text_trim_newlines(buf_bytes(password)).len;
     buf_append(password, slice_make("", 1));
     store->password = (const char *)password->data;
     if (saved->len > 0 && saved->data[saved->len - 1] == '\n') {
@@ -181,45 +181,45 @@ static int read_password(const char *file, struct opened *opened,
     return 0;
 }
 
-static void close_store(struct opened *opened)
+static void wipe_store_buffers(struct store_buffers *buffers)
 {
-    buf_wipe(&opened->password);
-    buf_wipe(&opened->saved);
+    buf_wipe(&buffers->password);
+    buf_wipe(&buffers->saved);
 }
 
 char *config_store_password(const struct config_store *store)
 {
-    struct opened opened = {.name = ""};
-    struct tls_store read = {.password = given(store->password)};
-    const char *file = given(store->password_file), *wrong;
+    struct store_buffers buffers = {.name = ""};
+    struct tls_store read = {.password = null_if_empty(store->password)};
+    const char *file = null_if_empty(store->password_file), *wrong;
     char *password = NULL;
 
-    if (file != NULL && read_password(file, &opened, &read, &wrong) != 0) {
-        read.password = NULL; /* config_tls_context() reports the error */
+    if (file != NULL && read_password_file(file, &buffers, &read, &wrong) != 0) {
+        read.password = NULL; /* config_tls_create_context() reports the error */
     }
     if (read.password != NULL) {
         password = mem_copy_text(read.password);
     }
-    close_store(&opened);
+    wipe_store_buffers(&buffers);
     return password;
 }
 
-static int open_store(const struct config_tls *tls, enum which which,
-                      struct opened *opened, struct tls_store *store,
+static int prepare_key_store(const struct config_tls *tls, enum store_kind kind,
+                      struct store_buffers *buffers, struct tls_store *store,
                       struct buf *why)
 {
-    const struct config_store *from = store_at(tls, which);
-    const char *key = stores[which].key;
-    const char *file = given(from->password_file);
+    const struct config_store *from = key_store_at(tls, kind);
+    const char *key = stores[kind].key;
+    const char *file = null_if_empty(from->password_file);
     const char *wrong;
 
-    (void)snprintf(opened->name, sizeof(opened->name), "%s%s.location",
+    (void)snprintf(buffers->name, sizeof(buffers->name), "%s%s.location",
                    tls->prefix, key);
-    *store = (struct tls_store){.file = given(from->file),
-                                .password = given(from->password),
-                                .name = opened->name};
+    *store = (struct tls_store){.file = null_if_empty(from->file),
+                                .password = null_if_empty(from->password),
+                                .name = buffers->name};
     if (store->file != NULL && file != NULL &&
-        read_password(file, opened, store, &wrong) != 0) {
+        read_password_file(file, buffers, store, &wrong) != 0) {
         buf_printf(why, "%s%s.passwordPath: %s: %s", tls->prefix, key, file,
                    wrong);
         return ERR_INVALID;
@@ -227,67 +227,67 @@ static int open_store(const struct config_tls *tls, enum which which,
     return 0;
 }
 
-static int check_stores(const struct config_tls *tls,
+static int check_required_stores(const struct config_tls *tls,
                         const struct tls_settings *settings, struct buf *why)
 {
     if (settings->own.file == NULL) {
-        return fail(tls, "keyStore.location",
+        return format_key_error(tls, "keyStore.location",
                     "is not set: TLS needs a certificate and its key", why);
     }
     if (settings->peer != TLS_PEER_ANY && settings->trust.file == NULL) {
-        return fail(tls, "trustStore.location",
+        return format_key_error(tls, "trustStore.location",
                     "is not set: whose certificates are to be trusted?", why);
     }
     return 0;
 }
 
-int config_tls_context(const struct config_tls *tls, bool accepts,
+int config_tls_create_context(const struct config_tls *tls, bool accepts,
                        struct tls_context **context, struct buf *why)
 {
-    struct opened own = {.name = ""}, trust = {.name = ""};
+    struct store_buffers own = {.name = ""}, trust = {.name = ""};
     char revoked[64], ciphers[64];
     struct tls_settings settings = {
         .server = accepts,
         .peer = accepts ? (enum tls_peer)tls->client_auth : TLS_PEER_MUST,
-        .revoked = {.file = given(tls->revoked_file), .name = revoked},
-        .ciphers = given(tls->ciphers),
+        .revoked = {.file = null_if_empty(tls->revoked_file), .name = revoked},
+        .ciphers = null_if_empty(tls->ciphers),
         .ciphers_name = ciphers,
         .cheap = tls->cheap,
     };
-    bool shows_other = !accepts && given(tls->client_key_store.file) != NULL;
-    bool trusts_other = accepts && given(tls->server_trust_store.file) != NULL;
-    int err = check_texts(tls, why);
+    bool shows_other = !accepts && null_if_empty(tls->client_key_store.file) != NULL;
+    bool trusts_other = accepts && null_if_empty(tls->server_trust_store.file) != NULL;
+    int err = check_tls_settings(tls, why);
 
     *context = NULL;
     (void)snprintf(revoked, sizeof(revoked), "%scrlFile", tls->prefix);
     (void)snprintf(ciphers, sizeof(ciphers), "%sciphersuites", tls->prefix);
     if (err == 0) {
-        err = read_versions(tls, &settings.versions, why);
+        err = parse_tls_versions(tls, &settings.versions, why);
     }
     if (err == 0) {
-        err = open_store(tls, shows_other ? CLIENT_KEYS : KEYS, &own,
+        err = prepare_key_store(tls, shows_other ? CLIENT_KEYS : KEYS, &own,
                          &settings.own, why);
     }
     if (err == 0) {
-        err = open_store(tls, trusts_other ? SERVER_TRUST : TRUST, &trust,
+        err = prepare_key_store(tls, trusts_other ? SERVER_TRUST : TRUST, &trust,
                          &settings.trust, why);
     }
     if (err == 0) {
-        err = check_stores(tls, &settings, why);
+        err = check_required_stores(tls, &settings, why);
     }
     if (err == 0) {
         err = tls_context_create(&settings, context, why);
     }
-    close_store(&own);
-    close_store(&trust);
+    wipe_store_buffers(&own);
+    wipe_store_buffers(&trust);
     return err;
 }
 
-static uint64_t add_stamp(uint64_t stamp, const char *file)
+static uint64_t hash_file_metadata(uint64_t stamp, const char *file)
 {
     struct stat status = {0};
 
-    if (given(file) != NULL && stat(file, &status) == 0) {
+    if (null_if_empty(file) != NULL && stat(file, &status) == 0) {
         stamp = hash_number(stamp, status.st_ino);
         stamp = hash_number(stamp, (uint64_t)status.st_size);
         stamp = hash_number(stamp, (uint64_t)status.st_mtim.tv_sec);
@@ -296,20 +296,20 @@ static uint64_t add_stamp(uint64_t stamp, const char *file)
     return stamp;
 }
 
-uint64_t config_tls_stamp(const struct config_tls *tls)
+uint64_t config_tls_files_hash(const struct config_tls *tls)
 {
-    uint64_t stamp = add_stamp(0, tls->revoked_file);
+    uint64_t stamp = hash_file_metadata(0, tls->revoked_file);
 
     for (size_t i = 0; i < STORES; i++) {
-        stamp = add_stamp(stamp, store_at(tls, i)->file);
-        stamp = add_stamp(stamp, store_at(tls, i)->password_file);
+        stamp = hash_file_metadata(stamp, key_store_at(tls, i)->file);
+        stamp = hash_file_metadata(stamp, key_store_at(tls, i)->password_file);
     }
     return stamp;
 }
 
 /* Reports the message in why, which has the form "KEY: CAUSE", at the line of
  * that key. Releases why. */
-static void report(struct config_parser *parser, struct buf *why)
+static void report_tls_error(struct config_parser *parser, struct buf *why)
 {
     char key[CONFIG_KEY_MAX] = {0};
     char *text = buf_text(why);
@@ -320,7 +320,7 @@ static void report(struct config_parser *parser, struct buf *why)
         }
     }
     (void)snprintf(key, sizeof(key), "%.*s", (int)strcspn(text, ":"), text);
-    config_problem(parser, config_line(parser, key), "%s", text);
+    config_error(parser, config_key_line_number(parser, key), "%s", text);
     buf_finish(why);
 }
 
@@ -331,7 +331,7 @@ static void check_path(struct config_parser *parser,
     char key[CONFIG_KEY_MAX];
 
     (void)snprintf(key, sizeof(key), "%s%s%s", tls->prefix, store, end);
-    if (given(path) != NULL) {
+    if (null_if_empty(path) != NULL) {
         config_path_check(parser, key, path);
     }
 }
@@ -340,7 +340,7 @@ static void check_paths(struct config_parser *parser,
                         const struct config_tls *tls)
 {
     for (size_t i = 0; i < STORES; i++) {
-        const struct config_store *store = store_at(tls, i);
+        const struct config_store *store = key_store_at(tls, i);
 
         check_path(parser, tls, stores[i].key, ".location", store->file);
         check_path(parser, tls, stores[i].key, ".passwordPath",
@@ -351,7 +351,7 @@ static void check_paths(struct config_parser *parser,
 
 /* Disables hostname verification for clients unless it is enabled for servers,
  * as ZooKeeper does. */
-static void join_names(struct config_parser *parser, struct config_tls *tls)
+static void resolve_hostname_checks(struct config_parser *parser, struct config_tls *tls)
 {
     char key[CONFIG_KEY_MAX];
     size_t line;
@@ -362,7 +362,7 @@ static void join_names(struct config_parser *parser, struct config_tls *tls)
     tls->check_client_name = false;
     (void)snprintf(key, sizeof(key), "%sclientHostnameVerification",
                    tls->prefix);
-    line = config_line(parser, key);
+    line = config_key_line_number(parser, key);
     if (line != 0) {
         config_warning(parser, line,
                        "%s has no effect without %shostnameVerification", key,
@@ -370,7 +370,7 @@ static void join_names(struct config_parser *parser, struct config_tls *tls)
     }
 }
 
-void config_tls_join(struct config_parser *parser)
+void config_tls_validate(struct config_parser *parser)
 {
     struct config_tls *const both[] = {&parser->config->client_tls,
                                        &parser->config->peer_tls};
@@ -380,14 +380,14 @@ void config_tls_join(struct config_parser *parser)
     for (size_t i = 0; i < 2; i++) {
         struct buf why = {0};
 
-        join_names(parser, both[i]);
+        resolve_hostname_checks(parser, both[i]);
         check_paths(parser, both[i]);
-        if (check_texts(both[i], &why) != 0) {
-            report(parser, &why);
+        if (check_tls_settings(both[i], &why) != 0) {
+            report_tls_error(parser, &why);
         }
     }
-    if (config_tls_id_rule(&parser->config->client_ids, &rule, &ids) != 0) {
-        report(parser, &ids);
+    if (config_tls_create_id_rule(&parser->config->client_ids, &rule, &ids) != 0) {
+        report_tls_error(parser, &ids);
     }
     tls_id_rule_destroy(rule);
     buf_finish(&ids);
@@ -395,42 +395,42 @@ void config_tls_join(struct config_parser *parser)
 
 /* Creates and discards a TLS context to check the configured files. Warns if an
  * unencrypted key is world-readable. */
-static void try_files(struct config_parser *parser,
+static void check_tls_files(struct config_parser *parser,
                       const struct config_tls *tls, bool accepts)
 {
-    enum which which = accepts ? KEYS : CLIENT_KEYS;
-    const struct config_store *store = store_at(tls, which);
+    enum store_kind kind = accepts ? KEYS : CLIENT_KEYS;
+    const struct config_store *store = key_store_at(tls, kind);
     struct tls_context *context;
     struct buf why = {0};
     struct stat status;
     char key[CONFIG_KEY_MAX];
 
-    if (config_tls_context(tls, accepts, &context, &why) != 0) {
-        report(parser, &why);
+    if (config_tls_create_context(tls, accepts, &context, &why) != 0) {
+        report_tls_error(parser, &why);
     } else if (stat(store->file, &status) == 0 &&
                (status.st_mode & S_IROTH) != 0 &&
-               given(store->password) == NULL &&
-               given(store->password_file) == NULL) {
+               null_if_empty(store->password) == NULL &&
+               null_if_empty(store->password_file) == NULL) {
         (void)snprintf(key, sizeof(key), "%s%s.location", tls->prefix,
-                       stores[which].key);
-        config_warning(parser, config_line(parser, key),
+                       stores[kind].key);
+        config_warning(parser, config_key_line_number(parser, key),
                        "%s: everybody can read the key", key);
     }
     tls_context_destroy(context);
 }
 
-void config_tls_try(struct config_parser *parser)
+void config_tls_check_files(struct config_parser *parser)
 {
     const struct config *config = parser->config;
 
     if (config->secure_port != 0 || config->client_port_unified) {
-        try_files(parser, &config->client_tls, true);
+        check_tls_files(parser, &config->client_tls, true);
     }
     if (config->ensemble &&
         (config->peers_use_tls || config->peer_port_unified)) {
-        try_files(parser, &config->peer_tls, true);
-        if (given(config->peer_tls.client_key_store.file) != NULL) {
-            try_files(parser, &config->peer_tls, false);
+        check_tls_files(parser, &config->peer_tls, true);
+        if (null_if_empty(config->peer_tls.client_key_store.file) != NULL) {
+            check_tls_files(parser, &config->peer_tls, false);
         }
     }
 }

@@ -12,7 +12,7 @@
 
 /* Returns true if text contains any of the strings in `parts`, which is a
  * NULL-terminated array. */
-static bool has_one_of(const char *text, const char *const *parts)
+static bool contains_any(const char *text, const char *const *parts)
 {
     for (; *parts != NULL; parts++) {
         if (strstr(text, *parts) != NULL) {
@@ -24,7 +24,7 @@ static bool has_one_of(const char *text, const char *const *parts)
 
 /* Returns true if text contains an invisible character, typically copied from a
  * web page or from the start of a file. */
-bool config_has_invisible(const char *text)
+bool config_has_invisible_char(const char *text)
 {
     static const char *const characters[] = {
         "\xc2\xa0",     /* no-break space */
@@ -35,10 +35,10 @@ bool config_has_invisible(const char *text)
         "\xef\xbb\xbf", /* byte order mark */
         NULL};
 
-    return has_one_of(text, characters);
+    return contains_any(text, characters);
 }
 
-bool config_has_control(const char *text)
+bool config_has_control_char(const char *text)
 {
     for (const char *c = text; *c != '\0'; c++) {
         if ((unsigned char)*c < ' ' || *c == 0x7f) {
@@ -91,13 +91,13 @@ const char *config_find_typo(const char *value)
                                            " //", "\t//", NULL};
     size_t len = strlen(value);
 
-    if (config_has_invisible(value)) {
+    if (config_has_invisible_char(value)) {
         return ": an invisible character, such as a no-break space, is in it";
     }
     if (is_quoted(value)) {
         return ": quotes belong to the value here: leave them out";
     }
-    if (has_one_of(value, comments)) {
+    if (contains_any(value, comments)) {
         return ": a comment needs a line of its own, which begins with #";
     }
     if (has_placeholder(value)) {
@@ -112,8 +112,8 @@ const char *config_find_typo(const char *value)
 const char *config_key_typo(const char *key)
 {
     static const struct {
-        const char *start, *slip;
-    } slips[] = {
+        const char *start, *hint;
+    } typos[] = {
         {";", ": a comment begins with #"},
         {"//", ": a comment begins with #"},
         {"--", ": a comment begins with #"},
@@ -125,9 +125,9 @@ const char *config_key_typo(const char *key)
     static const char *const shell_words[] = {"export",  "set",      "setenv",
                                               "declare", "readonly", "local"};
 
-    for (size_t i = 0; i < ARRAY_SIZE(slips); i++) {
-        if (strncmp(key, slips[i].start, strlen(slips[i].start)) == 0) {
-            return slips[i].slip;
+    for (size_t i = 0; i < ARRAY_SIZE(typos); i++) {
+        if (strncmp(key, typos[i].start, strlen(typos[i].start)) == 0) {
+            return typos[i].hint;
         }
     }
     for (size_t i = 0; i < ARRAY_SIZE(shell_words); i++) {
@@ -138,22 +138,22 @@ const char *config_key_typo(const char *key)
     return "";
 }
 
-static const char *path_typo(const char *path)
+static const char *find_path_typo(const char *path)
 {
-    const char *slip = config_find_typo(path);
+    const char *typo = config_find_typo(path);
 
     if (*path == '\0') {
-        slip = ": a path cannot be empty";
-    } else if (*slip == '\0' && path[0] == '~') {
-        slip = ": only a shell puts a directory in the place of ~";
-    } else if (*slip == '\0' && isalpha((unsigned char)path[0]) &&
+        typo = ": a path cannot be empty";
+    } else if (*typo == '\0' && path[0] == '~') {
+        typo = ": only a shell puts a directory in the place of ~";
+    } else if (*typo == '\0' && isalpha((unsigned char)path[0]) &&
                path[1] == ':') {
-        slip = ": it is a path of Windows";
+        typo = ": it is a path of Windows";
     }
-    return slip;
+    return typo;
 }
 
-static bool exists(const char *path)
+static bool path_exists(const char *path)
 {
     struct stat status;
 
@@ -162,14 +162,14 @@ static bool exists(const char *path)
 
 const char *config_path_typo(const char *path)
 {
-    const char *slip = exists(path) ? "" : path_typo(path);
+    const char *typo = path_exists(path) ? "" : find_path_typo(path);
 
-    return *slip != '\0' ? slip + strlen(": ") : NULL;
+    return *typo != '\0' ? typo + strlen(": ") : NULL;
 }
 
 /* Returns true for a relative path that does not start with "./" or "../".
  * ZooKeeper also warns about such paths. */
-static bool is_from_anywhere(const char *path)
+static bool is_implicitly_relative(const char *path)
 {
     size_t dots = strspn(path, ".");
 
@@ -180,17 +180,17 @@ static bool is_from_anywhere(const char *path)
 void config_path_check(struct config_parser *parser, const char *key,
                        const char *path)
 {
-    size_t line = config_line(parser, key);
-    const char *slip = path_typo(path);
-    char shown[CONFIG_SHOWN_SIZE];
+    size_t line = config_key_line_number(parser, key);
+    const char *typo = find_path_typo(path);
+    char shown[CONFIG_SANITIZED_SIZE];
 
-    (void)config_shown(path, shown);
-    if (*slip != '\0' && parser->files && exists(path)) {
+    (void)config_sanitize(path, shown);
+    if (*typo != '\0' && parser->files && path_exists(path)) {
         config_warning(parser, line, "%s: \"%s\"%s; but it exists, and is used",
-                       key, shown, slip);
-    } else if (*slip != '\0') {
-        config_problem(parser, line, "%s: \"%s\"%s", key, shown, slip);
-    } else if (is_from_anywhere(path)) {
+                       key, shown, typo);
+    } else if (*typo != '\0') {
+        config_error(parser, line, "%s: \"%s\"%s", key, shown, typo);
+    } else if (is_implicitly_relative(path)) {
         config_warning(parser, line,
                        "%s: \"%s\" depends on where corrald is started: begin "
                        "it with /, or with ./ if that is meant",
@@ -218,7 +218,7 @@ void config_paths_check(struct config_parser *parser)
         config_path_check(parser, "audit.file", config->audit_file);
         if (!config->audit_enable) {
             config_warning(
-                parser, config_line(parser, "audit.file"),
+                parser, config_key_line_number(parser, "audit.file"),
                 "audit.file has no effect without audit.enable=true");
         }
     }

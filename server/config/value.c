@@ -13,7 +13,7 @@
 
 #define SIZE_DIGITS_MAX 23 /* before a unit, including leading zeros */
 
-static bool same_word(const char *a, const char *b)
+static bool equals_ignoring_case(const char *a, const char *b)
 {
     while (*a != '\0' && tolower((unsigned char)*a) == *b) {
         a++;
@@ -24,11 +24,11 @@ static bool same_word(const char *a, const char *b)
 
 static bool parse_bool(const char *text, bool *value)
 {
-    *value = same_word(text, "true") || same_word(text, "yes");
-    return *value || same_word(text, "false") || same_word(text, "no");
+    *value = equals_ignoring_case(text, "true") || equals_ignoring_case(text, "yes");
+    return *value || equals_ignoring_case(text, "false") || equals_ignoring_case(text, "no");
 }
 
-bool config_value_int(const char *text, int64_t *value)
+bool config_parse_int(const char *text, int64_t *value)
 {
     return parse_int(slice_from_text(text), PARSE_PLUS | PARSE_HEX, INT64_MIN,
                      INT64_MAX, value);
@@ -43,7 +43,7 @@ static bool parse_size(const char *text, int64_t *value)
     unsigned shift = 0;
 
     if (len == 0 || len > SIZE_DIGITS_MAX) {
-        return config_value_int(text, value);
+        return config_parse_int(text, value);
     }
     if (unit[0] != '\0' && strchr("kKmMgG", unit[0]) != NULL) {
         int letter = tolower((unsigned char)unit[0]);
@@ -52,7 +52,7 @@ static bool parse_size(const char *text, int64_t *value)
         unit++;
     }
     if (shift == 0 || (*unit != '\0' && strcmp(unit, "B") != 0)) {
-        return config_value_int(text, value);
+        return config_parse_int(text, value);
     }
     if (!parse_int(slice_make(text, len), 0, 0, INT64_MAX >> shift, value)) {
         return false;
@@ -81,7 +81,7 @@ static bool is_duration(const char *text)
     size_t digits = strspn(number, "0123456789");
 
     for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
-        if (digits > 0 && digits <= 9 && same_word(number + digits, units[i])) {
+        if (digits > 0 && digits <= 9 && equals_ignoring_case(number + digits, units[i])) {
             return true;
         }
     }
@@ -90,56 +90,56 @@ static bool is_duration(const char *text)
 
 /* Returns true if text has the form super:<base64 of SHA-1>, which digest
  * credentials are compared against. */
-static bool is_digest(const char *text)
+static bool is_super_digest(const char *text)
 {
     return strncmp(text, "super:", 6) == 0 &&
            config_is_sha1(slice_from_text(text + 6));
 }
 
 /* Returns the address of the key's field in struct config. */
-static void *field(struct config_parser *parser, const struct config_key *key)
+static void *config_field(struct config_parser *parser, const struct config_key *key)
 {
     return (char *)parser->config + key->offset;
 }
 
-static void bad_value(struct config_parser *parser,
+static void report_bad_value(struct config_parser *parser,
                       const struct config_key *key,
                       const struct config_entry *entry, const char *wanted)
 {
-    const char *slip = config_find_typo(entry->value);
-    char shown[CONFIG_SHOWN_SIZE];
+    const char *typo = config_find_typo(entry->value);
+    char shown[CONFIG_SANITIZED_SIZE];
 
     if (key->secret) {
-        config_problem(parser, entry->line, "%s is not %s%s", entry->key,
-                       wanted, slip);
+        config_error(parser, entry->line, "%s is not %s%s", entry->key,
+                       wanted, typo);
     } else {
-        config_problem(parser, entry->line, "%s: \"%s\" is not %s%s",
-                       entry->key, config_shown(entry->value, shown), wanted,
-                       slip);
+        config_error(parser, entry->line, "%s: \"%s\" is not %s%s",
+                       entry->key, config_sanitize(entry->value, shown), wanted,
+                       typo);
     }
 }
 
-static void store_int(void *place, size_t width, int64_t value)
+static void store_int(void *field_ptr, size_t width, int64_t value)
 {
     if (width == sizeof(bool)) {
         bool flag = value != 0;
 
-        memcpy(place, &flag, width);
+        memcpy(field_ptr, &flag, width);
     } else if (width == sizeof(uint64_t)) {
-        memcpy(place, &value, width);
+        memcpy(field_ptr, &value, width);
     } else if (width == sizeof(uint32_t)) {
         uint32_t narrow = (uint32_t)value;
 
-        memcpy(place, &narrow, width);
+        memcpy(field_ptr, &narrow, width);
     } else {
         uint16_t narrow = (uint16_t)value;
 
         CHECK(width == sizeof(narrow));
-        memcpy(place, &narrow, width);
+        memcpy(field_ptr, &narrow, width);
     }
 }
 
-static int64_t load_int(const void *place, size_t width)
+static int64_t load_int(const void *field_ptr, size_t width)
 {
     int64_t wide;
     int32_t narrow;
@@ -147,35 +147,35 @@ static int64_t load_int(const void *place, size_t width)
     bool flag;
 
     if (width == sizeof(flag)) {
-        memcpy(&flag, place, width);
+        memcpy(&flag, field_ptr, width);
         return flag ? 1 : 0;
     }
     if (width == sizeof(wide)) {
-        memcpy(&wide, place, width);
+        memcpy(&wide, field_ptr, width);
         return wide;
     }
     if (width == sizeof(narrow)) {
-        memcpy(&narrow, place, width);
+        memcpy(&narrow, field_ptr, width);
         return narrow;
     }
     CHECK(width == sizeof(port));
-    memcpy(&port, place, width);
+    memcpy(&port, field_ptr, width);
     return port;
 }
 
-static bool take_int(struct config_parser *parser, const struct config_key *key,
+static bool set_int_value(struct config_parser *parser, const struct config_key *key,
                      const struct config_entry *entry)
 {
     bool size = key->type == CONFIG_SIZE;
     int64_t value;
 
     if (!(size ? parse_size(entry->value, &value)
-               : config_value_int(entry->value, &value))) {
-        bad_value(parser, key, entry, size ? "a number of bytes" : "a number");
+               : config_parse_int(entry->value, &value))) {
+        report_bad_value(parser, key, entry, size ? "a number of bytes" : "a number");
         return false;
     }
     if (value < key->min || value > key->max) {
-        config_problem(parser, entry->line,
+        config_error(parser, entry->line,
                        "%s: %" PRId64 " is not between %" PRId64
                        " and %" PRId64,
                        entry->key, value, key->min, key->max);
@@ -185,48 +185,48 @@ static bool take_int(struct config_parser *parser, const struct config_key *key,
         value = 0;
     }
     if (key->stored) {
-        store_int(field(parser, key), key->width, value * key->scale);
+        store_int(config_field(parser, key), key->width, value * key->scale);
     }
     return true;
 }
 
 /* Checks a text value for typos such as quotes or a trailing comment. For a
  * secret this is only a warning, because a secret may contain any text. */
-static void check_text(struct config_parser *parser,
+static void check_text_for_typos(struct config_parser *parser,
                        const struct config_key *key,
                        const struct config_entry *entry)
 {
-    const char *slip = config_find_typo(entry->value);
-    char shown[CONFIG_SHOWN_SIZE];
+    const char *typo = config_find_typo(entry->value);
+    char shown[CONFIG_SANITIZED_SIZE];
 
-    if (*slip != '\0' && key->secret) {
-        config_warning(parser, entry->line, "%s%s", entry->key, slip);
-    } else if (*slip != '\0') {
-        config_problem(parser, entry->line, "%s: \"%s\"%s", entry->key,
-                       config_shown(entry->value, shown), slip);
+    if (*typo != '\0' && key->secret) {
+        config_warning(parser, entry->line, "%s%s", entry->key, typo);
+    } else if (*typo != '\0') {
+        config_error(parser, entry->line, "%s: \"%s\"%s", entry->key,
+                       config_sanitize(entry->value, shown), typo);
     }
 }
 
-static bool take_text(struct config_parser *parser,
+static bool set_text_value(struct config_parser *parser,
                       const struct config_key *key,
                       const struct config_entry *entry)
 {
-    if (config_has_control(entry->value)) {
-        bad_value(parser, key, entry,
+    if (config_has_control_char(entry->value)) {
+        report_bad_value(parser, key, entry,
                   "text without control characters; a backslash is written as "
                   "\\\\");
         return false;
     }
     if (key->stored) {
-        char **text = field(parser, key);
+        char **text = config_field(parser, key);
 
         if (entry->value[0] == '\0' && key->type != CONFIG_WORDS &&
             (key->harmless == NULL || *key->harmless != '\0')) {
-            config_problem(parser, entry->line, "%s has no value", entry->key);
+            config_error(parser, entry->line, "%s has no value", entry->key);
             return false;
         }
         if (key->type == CONFIG_TEXT) {
-            check_text(parser, key, entry);
+            check_text_for_typos(parser, key, entry);
         }
         mem_free(*text);
         *text = mem_copy_text(entry->value);
@@ -234,36 +234,36 @@ static bool take_text(struct config_parser *parser,
     return true;
 }
 
-static bool take_host(struct config_parser *parser,
+static bool set_host_value(struct config_parser *parser,
                       const struct config_key *key,
                       const struct config_entry *entry)
 {
-    char *host = config_server_host(entry->value);
+    char *host = config_parse_host(entry->value);
 
     if (host == NULL) {
-        bad_value(parser, key, entry, "a host name or an address alone");
+        report_bad_value(parser, key, entry, "a host name or an address alone");
         return false;
     }
-    mem_free(*(char **)field(parser, key));
-    *(char **)field(parser, key) = host;
+    mem_free(*(char **)config_field(parser, key));
+    *(char **)config_field(parser, key) = host;
     return true;
 }
 
 /* Stores the list of allowed four-letter commands. An unknown command is only a
  * warning, because it may come from an older ZooKeeper release. */
-static bool take_words(struct config_parser *parser,
+static bool set_four_letter_commands(struct config_parser *parser,
                        const struct config_key *key,
                        const struct config_entry *entry)
 {
     const char *rest = entry->value;
 
-    if (!take_text(parser, key, entry)) {
+    if (!set_text_value(parser, key, entry)) {
         return false;
     }
     while (*rest != '\0') {
         size_t len = strcspn(rest, ", \t");
         char word[5] = {0};
-        char shown[CONFIG_SHOWN_SIZE];
+        char shown[CONFIG_SANITIZED_SIZE];
 
         if (len == sizeof(word) - 1) {
             memcpy(word, rest, len);
@@ -273,7 +273,7 @@ static bool take_words(struct config_parser *parser,
              frame_four_letter_word((const uint8_t *)word) == NULL)) {
             config_warning(parser, entry->line,
                            "%s: not all are words of this server: %s%s",
-                           entry->key, config_shown(entry->value, shown),
+                           entry->key, config_sanitize(entry->value, shown),
                            config_find_typo(entry->value));
             return true;
         }
@@ -282,18 +282,18 @@ static bool take_words(struct config_parser *parser,
     return true;
 }
 
-static bool take_bool(struct config_parser *parser,
+static bool set_bool_value(struct config_parser *parser,
                       const struct config_key *key,
                       const struct config_entry *entry)
 {
     bool value;
 
     if (!parse_bool(entry->value, &value)) {
-        bad_value(parser, key, entry, "yes, no, true or false");
+        report_bad_value(parser, key, entry, "yes, no, true or false");
         return false;
     }
     if (key->stored) {
-        memcpy(field(parser, key), &value, sizeof(value));
+        memcpy(config_field(parser, key), &value, sizeof(value));
     }
     return true;
 }
@@ -301,30 +301,30 @@ static bool take_bool(struct config_parser *parser,
 /* Stores a yes/no value. ZooKeeper recognizes only the exact word that changes
  * the default, so forceSync=false and skipACL=true have no effect there. Such
  * values are rejected here. */
-static bool take_yes_no(struct config_parser *parser,
+static bool set_yes_no_value(struct config_parser *parser,
                         const struct config_key *key,
                         const struct config_entry *entry)
 {
     const char *word;
-    char shown[CONFIG_SHOWN_SIZE];
+    char shown[CONFIG_SANITIZED_SIZE];
     bool value;
 
     if (parse_bool(entry->value, &value)) {
         word = value ? "yes" : "no";
         if (strcmp(word, key->harmless) != 0 &&
             strcmp(word, entry->value) != 0) {
-            config_problem(parser, entry->line,
+            config_error(parser, entry->line,
                            "%s: \"%s\" means %s in ZooKeeper, which knows only "
                            "yes and no here: write %s",
-                           entry->key, config_shown(entry->value, shown),
+                           entry->key, config_sanitize(entry->value, shown),
                            key->harmless, word);
             return false;
         }
     }
-    return take_bool(parser, key, entry);
+    return set_bool_value(parser, key, entry);
 }
 
-static bool take_choice(struct config_parser *parser,
+static bool set_choice_value(struct config_parser *parser,
                         const struct config_key *key,
                         const struct config_entry *entry)
 {
@@ -336,88 +336,88 @@ static bool take_choice(struct config_parser *parser,
                              : key->choices[i + 1] == NULL ? " or "
                                                            : ", ";
 
-        if (same_word(entry->value, key->choices[i])) {
-            store_int(field(parser, key), key->width, (int64_t)i);
+        if (equals_ignoring_case(entry->value, key->choices[i])) {
+            store_int(config_field(parser, key), key->width, (int64_t)i);
             return true;
         }
         len += (size_t)snprintf(wanted + len, sizeof(wanted) - len, "%s%s",
                                 before, key->choices[i]);
         CHECK(len < sizeof(wanted));
     }
-    bad_value(parser, key, entry, wanted);
+    report_bad_value(parser, key, entry, wanted);
     return false;
 }
 
-bool config_value_take(struct config_parser *parser,
+bool config_value_store(struct config_parser *parser,
                        const struct config_key *key,
                        const struct config_entry *entry)
 {
     switch (key->type) {
         case CONFIG_BOOL:
-            return take_bool(parser, key, entry);
+            return set_bool_value(parser, key, entry);
         case CONFIG_YES_NO:
-            return take_yes_no(parser, key, entry);
+            return set_yes_no_value(parser, key, entry);
         case CONFIG_INT:
         case CONFIG_LIMIT:
         case CONFIG_SIZE:
-            return take_int(parser, key, entry);
+            return set_int_value(parser, key, entry);
         case CONFIG_FLOAT:
             if (!is_float(entry->value)) {
-                bad_value(parser, key, entry, "a number");
+                report_bad_value(parser, key, entry, "a number");
                 return false;
             }
             return true;
         case CONFIG_DURATION:
             if (!is_duration(entry->value)) {
-                bad_value(parser, key, entry,
+                report_bad_value(parser, key, entry,
                           "hours, or a number with ms, s, m, h or d");
                 return false;
             }
             return true;
         case CONFIG_TEXT:
         case CONFIG_PATH:
-            return take_text(parser, key, entry);
+            return set_text_value(parser, key, entry);
         case CONFIG_HOST:
-            return take_host(parser, key, entry);
+            return set_host_value(parser, key, entry);
         case CONFIG_WORDS:
-            return take_words(parser, key, entry);
+            return set_four_letter_commands(parser, key, entry);
         case CONFIG_CHOICE:
-            return take_choice(parser, key, entry);
+            return set_choice_value(parser, key, entry);
         case CONFIG_DIGEST:
-            if (!is_digest(entry->value)) {
-                bad_value(parser, key, entry,
+            if (!is_super_digest(entry->value)) {
+                report_bad_value(parser, key, entry,
                           "of the form super:<base64 of SHA-1>");
                 return false;
             }
-            return take_text(parser, key, entry);
+            return set_text_value(parser, key, entry);
         case CONFIG_LINES:
-            return config_lines_take(parser, field(parser, key), entry);
+            return config_lines_append(parser, config_field(parser, key), entry);
         case CONFIG_IDS:
-            return config_administrators_take(parser, field(parser, key),
+            return config_parse_administrators(parser, config_field(parser, key),
                                               entry);
         case CONFIG_PROVIDER:
-            return config_provider_take(parser, field(parser, key), entry);
+            return config_add_provider(parser, config_field(parser, key), entry);
         case CONFIG_SERVER:
-            config_server_take(parser, entry);
+            config_add_server(parser, entry);
             return true;
         case CONFIG_VOTES:
-            config_votes_take(parser, entry);
+            config_add_votes_entry(parser, entry);
             return true;
         case CONFIG_SOURCE:
-            config_source_take(parser, entry);
+            config_add_migration_source(parser, entry);
             return true;
     }
     UNREACHABLE();
 }
 
-bool config_value_harmless(const struct config_key *key, const char *value)
+bool config_value_is_harmless(const struct config_key *key, const char *value)
 {
     int64_t number, harmless_number;
     bool flag, harmless_flag;
 
     if (key->harmless == NULL || key->type == CONFIG_TEXT) {
-        if (value[0] == '\0' || same_word(value, "false") ||
-            same_word(value, "no")) {
+        if (value[0] == '\0' || equals_ignoring_case(value, "false") ||
+            equals_ignoring_case(value, "no")) {
             return true;
         }
     }
@@ -430,8 +430,8 @@ bool config_value_harmless(const struct config_key *key, const char *value)
                flag == harmless_flag;
     }
     if (key->type == CONFIG_INT) {
-        return config_value_int(value, &number) &&
-               config_value_int(key->harmless, &harmless_number) &&
+        return config_parse_int(value, &number) &&
+               config_parse_int(key->harmless, &harmless_number) &&
                number == harmless_number;
     }
     return strcmp(value, key->harmless) == 0;
@@ -450,7 +450,7 @@ static void print_int(const struct config_key *key, int64_t value,
 void config_value_print(const struct config *config,
                         const struct config_key *key, struct buf *out)
 {
-    const void *place = (const char *)config + key->offset;
+    const void *field_ptr = (const char *)config + key->offset;
     const char *text;
     bool flag;
 
@@ -459,21 +459,21 @@ void config_value_print(const struct config *config,
     }
     switch (key->type) {
         case CONFIG_BOOL:
-            memcpy(&flag, place, sizeof(flag));
+            memcpy(&flag, field_ptr, sizeof(flag));
             buf_printf(out, "%s=%s\n", key->name, flag ? "true" : "false");
             return;
         case CONFIG_YES_NO:
-            memcpy(&flag, place, sizeof(flag));
+            memcpy(&flag, field_ptr, sizeof(flag));
             buf_printf(out, "%s=%s\n", key->name, flag ? "yes" : "no");
             return;
         case CONFIG_INT:
         case CONFIG_LIMIT:
         case CONFIG_SIZE:
-            print_int(key, load_int(place, key->width) / key->scale, out);
+            print_int(key, load_int(field_ptr, key->width) / key->scale, out);
             return;
         case CONFIG_CHOICE:
             buf_printf(out, "%s=%s\n", key->name,
-                       key->choices[load_int(place, key->width)]);
+                       key->choices[load_int(field_ptr, key->width)]);
             return;
         case CONFIG_TEXT:
         case CONFIG_PATH:
@@ -481,7 +481,7 @@ void config_value_print(const struct config *config,
         case CONFIG_WORDS:
         case CONFIG_DIGEST:
         case CONFIG_IDS:
-            memcpy(&text, place, sizeof(text));
+            memcpy(&text, field_ptr, sizeof(text));
             if (text == NULL) {
                 buf_printf(out, "# %s is not set\n", key->name);
             } else if (key->secret) {
@@ -491,11 +491,11 @@ void config_value_print(const struct config *config,
             }
             return;
         case CONFIG_LINES:
-            memcpy(&text, place, sizeof(text));
+            memcpy(&text, field_ptr, sizeof(text));
             config_lines_print(key->name, text, out);
             return;
         case CONFIG_PROVIDER:
-            config_provider_print((uint32_t)load_int(place, key->width), out);
+            config_provider_print((uint32_t)load_int(field_ptr, key->width), out);
             return;
         case CONFIG_FLOAT:
         case CONFIG_DURATION:

@@ -7,17 +7,17 @@
 #include "server/history/indexer.h"
 
 /* The value of chapter.reach when no end of the chapter's log is known. */
-#define REACH_OPEN UINT64_MAX
+#define LOG_END_UNKNOWN UINT64_MAX
 
 struct chapter {
     struct chapter_head head;
-    char dir[VOLUME_PATH_SIZE];
+    char dir[STORE_PATH_SIZE];
     /* The adjacent chapters in the list, or NULL. */
     struct chapter *older, *newer;
     /* The last zxid that the chapter's log can supply. After this zxid, the log
      * was replaced, has a gap or is corrupt. */
-    zxid_t reach;
-    bool useless; /* True if the base checkpoint is corrupt. */
+    zxid_t log_end;
+    bool base_corrupt; /* True if the base checkpoint is corrupt. */
     /* True if the base checkpoint is known to contain no redacted values. */
     bool erased;
     /* The last measured size of all the chapter's files, and of its retained
@@ -32,7 +32,7 @@ struct chapter {
     zxid_t indexed;
     /* True if the open index has been written to, and so holds write
      * buffers. */
-    bool grew;
+    bool index_written;
     bool is_new;        /* True if the index was empty when it was opened. */
     int64_t used_ms;    /* The monotonic time of the last use. */
     int64_t dropped_ms; /* The time at which a failed index was last deleted. */
@@ -40,8 +40,8 @@ struct chapter {
     int64_t retry_ms;
 };
 
-/* The state that chapter_index() needs and that all chapters share. */
-struct indexing {
+/* The state that chapter_update_index() needs and that all chapters share. */
+struct indexing_context {
     struct segments *segments;
     struct chapters *store;
     struct change_listener listener;
@@ -56,27 +56,27 @@ struct chapter *chapter_create(const char *dir,
 void chapter_destroy(struct chapter *chapter);
 /* Returns the last zxid that the chapter covers, or is expected to cover once
  * it is indexed. `now` is the server's last applied zxid. */
-zxid_t chapter_last(const struct chapter *chapter, zxid_t now);
+zxid_t chapter_last_zxid(const struct chapter *chapter, zxid_t now);
 /* Returns true if the chapter follows the preceding chapter without a known
  * gap. */
-bool chapter_continues(const struct chapter *chapter);
-/* Returns true if the index extended to chapter_last() when it was last
+bool chapter_follows_without_gap(const struct chapter *chapter);
+/* Returns true if the index extended to chapter_last_zxid() when it was last
  * open. */
 bool chapter_is_indexed(const struct chapter *chapter, zxid_t now);
 
 /* Ends the chapter after zxid, and logs the reason why later changes are
  * missing. */
-void chapter_end(struct chapter *chapter, zxid_t zxid, const char *reason);
+void chapter_end_at_gap(struct chapter *chapter, zxid_t zxid, const char *reason);
 
-/* Opens the index and does a bounded amount of indexing toward chapter_last(),
+/* Opens the index and does a bounded amount of indexing toward chapter_last_zxid(),
  * which decreases if a gap is found. Returns 0 if the index is up to date,
  * ERR_BUSY if more calls are needed, or ERR_IO if the caller should retry much
  * later. */
-int chapter_index(struct chapter *chapter, zxid_t now,
-                  struct indexing *indexing);
+int chapter_update_index(struct chapter *chapter, zxid_t now,
+                  struct indexing_context *indexing);
 /* Deletes the index if it has failed, so that it is rebuilt. Returns the same
- * codes as chapter_index(). */
-int chapter_check_index(struct chapter *chapter, struct indexing *indexing);
+ * codes as chapter_update_index(). */
+int chapter_check_index(struct chapter *chapter, struct indexing_context *indexing);
 /* Flushes the index, which must be open, and limits the size of its caches. */
 void chapter_trim_index(struct chapter *chapter);
 void chapter_close_index(struct chapter *chapter);

@@ -11,10 +11,10 @@
 
 /* Returns true if any subtree ACL existed at this position. An ordinary znode
  * that a client has created at FENCES_PATH does not count. */
-static bool fences_existed(struct index *index, struct position position)
+static bool any_subtree_acl_existed(struct index *index, struct change_position position)
 {
     const struct zk_acl *acl;
-    struct past_node parent;
+    struct historical_node parent;
     size_t count;
 
     if (index_node_at(index, FENCES, position, &parent) != NODE_EXISTS) {
@@ -26,29 +26,29 @@ static bool fences_existed(struct index *index, struct position position)
 
 /* Returns true if an enforced subtree ACL on sight.path denies access. Does not
  * check the ancestors of the path. */
-static bool refuses(struct asking *asking, struct sight sight,
+static bool fence_denies_access(struct query_context *query, struct node_ref ref,
                     enum zk_perm perm)
 {
-    struct index *index = sight.chapter->index;
+    struct index *index = ref.chapter->index;
     const struct zk_acl *acl;
-    struct past_node node;
+    struct historical_node node;
     struct slice path;
     size_t count;
 
-    if (!fence_path_is_valid(sight.path)) {
+    if (!fence_path_is_valid(ref.path)) {
         return false;
     }
-    arena_reset(asking->scratch);
-    path = fence_node_path(sight.path, FENCE_ENFORCED, asking->scratch);
-    /* Call index_latest() first, because only that function caches the fact
+    arena_reset(query->scratch);
+    path = fence_node_path(ref.path, FENCE_ENFORCED, query->scratch);
+    /* Call index_latest_node() first, because only that function caches the fact
      * that a znode has never existed. */
-    if (index_latest(index, path, &node) == NODE_UNKNOWN ||
-        index_node_at(index, path, sight.position, &node) != NODE_EXISTS) {
+    if (index_latest_node(index, path, &node) == NODE_UNKNOWN ||
+        index_node_at(index, path, ref.position, &node) != NODE_EXISTS) {
         return false;
     }
     acl = index_peek_acl(index, node.acl, &count);
     return node.data.size > 0 || count == 0 ||
-           !asking_acl_allows(asking, acl, count, perm);
+           !query_acl_allows(query, acl, count, perm);
 }
 
 /* Returns the length of the longest common ancestor of two paths, which may be
@@ -69,58 +69,58 @@ static size_t common_ancestor_len(struct slice a, struct slice b)
 
 /* Returns the path length of the outermost subtree ACL that denies access to
  * sight.path, or 0 if there is none. */
-static size_t outermost_refusing(struct asking *asking, struct sight sight,
+static size_t find_outermost_denying_fence(struct query_context *query, struct node_ref ref,
                                  enum zk_perm perm)
 {
-    struct unfenced_path *known = sight.position.zxid == UINT64_MAX
-                                      ? &asking->unfenced_now
-                                      : &asking->unfenced_then;
-    struct slice subject = sight.path;
-    size_t passed = 0, refusing = 0;
+    struct unfenced_path *known = ref.position.zxid == UINT64_MAX
+                                      ? &query->unfenced_now
+                                      : &query->unfenced_then;
+    struct slice subject = ref.path;
+    size_t passed = 0, denying = 0;
 
-    if (known->chapter == sight.chapter && known->zxid == sight.position.zxid &&
+    if (known->chapter == ref.chapter && known->zxid == ref.position.zxid &&
         known->perm == perm) {
         passed = common_ancestor_len(buf_bytes(&known->path), subject);
     }
     for (size_t len = passed + 1;
-         refusing == 0 && len <= min_size(subject.len, FENCE_PATH_MAX); len++) {
+         denying == 0 && len <= min_size(subject.len, FENCE_PATH_MAX); len++) {
         if (len == 1 || len == subject.len || subject.ptr[len] == '/') {
-            sight.path = slice_make(subject.ptr, len);
-            if (refuses(asking, sight, perm)) {
-                refusing = len;
+            ref.path = slice_make(subject.ptr, len);
+            if (fence_denies_access(query, ref, perm)) {
+                denying = len;
             } else {
                 passed = len;
             }
         }
     }
-    known->chapter = sight.chapter;
-    known->zxid = sight.position.zxid;
+    known->chapter = ref.chapter;
+    known->zxid = ref.position.zxid;
     known->perm = perm;
     buf_clear(&known->path);
     buf_append(&known->path, slice_make(subject.ptr, passed));
-    return refusing;
+    return denying;
 }
 
-size_t fences_refusing(struct asking *asking, struct sight sight,
+size_t fences_find_denying(struct query_context *query, struct node_ref ref,
                        enum zk_perm perm)
 {
-    struct index *index = sight.chapter->index;
-    struct slice subject = sight.path;
-    struct past_node parent;
+    struct index *index = ref.chapter->index;
+    struct slice subject = ref.path;
+    struct historical_node parent;
     size_t len;
 
-    sight.position = position_after(sight.position.zxid);
-    if (asking->super || index_latest(index, FENCES, &parent) == NODE_UNKNOWN ||
+    ref.position = position_after(ref.position.zxid);
+    if (query->super || index_latest_node(index, FENCES, &parent) == NODE_UNKNOWN ||
         slice_equal_text(subject, "/zookeeper/config")) {
         return 0;
     }
-    if (path_is_within(sight.path, FENCES)) {
-        return fences_existed(index, sight.position) ? FENCES.len : 0;
+    if (path_is_within(ref.path, FENCES)) {
+        return any_subtree_acl_existed(index, ref.position) ? FENCES.len : 0;
     }
     if (path_is_within(subject, QUOTA_ROOT)) {
         subject = slice_after(subject, QUOTA_ROOT.len);
     }
-    sight.path = subject.len == 0 ? SLICE_LITERAL("/") : subject;
-    len = outermost_refusing(asking, sight, perm);
-    return len > 0 && fences_existed(index, sight.position) ? len : 0;
+    ref.path = subject.len == 0 ? SLICE_LITERAL("/") : subject;
+    len = find_outermost_denying_fence(query, ref, perm);
+    return len > 0 && any_subtree_acl_existed(index, ref.position) ? len : 0;
 }

@@ -12,8 +12,8 @@
 #define RATE_MS 1000
 
 struct history {
-    struct sources sources;
-    struct followers followers;
+    struct query_sources sources;
+    struct subscribers subscribers;
     bool has_archive;
     /* The time and zxid at which the transaction rate was last sampled. */
     struct history_now counted;
@@ -25,16 +25,16 @@ struct history {
 struct history *history_open(const struct history_options *options)
 {
     struct history *history = MEM_NEW(struct history);
-    struct sources *sources = &history->sources;
+    struct query_sources *sources = &history->sources;
 
-    shelf_init(&sources->shelf, options);
-    forgotten_init(&sources->forgotten, options);
-    forgotten_load(&sources->forgotten, &sources->shelf);
-    followers_init(&history->followers, options->hash_seed);
+    retention_init(&sources->retention, options);
+    redactor_init(&sources->redactor, options);
+    redactor_load(&sources->redactor, &sources->retention);
+    subscribers_init(&history->subscribers, options->hash_seed);
     sources->indexing =
-        (struct indexing){.segments = &sources->shelf.segments,
+        (struct indexing_context){.segments = &sources->retention.segments,
                           .store = options->store,
-                          .listener = {followers_changed, &history->followers},
+                          .listener = {subscribers_record_change, &history->subscribers},
                           .hash_seed = options->hash_seed};
     sources->skip_acl = options->skip_acl;
     history->has_archive = options->has_archive;
@@ -46,12 +46,12 @@ void history_close(struct history *history)
     if (history == NULL) {
         return;
     }
-    followers_finish(&history->followers);
+    subscribers_finish(&history->subscribers);
     for (size_t i = 0; i < SAVED_WALKS; i++) {
         buf_finish(&history->sources.saved_walks[i].path);
     }
-    forgotten_finish(&history->sources.forgotten);
-    shelf_finish(&history->sources.shelf);
+    redactor_finish(&history->sources.redactor);
+    retention_finish(&history->sources.retention);
     mem_free(history);
 }
 
@@ -60,7 +60,7 @@ void history_remove(const char *data_dir, const char *log_dir)
     struct chapters *chapters = MEM_NEW(struct chapters);
 
     chapters_init(chapters, data_dir, log_dir);
-    chapters_remove(chapters, "historyBytes is 0");
+    chapters_remove_all(chapters, "historyBytes is 0");
     mem_free(chapters);
 }
 
@@ -69,112 +69,112 @@ void history_advance(struct history *history, struct history_now now)
     int64_t passed_ms = now.monotonic_ms - history->counted.monotonic_ms;
 
     history->sources.indexing.now_ms = now.monotonic_ms;
-    shelf_advance(&history->sources.shelf, now);
-    shelf_keep(&history->sources.shelf);
+    retention_refresh(&history->sources.retention, now);
+    retention_enforce(&history->sources.retention);
     if (passed_ms >= RATE_MS) {
         history->busy =
             zxid_epoch(now.zxid) == zxid_epoch(history->counted.zxid) &&
             now.zxid >
                 history->counted.zxid + (uint64_t)passed_ms * BUSY_RATE / 1000;
         history->counted = now;
-        if (history->sources.forgotten.trouble != NULL) {
-            forgotten_load(&history->sources.forgotten,
-                           &history->sources.shelf);
+        if (history->sources.redactor.disabled_reason != NULL) {
+            redactor_load(&history->sources.redactor,
+                           &history->sources.retention);
         }
     }
 }
 
-void history_redact(struct history *history, struct redaction_list list,
+void history_apply_redactions(struct history *history, struct redaction_list list,
                     struct arena *arena)
 {
-    forgotten_replicate(&history->sources.forgotten, &history->sources.shelf,
+    redactor_apply_replicated(&history->sources.redactor, &history->sources.retention,
                         list, arena);
 }
 
 /* Returns true if the chapter needs background indexing. The current chapter is
  * indexed only when one of its log segments has been finished. */
-static bool is_due(struct history *history, const struct chapter *chapter)
+static bool chapter_needs_indexing(struct history *history, const struct chapter *chapter)
 {
-    struct shelf *shelf = &history->sources.shelf;
+    struct retention *retention = &history->sources.retention;
     zxid_t indexed = chapter->has_base ? chapter->indexed : chapter->head.base;
 
-    if (chapter_is_indexed(chapter, shelf->now.zxid)) {
+    if (chapter_is_indexed(chapter, retention->now.zxid)) {
         return false;
     }
-    if (chapter != shelf_live(shelf)) {
+    if (chapter != retention_current_chapter(retention)) {
         return true;
     }
-    if (segments_after(&shelf->segments, &chapter->head, indexed) > 1) {
-        history->due = shelf->now.zxid;
+    if (segments_count_after(&retention->segments, &chapter->head, indexed) > 1) {
+        history->due = retention->now.zxid;
     }
     return chapter->loader != NULL || indexed < history->due;
 }
 
-bool history_work(struct history *history)
+bool history_do_background_work(struct history *history)
 {
-    struct sources *sources = &history->sources;
-    struct shelf *shelf = &sources->shelf;
-    int err = forgotten_erase(&sources->forgotten, shelf);
+    struct query_sources *sources = &history->sources;
+    struct retention *retention = &sources->retention;
+    int err = redactor_erase_next_file(&sources->redactor, retention);
 
     if (err == ERR_BUSY) {
         return true;
     }
     if (err == 0) {
-        forgotten_prune(&sources->forgotten, shelf);
+        redactor_prune(&sources->redactor, retention);
     }
-    if (shelf->pause != NULL) {
+    if (retention->pause_reason != NULL) {
         return false;
     }
-    for (struct chapter *c = shelf->newest; c != NULL; c = c->older) {
-        if (!history->busy && !c->useless && is_due(history, c) &&
-            chapter_index(c, shelf->now.zxid, &sources->indexing) != ERR_IO) {
-            shelf->changed = true;
+    for (struct chapter *c = retention->newest; c != NULL; c = c->older) {
+        if (!history->busy && !c->base_corrupt && chapter_needs_indexing(history, c) &&
+            chapter_update_index(c, retention->now.zxid, &sources->indexing) != ERR_IO) {
+            retention->changed = true;
             return true;
         }
     }
     return false;
 }
 
-static void refuse(struct asking *asking, enum zk_history_outcome outcome,
+static void set_rejection(struct query_context *query, enum zk_history_outcome outcome,
                    const char *reason)
 {
-    asking->code = ZK_OK;
-    asking->response =
+    query->code = ZK_OK;
+    query->response =
         (struct zk_history_response){.outcome = (int32_t)outcome,
-                                     .cluster = asking->response.cluster,
+                                     .cluster = query->response.cluster,
                                      .reason = slice_from_text(reason)};
 }
 
 /* Handles a redaction request. Each call erases the values from one file, and
  * sets asking->err to ERR_BUSY if the request must be repeated. */
-static void forget(struct history *history, struct asking *asking)
+static void handle_redaction_request(struct history *history, struct query_context *query)
 {
-    struct forgotten *forgotten = &history->sources.forgotten;
-    struct shelf *shelf = &history->sources.shelf;
-    struct zk_history_response *response = &asking->response;
-    zxid_t now = asking->question->now;
+    struct redactor *redactor = &history->sources.redactor;
+    struct retention *retention = &history->sources.retention;
+    struct zk_history_response *response = &query->response;
+    zxid_t now = query->question->now;
     int err;
 
-    response->zxid = asking->request.zxid < now ? asking->request.zxid : now;
-    if ((asking->request.options & ZK_HISTORY_BY_TIME) != 0 &&
-        (!asking_find_live(asking) || !moment_resolve(asking))) {
+    response->zxid = query->request.zxid < now ? query->request.zxid : now;
+    if ((query->request.options & ZK_HISTORY_BY_TIME) != 0 &&
+        (!query_find_current_chapter(query) || !query_resolve_zxid(query))) {
         return;
     }
-    err = forgotten_add(forgotten, shelf,
-                        &(struct redaction){asking->request.path,
-                                            asking->request.depth != 0,
+    err = redactor_add(redactor, retention,
+                        &(struct redaction){query->request.path,
+                                            query->request.depth != 0,
                                             response->zxid});
     if (err != 0) {
-        asking->code = ZK_SYSTEM_ERROR;
+        query->code = ZK_SYSTEM_ERROR;
         return;
     }
-    err = segments_list(&shelf->segments);
-    err = err != 0 ? err : forgotten_erase(forgotten, shelf);
+    err = segments_list(&retention->segments);
+    err = err != 0 ? err : redactor_erase_next_file(redactor, retention);
     if (err == ERR_BUSY) {
-        asking->err = err;
+        query->err = err;
         return;
     }
-    if (err != 0 || forgotten_in_store(forgotten, shelf)) {
+    if (err != 0 || redactor_store_has_values(redactor, retention)) {
         response->notes |= ZK_HISTORY_STILL_ON_DISK;
     }
     response->notes |= history->has_archive ? ZK_HISTORY_HAS_ARCHIVE : 0;
@@ -182,125 +182,125 @@ static void forget(struct history *history, struct asking *asking)
 
 /* Adds the list of chapters to the response. Only administrators see their
  * sizes. */
-static void describe(struct asking *asking)
+static void add_chapter_list(struct query_context *query)
 {
     struct zk_history_chapter *chapters = ARENA_NEW(
-        asking->arena, struct zk_history_chapter, HISTORY_CHAPTERS_MAX);
-    size_t count = shelf_describe(&asking->sources->shelf, chapters);
+        query->arena, struct zk_history_chapter, HISTORY_CHAPTERS_MAX);
+    size_t count = retention_describe_chapters(&query->sources->retention, chapters);
 
-    for (size_t i = 0; i < count && !asking->question->administers; i++) {
+    for (size_t i = 0; i < count && !query->question->administers; i++) {
         chapters[i].bytes = 0;
     }
-    asking->response.chapters = chapters;
-    asking->response.chapters_count = count;
+    query->response.chapters = chapters;
+    query->response.chapters_count = count;
 }
 
-static void ask(struct history *history, struct asking *asking)
+static void dispatch_query(struct history *history, struct query_context *query)
 {
-    const struct zk_history_request *request = &asking->request;
-    const struct shelf *shelf = &history->sources.shelf;
+    const struct zk_history_request *request = &query->request;
+    const struct retention *retention = &history->sources.retention;
 
-    if (history->sources.forgotten.trouble != NULL) {
-        refuse(asking, ZK_HISTORY_OFF, history->sources.forgotten.trouble);
+    if (history->sources.redactor.disabled_reason != NULL) {
+        set_rejection(query, ZK_HISTORY_OFF, history->sources.redactor.disabled_reason);
     } else if (request->question != ZK_HISTORY_FORGET &&
-               shelf_live(shelf) == NULL && shelf_trouble(shelf) != NULL) {
-        refuse(asking, ZK_HISTORY_OFF, shelf_trouble(shelf));
+               retention_current_chapter(retention) == NULL && retention_pause_reason(retention) != NULL) {
+        set_rejection(query, ZK_HISTORY_OFF, retention_pause_reason(retention));
     } else if (!slice_is_absent(request->cluster) &&
-               !slice_equal(request->cluster, asking->response.cluster)) {
-        asking_unknown(asking, "that zxid is of another ensemble");
+               !slice_equal(request->cluster, query->response.cluster)) {
+        query_set_outcome_unknown(query, "that zxid is of another ensemble");
     } else if (request->question == ZK_HISTORY_FORGET) {
-        forget(history, asking);
+        handle_redaction_request(history, query);
     } else if (request->question == ZK_HISTORY_CHAPTERS) {
-        asking->response.zxid = asking->question->now;
-        asking->err = shelf_live(shelf) == NULL ? ERR_BUSY : 0;
-    } else if (!asking_find_live(asking)) {
+        query->response.zxid = query->question->now;
+        query->err = retention_current_chapter(retention) == NULL ? ERR_BUSY : 0;
+    } else if (!query_find_current_chapter(query)) {
         return;
     } else if (request->question == ZK_HISTORY_LOG) {
-        answer_log(asking);
+        query_answer_log(query);
     } else if (request->question == ZK_HISTORY_STATE) {
-        answer_state(asking);
+        query_answer_state(query);
     } else {
-        answer_changes(asking, followers_quiet(&history->followers, asking));
+        query_answer_changes(query, subscribers_unchanged_until(&history->subscribers, query));
     }
 }
 
-static void encode(const struct asking *asking, struct buf *packet)
+static void encode_reply(const struct query_context *query, struct buf *packet)
 {
     struct client_reply reply = {.op = ZK_OP_HISTORY,
-                                 .zxid = asking->question->now,
-                                 .code = asking->code,
-                                 .history = asking->response};
+                                 .zxid = query->question->now,
+                                 .code = query->code,
+                                 .history = query->response};
     struct zk_request_header header;
 
     /* The frame has already been validated. */
-    (void)client_header_decode(asking->question->frame, &header);
+    (void)client_header_decode(query->question->frame, &header);
     reply.xid = header.xid;
     client_reply_write(&reply, buf_extend(packet, client_reply_size(&reply)));
 }
 
-static bool wants_watch(const struct asking *asking)
+static bool should_subscribe(const struct query_context *query)
 {
-    return asking->request.question == ZK_HISTORY_CHANGES &&
-           (asking->request.options & ZK_HISTORY_WATCH) != 0 &&
-           asking->err == 0 && asking->code == ZK_OK &&
-           asking->response.outcome == ZK_HISTORY_ANSWERED &&
-           slice_is_absent(asking->response.next);
+    return query->request.question == ZK_HISTORY_CHANGES &&
+           (query->request.options & ZK_HISTORY_WATCH) != 0 &&
+           query->err == 0 && query->code == ZK_OK &&
+           query->response.outcome == ZK_HISTORY_ANSWERED &&
+           slice_is_absent(query->response.next);
 }
 
-bool history_answer(struct history *history,
-                    const struct history_question *question, struct buf *packet)
+bool history_answer_query(struct history *history,
+                    const struct history_client_query *question, struct buf *packet)
 {
     size_t len = packet->len;
-    struct asking asking;
+    struct query_context query;
     bool answered;
 
-    asking_init(&asking, &history->sources, question);
-    ask(history, &asking);
-    if (wants_watch(&asking) && followers_add(&history->followers, &asking)) {
-        asking.response.notes |= ZK_HISTORY_WATCHING;
+    query_context_init(&query, &history->sources, question);
+    dispatch_query(history, &query);
+    if (should_subscribe(&query) && subscribers_add(&history->subscribers, &query)) {
+        query.response.notes |= ZK_HISTORY_WATCHING;
     }
-    if (asking.request.question == ZK_HISTORY_CHAPTERS ||
-        asking.response.outcome == ZK_HISTORY_UNKNOWN) {
-        describe(&asking);
+    if (query.request.question == ZK_HISTORY_CHAPTERS ||
+        query.response.outcome == ZK_HISTORY_UNKNOWN) {
+        add_chapter_list(&query);
     }
-    encode(&asking, packet);
-    asking_check(&asking);
-    if (shelf_is_outdated(&history->sources.shelf)) {
-        asking.err = ERR_BUSY; /* The store has deleted files meanwhile. */
+    encode_reply(&query, packet);
+    query_check_indexes(&query);
+    if (retention_list_is_stale(&history->sources.retention)) {
+        query.err = ERR_BUSY; /* The store has deleted files meanwhile. */
     }
-    answered = asking.err != ERR_BUSY;
-    packet->len = asking.err != 0 ? len : packet->len;
-    if (asking.err == ERR_IO) {
-        refuse(&asking, ZK_HISTORY_OFF,
+    answered = query.err != ERR_BUSY;
+    packet->len = query.err != 0 ? len : packet->len;
+    if (query.err == ERR_IO) {
+        set_rejection(&query, ZK_HISTORY_OFF,
                "the index of the history cannot be built; the server's log has "
                "the reason");
-        encode(&asking, packet);
+        encode_reply(&query, packet);
     }
-    asking_finish(&asking);
+    query_context_finish(&query);
     return answered;
 }
 
-void history_refuse(const struct history_question *question,
+void history_reject_query(const struct history_client_query *question,
                     enum zk_history_outcome outcome, const char *reason,
                     struct buf *packet)
 {
-    struct asking asking;
+    struct query_context query;
 
-    asking_init(&asking, NULL, question);
-    refuse(&asking, outcome, reason);
-    encode(&asking, packet);
-    asking_finish(&asking);
+    query_context_init(&query, NULL, question);
+    set_rejection(&query, outcome, reason);
+    encode_reply(&query, packet);
+    query_context_finish(&query);
 }
 
-bool history_ring(struct history *history, history_ring_fn *ring, void *arg)
+bool history_notify_subscribers(struct history *history, history_notify_fn *notify, void *arg)
 {
-    return followers_ring(&history->followers, &history->sources, ring, arg);
+    return subscribers_notify(&history->subscribers, &history->sources, notify, arg);
 }
 
 /* Invalidates all indexes instead of relying on checksums. A zeroed page would
  * fail its block's checksum, but a table's Bloom filter is verified only
  * once. */
-bool history_bears_bus_error(const char *file)
+bool history_recover_from_sigbus(const char *file)
 {
     const char *name = strrchr(file, '/');
     size_t len = strlen("/index");
@@ -310,28 +310,28 @@ bool history_bears_bus_error(const char *file)
         strstr(name, ".ldb") == NULL) {
         return false;
     }
-    index_doubt_all();
+    index_invalidate_all();
     return true;
 }
 
 void history_status(const struct history *history,
                     struct history_status *status)
 {
-    const struct shelf *shelf = &history->sources.shelf;
-    const struct chapter *live = shelf_live(shelf);
-    const char *trouble = history->sources.forgotten.trouble;
+    const struct retention *retention = &history->sources.retention;
+    const struct chapter *live = retention_current_chapter(retention);
+    const char *reason = history->sources.redactor.disabled_reason;
 
-    if (trouble == NULL && live == NULL) {
-        trouble = shelf_trouble(shelf) != NULL
-                      ? shelf_trouble(shelf)
+    if (reason == NULL && live == NULL) {
+        reason = retention_pause_reason(retention) != NULL
+                      ? retention_pause_reason(retention)
                       : "a new chapter is about to begin";
     }
     *status = (struct history_status){
-        .state = trouble == NULL ? HISTORY_ON : HISTORY_PAUSED,
-        .reason = trouble == NULL ? "" : trouble,
-        .bytes = shelf->bytes,
-        .bytes_max = shelf->bytes_max,
+        .state = reason == NULL ? HISTORY_ON : HISTORY_PAUSED,
+        .reason = reason == NULL ? "" : reason,
+        .bytes = retention->bytes,
+        .bytes_max = retention->bytes_max,
         .indexed = live != NULL ? live->indexed : 0,
         .rebuilds = history->sources.indexing.rebuilds};
-    status->chapters_count = shelf_describe(shelf, status->chapters);
+    status->chapters_count = retention_describe_chapters(retention, status->chapters);
 }

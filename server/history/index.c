@@ -32,7 +32,7 @@
 
 static atomic_uint disk_faults;
 
-static void fail(struct index *index, int err, const char *why)
+static void record_failure(struct index *index, int err, const char *why)
 {
     if (index->err == 0) {
         index->err = err;
@@ -42,10 +42,10 @@ static void fail(struct index *index, int err, const char *why)
 
 /* Marks the index as failed if LevelDB returned an error message, and frees the
  * message. Accepts NULL. */
-static void check(struct index *index, char *error)
+static void check_leveldb_error(struct index *index, char *error)
 {
     if (error != NULL) {
-        fail(index, strstr(error, "Corruption") == error ? ERR_CORRUPT : ERR_IO,
+        record_failure(index, strstr(error, "Corruption") == error ? ERR_CORRUPT : ERR_IO,
              error);
         leveldb_free(error);
     }
@@ -54,7 +54,7 @@ static void check(struct index *index, char *error)
 /* Returns the number of a table that LevelDB lists but whose file is missing,
  * or 0 if there is none. In LevelDB's list, the line for a table begins with a
  * space, the number and a colon. */
-static unsigned long missing_table(const struct index *index)
+static unsigned long find_missing_table(const struct index *index)
 {
     char *tables = leveldb_property_value(index->db, "leveldb.sstables");
     unsigned long missing = 0;
@@ -63,10 +63,10 @@ static unsigned long missing_table(const struct index *index)
          missing == 0 && line != NULL && (line = strstr(line, "\n ")) != NULL;
          line++) {
         unsigned long number = strtoul(line, NULL, 10);
-        char name[32], path[VOLUME_PATH_SIZE];
+        char name[32], path[STORE_PATH_SIZE];
 
         (void)snprintf(name, sizeof(name), "%06lu.ldb", number);
-        volume_path(path, index->dir, name);
+        store_fs_join_path(path, index->dir, name);
         missing = access(path, F_OK) != 0 && errno == ENOENT ? number : 0;
     }
     leveldb_free(tables);
@@ -75,7 +75,7 @@ static unsigned long missing_table(const struct index *index)
 
 /* Reports a table only if it is missing twice in a row, because a compaction
  * may delete a table between the listing and the check for its file. */
-void index_check_misses(struct index *index)
+void index_check_missing_tables(struct index *index)
 {
     unsigned long missing = 0, before;
 
@@ -85,21 +85,21 @@ void index_check_misses(struct index *index)
     index->missed = false;
     do {
         before = missing;
-        missing = missing_table(index);
+        missing = find_missing_table(index);
     } while (missing != before && missing != 0);
     if (missing != 0) {
-        fail(index, ERR_CORRUPT, "a table is missing");
+        record_failure(index, ERR_CORRUPT, "a table is missing");
     }
 }
 
-void index_doubt(struct index *index, const char *why)
+void index_invalidate(struct index *index, const char *why)
 {
     /* Report a missing table instead, if that is the root cause. */
-    index_check_misses(index);
-    fail(index, ERR_CORRUPT, why);
+    index_check_missing_tables(index);
+    record_failure(index, ERR_CORRUPT, why);
 }
 
-void index_doubt_all(void)
+void index_invalidate_all(void)
 {
     atomic_fetch_add(&disk_faults, 1);
 }
@@ -107,7 +107,7 @@ void index_doubt_all(void)
 int index_error(struct index *index)
 {
     if (index->disk_faults != atomic_load(&disk_faults)) {
-        index_doubt(index, "the disk did not give a page of an index");
+        index_invalidate(index, "the disk did not give a page of an index");
     }
     return index->err;
 }
@@ -117,7 +117,7 @@ const char *index_failure(const struct index *index)
     return index->failure;
 }
 
-struct progress *index_progress(struct index *index)
+struct index_progress *index_progress(struct index *index)
 {
     return &index->progress;
 }
@@ -151,13 +151,13 @@ leveldb_iterator_t *index_iterator(struct index *index,
 
 /* Checks the iterator's status first, because an iterator silently skips
  * corrupt blocks. */
-bool index_pair(struct index *index, leveldb_iterator_t *iterator,
-                struct pair *pair)
+bool index_read_iterator(struct index *index, leveldb_iterator_t *iterator,
+                struct key_value *pair)
 {
     char *error = NULL;
 
     leveldb_iter_get_error(iterator, &error);
-    check(index, error);
+    check_leveldb_error(index, error);
     if (index->err != 0 || !leveldb_iter_valid(iterator)) {
         return false;
     }
@@ -168,48 +168,48 @@ bool index_pair(struct index *index, leveldb_iterator_t *iterator,
     return true;
 }
 
-static bool seeker_has(struct index *index, size_t prefix_len,
-                       struct pair *pair)
+static bool current_key_has_prefix(struct index *index, size_t prefix_len,
+                       struct key_value *pair)
 {
-    return index_pair(index, index->seeker, pair) &&
+    return index_read_iterator(index, index->seeker, pair) &&
            slice_starts_with(pair->key,
                              slice_make(index->key.data, prefix_len));
 }
 
-static bool is_behind_seeker(struct index *index, size_t prefix_len)
+static bool seeker_is_before_key(struct index *index, size_t prefix_len)
 {
-    struct pair pair;
+    struct key_value pair;
 
-    return seeker_has(index, prefix_len, &pair) &&
+    return current_key_has_prefix(index, prefix_len, &pair) &&
            slice_compare(pair.key, buf_bytes(&index->key)) < 0;
 }
 
 /* Tries the iterator's next key before seeking, because a seek reads one block
  * per LevelDB level, and listing a znode's changes usually needs the next
  * key. */
-bool index_seek(struct index *index, size_t prefix_len, struct pair *pair)
+bool index_seek(struct index *index, size_t prefix_len, struct key_value *pair)
 {
     bool is_next = false;
 
     if (index_iterator(index, &index->seeker) == NULL) {
         return false;
     }
-    if (is_behind_seeker(index, prefix_len)) {
+    if (seeker_is_before_key(index, prefix_len)) {
         leveldb_iter_next(index->seeker);
-        is_next = !is_behind_seeker(index, prefix_len);
+        is_next = !seeker_is_before_key(index, prefix_len);
     }
     if (!is_next) {
         index->work += WORK_LOOKUP + index->key.len;
         leveldb_iter_seek(index->seeker, (const char *)index->key.data,
                           index->key.len);
     }
-    return seeker_has(index, prefix_len, pair);
+    return current_key_has_prefix(index, prefix_len, pair);
 }
 
-bool index_seek_next(struct index *index, size_t prefix_len, struct pair *pair)
+bool index_seek_next(struct index *index, size_t prefix_len, struct key_value *pair)
 {
     leveldb_iter_next(index->seeker);
-    return seeker_has(index, prefix_len, pair);
+    return current_key_has_prefix(index, prefix_len, pair);
 }
 
 bool index_find(struct index *index)
@@ -224,7 +224,7 @@ bool index_find(struct index *index)
     value =
         leveldb_get(index->db, index->reading, (const char *)index->key.data,
                     index->key.len, &len, &error);
-    check(index, error);
+    check_leveldb_error(index, error);
     index->work += WORK_LOOKUP + index->key.len + (value == NULL ? 0 : len);
     if (value == NULL) {
         index->missed = true;
@@ -236,15 +236,15 @@ bool index_find(struct index *index)
     return true;
 }
 
-bool index_get(struct index *index)
+bool index_get_required(struct index *index)
 {
     if (!index_find(index)) {
-        index_doubt(index, "a record is missing");
+        index_invalidate(index, "a record is missing");
     }
     return index->err == 0;
 }
 
-static void drop_iterators(struct index *index)
+static void destroy_iterators(struct index *index)
 {
     leveldb_iterator_t **iterators[] = {&index->seeker, &index->walker};
 
@@ -271,13 +271,13 @@ static void stop_compressing(struct index *index)
     if (index->err != 0) {
         return;
     }
-    drop_iterators(index);
+    destroy_iterators(index);
     leveldb_close(index->db);
     index->compressed = false;
     leveldb_options_set_compression(index->options, leveldb_no_compression);
     leveldb_options_set_max_file_size(index->options, UNCOMPRESSED_TABLE_BYTES);
     index->db = leveldb_open(index->options, index->dir, &error);
-    check(index, error);
+    check_leveldb_error(index, error);
 }
 
 static void write_batch(struct index *index)
@@ -306,12 +306,12 @@ static void write_batch(struct index *index)
     index_put(index, slice_make(&index->progress, sizeof(index->progress)));
     if (index_error(index) == 0) {
         leveldb_write(index->db, index->writing, index->batch, &error);
-        check(index, error);
+        check_leveldb_error(index, error);
     }
     leveldb_writebatch_clear(index->batch);
     index->dirty = false;
     index->batch_bytes = 0;
-    drop_iterators(index);
+    destroy_iterators(index);
 }
 
 void index_flush(struct index *index)
@@ -349,7 +349,7 @@ void index_trim(struct index *index, bool grows)
     index->work = 0;
 }
 
-void index_spill(struct index *index)
+void index_flush_if_large(struct index *index)
 {
     uint64_t has_base = index->progress.has_base;
 
@@ -360,7 +360,7 @@ void index_spill(struct index *index)
     }
 }
 
-uint64_t index_take_work(struct index *index)
+uint64_t index_consume_work_count(struct index *index)
 {
     uint64_t work = index->work;
 
@@ -373,7 +373,7 @@ uint64_t index_take_work(struct index *index)
  * instead. */
 static void read_progress(struct index *index, struct slice head)
 {
-    struct pair pair;
+    struct key_value pair;
 
     buf_clear(&index->key);
     if (!index_seek(index, 0, &pair)) {
@@ -382,19 +382,19 @@ static void read_progress(struct index *index, struct slice head)
         return;
     }
     key_begin(index, KEY_HEAD);
-    if (!index_get(index) || !slice_equal(buf_bytes(&index->value), head)) {
-        index_doubt(index, "it is of another chapter or release");
+    if (!index_get_required(index) || !slice_equal(buf_bytes(&index->value), head)) {
+        index_invalidate(index, "it is of another chapter or release");
     }
     key_begin(index, KEY_BATCH);
     if (!index_seek(index, 1, &pair) || pair.key.len != 9 ||
         pair.value.len != sizeof(index->progress)) {
-        index_doubt(index, "its progress is missing");
+        index_invalidate(index, "its progress is missing");
         return;
     }
     index->batches = bytes_load64(pair.key.ptr + 1);
     memcpy(&index->progress, pair.value.ptr, sizeof(index->progress));
     if (index_seek_next(index, 1, &pair)) {
-        index_doubt(index, "a batch is missing");
+        index_invalidate(index, "a batch is missing");
     }
     key_begin(index, KEY_UNCOMPRESSED);
     if (index_seek(index, 1, &pair)) {
@@ -427,7 +427,7 @@ struct index *index_open(const char *dir, uint64_t identity, uint64_t hash_seed)
     index->writing = leveldb_writeoptions_create();
     index->batch = leveldb_writebatch_create();
     index->db = leveldb_open(index->options, dir, &error);
-    check(index, error);
+    check_leveldb_error(index, error);
     read_progress(index, slice_make(head, sizeof(head)));
     return index;
 }
@@ -437,7 +437,7 @@ void index_close(struct index *index)
     if (index == NULL) {
         return;
     }
-    drop_iterators(index);
+    destroy_iterators(index);
     if (index->db != NULL) {
         leveldb_close(index->db);
     }

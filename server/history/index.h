@@ -17,46 +17,46 @@ struct index;
 /* Identifies and orders a change. `part` numbers the changes within one
  * transaction. The znodes of a base checkpoint are treated as changes at the
  * checkpoint's zxid. */
-struct position {
+struct change_position {
     zxid_t zxid;
     uint32_t part;
 };
 
 /* Returns the position that follows all changes of the transaction. */
-static inline struct position position_after(zxid_t zxid)
+static inline struct change_position position_after(zxid_t zxid)
 {
-    return (struct position){zxid, UINT32_MAX};
+    return (struct change_position){zxid, UINT32_MAX};
 }
 
-static inline bool position_is_before(struct position a, struct position b)
+static inline bool position_is_before(struct change_position a, struct change_position b)
 {
     return a.zxid != b.zxid ? a.zxid < b.zxid : a.part < b.part;
 }
 
-enum place_kind { PLACE_NULL, PLACE_SEGMENT, PLACE_RUN, PLACE_ERASED };
+enum location_kind { LOCATION_NULL, LOCATION_SEGMENT, LOCATION_RUN, LOCATION_ERASED };
 
 /* The location of a znode's data in a log segment or a checkpoint file. This
  * struct and the following ones are stored verbatim in the index, so they must
  * not contain padding, and INDEX_FORMAT must be incremented when they
  * change. */
-struct place {
+struct data_location {
     /* The zxid in a segment's name, or the number of a checkpoint file
      * (run). */
     uint64_t file;
     uint64_t offset;
     uint32_t size, crc;
-    uint32_t kind; /* An enum place_kind. */
+    uint32_t kind; /* An enum location_kind. */
     uint32_t run_kind;
 };
 
 /* The fields of a znode that change when a child is created or deleted. */
-struct past_children {
+struct historical_children {
     zxid_t pzxid;
     uint64_t sequence, count;
 };
 
 /* The state of a znode at some point in the history. */
-struct past_node {
+struct historical_node {
     zxid_t czxid, mzxid;
     int64_t ctime_ms, mtime_ms;
     uint64_t owner;
@@ -64,13 +64,13 @@ struct past_node {
     /* The zxid since which the znode has existed with this ACL. */
     zxid_t acl_zxid;
     int32_t version, aversion;
-    struct past_children children;
-    struct place data;
+    struct historical_children children;
+    struct data_location data;
 };
 
-struct past_change {
+struct historical_change {
     /* The state after the change, or the last state before a deletion. */
-    struct past_node node;
+    struct historical_node node;
     int64_t time_ms;
     uint64_t session_id;
     /* The previous ACL, if the kind is ZK_HISTORY_ACL_SET. */
@@ -83,7 +83,7 @@ struct past_change {
 
 /* The position in the log after the last indexed record, where indexing
  * resumes. */
-struct log_place {
+struct log_resume_point {
     /* The zxid in the segment's name, or 0 if no record is indexed yet. */
     zxid_t segment;
     uint64_t record_offset, offset, batch;
@@ -91,11 +91,11 @@ struct log_place {
 };
 
 /* How far the chapter has been indexed. It is stored with each write batch. */
-struct progress {
+struct index_progress {
     /* 1 if the base checkpoint is fully indexed, otherwise 0. */
     uint64_t has_base;
     zxid_t zxid; /* The last indexed zxid. */
-    struct log_place log;
+    struct log_resume_point log;
     /* The time of the last transaction, and the latest time of any
      * transaction. */
     int64_t time_ms, time_max_ms;
@@ -113,9 +113,9 @@ enum node_state {
 /* A change returned by an index lookup or walk. `path` is valid until the next
  * step of the walk. */
 struct found_change {
-    struct position position;
+    struct change_position position;
     struct slice path;
-    struct past_change change;
+    struct historical_change change;
 };
 
 /* ---- index.c */
@@ -134,12 +134,12 @@ const char *index_failure(const struct index *index);
 /* Marks the index as corrupt if a lookup found nothing and a table file is
  * missing. The check is needed because LevelDB reports a deleted table as if
  * the key did not exist. It costs one system call per table. */
-void index_check_misses(struct index *index);
+void index_check_missing_tables(struct index *index);
 /* Marks the index as corrupt, so that it is rebuilt. */
-void index_doubt(struct index *index, const char *why);
+void index_invalidate(struct index *index, const char *why);
 /* Marks all open indexes as corrupt. Safe to call from a signal handler. */
-void index_doubt_all(void);
-struct progress *index_progress(struct index *index);
+void index_invalidate_all(void);
+struct index_progress *index_progress(struct index *index);
 /* Writes the pending changes and the indexing progress to LevelDB as one
  * batch. */
 void index_flush(struct index *index);
@@ -150,12 +150,12 @@ void index_trim(struct index *index, bool grows);
 /* Like index_trim(), but may be called in the middle of a transaction, and does
  * nothing unless the batch is large. If the index is closed before the next
  * flush, it will be rebuilt. */
-void index_spill(struct index *index);
+void index_flush_if_large(struct index *index);
 /* Returns the cost of the reads since the last call or the last index_trim().
  * One unit is about as expensive as processing one byte. */
-uint64_t index_take_work(struct index *index);
+uint64_t index_consume_work_count(struct index *index);
 
-/* ---- index_nodes.c. Only index_latest() sees unflushed changes. */
+/* ---- index_nodes.c. Only index_latest_node() sees unflushed changes. */
 
 uint64_t index_add_acl(struct index *index, const struct zk_acl *acl,
                        size_t count);
@@ -169,21 +169,21 @@ const struct zk_acl *index_peek_acl(struct index *index, uint64_t acl,
                                     size_t *count);
 
 void index_add_change(struct index *index, struct slice path,
-                      struct position position,
-                      const struct past_change *change);
+                      struct change_position position,
+                      const struct historical_change *change);
 /* Records a change to the child count, sequence number and pzxid of an existing
  * znode. */
 void index_set_children(struct index *index, struct slice path,
-                        struct position position,
-                        struct past_children children);
+                        struct change_position position,
+                        struct historical_children children);
 /* Looks up the state of a znode after the last indexed change. For a deleted
  * znode, *node receives the last state before the deletion. */
-enum node_state index_latest(struct index *index, struct slice path,
-                             struct past_node *node);
-/* Like index_latest(), but looks up the state after the change at
+enum node_state index_latest_node(struct index *index, struct slice path,
+                             struct historical_node *node);
+/* Like index_latest_node(), but looks up the state after the change at
  * `position`. */
 enum node_state index_node_at(struct index *index, struct slice path,
-                              struct position position, struct past_node *node);
+                              struct change_position position, struct historical_node *node);
 /* Looks up the last ACL of the deleted znode with this path and czxid. Returns
  * false if that znode was not deleted in this chapter. */
 bool index_last_acl(struct index *index, struct slice path, zxid_t czxid,
@@ -191,7 +191,7 @@ bool index_last_acl(struct index *index, struct slice path, zxid_t czxid,
 /* Finds the last change to the znode before `position`. Returns false if there
  * is none. A znode of the base checkpoint does not count as a change. */
 bool index_change_before(struct index *index, struct slice path,
-                         struct position position, struct found_change *found);
+                         struct change_position position, struct found_change *found);
 /* Iterates over the children that a znode had at zxid. Replaces `name`, which
  * must be empty in the first call, with the name of the next child. Adds the
  * cost of skipping names that did not exist at zxid to *steps.
@@ -209,10 +209,10 @@ int index_next_child(struct index *index, struct slice path, zxid_t zxid,
  * index_walk_back_from() the last change before it. The other two functions
  * take one more step in the same direction. Only one walk can be active at a
  * time. */
-bool index_walk_from(struct index *index, struct position position,
+bool index_walk_from(struct index *index, struct change_position position,
                      struct found_change *found);
 bool index_walk_next(struct index *index, struct found_change *found);
-bool index_walk_back_from(struct index *index, struct position position,
+bool index_walk_back_from(struct index *index, struct change_position position,
                           struct found_change *found);
 bool index_walk_back(struct index *index, struct found_change *found);
 
@@ -225,13 +225,13 @@ void index_remove_ephemeral(struct index *index, uint64_t session_id,
 bool index_next_ephemeral(struct index *index, uint64_t session_id,
                           struct buf *path);
 
-void index_add_who(struct index *index, uint64_t session_id, zxid_t zxid,
+void index_add_author(struct index *index, uint64_t session_id, zxid_t zxid,
                    struct slice who);
 /* Returns the last author (the client's address and identities) recorded for
  * the session between the zxids `first` and `last`, or a slice with a NULL
  * pointer if there is none. The result is valid until the index is used
  * again. */
-struct slice index_who(struct index *index, uint64_t session_id, zxid_t first,
+struct slice index_find_author(struct index *index, uint64_t session_id, zxid_t first,
                        zxid_t last);
 
 /* Records the time of a transaction. Must be called for every transaction,
@@ -239,11 +239,11 @@ struct slice index_who(struct index *index, uint64_t session_id, zxid_t first,
 void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms);
 /* Returns true if both this zxid and the next one fall into a range that no
  * transaction used, such as the range between two epochs. */
-bool index_skips(struct index *index, zxid_t zxid);
+bool index_zxid_was_skipped(struct index *index, zxid_t zxid);
 /* Finds the first transaction that is later than time_ms, and stores the
  * preceding zxid in *zxid. Returns false if there is no later transaction. */
-bool index_zxid_at(struct index *index, int64_t time_ms, zxid_t *zxid);
+bool index_zxid_at_time(struct index *index, int64_t time_ms, zxid_t *zxid);
 /* Returns true if, after zxid, the clock was set back to time_ms or earlier. */
-bool index_clock_returns(struct index *index, zxid_t zxid, int64_t time_ms);
+bool index_clock_went_back(struct index *index, zxid_t zxid, int64_t time_ms);
 
 #endif

@@ -25,7 +25,7 @@ enum key_kind {
     KEY_CHILDREN = 'p',
     KEY_CHANGE = 't',
     KEY_UNCOMPRESSED = 'u',
-    KEY_WHO = 'w',
+    KEY_AUTHOR = 'w',
     KEY_JUMP = 'z',
 };
 
@@ -45,7 +45,7 @@ struct cached_node {
         /* The zxid of the last change to the znode or to its list of
          * children. */
         zxid_t zxid;
-        struct past_node node;
+        struct historical_node node;
     } latest;
 };
 
@@ -60,9 +60,9 @@ struct child_search {
 };
 
 /* ---- index_tail.c: an in-memory copy of the most recent changes. */
-struct tail {
+struct index_tail {
     bool on;
-    struct position after;
+    struct change_position after;
     struct tail_change *changes;
     size_t count, capacity;
     struct buf paths;
@@ -71,16 +71,16 @@ struct tail {
     bool has_walk;
     size_t next;
 };
-void tail_finish(struct tail *tail);
-void tail_add(struct tail *tail, struct slice path, struct position position,
-              const struct past_change *change);
+void tail_finish(struct index_tail *tail);
+void tail_add(struct index_tail *tail, struct slice path, struct change_position position,
+              const struct historical_change *change);
 /* Starts a walk after `position`, and sets has_walk if the tail contains all
  * changes from there on. The first call enables the tail. */
-void tail_seek(struct tail *tail, struct position position, zxid_t indexed);
-bool tail_next(struct tail *tail, struct found_change *found);
+void tail_seek(struct index_tail *tail, struct change_position position, zxid_t indexed);
+bool tail_next(struct index_tail *tail, struct found_change *found);
 
 struct index {
-    char dir[VOLUME_PATH_SIZE];
+    char dir[STORE_PATH_SIZE];
     leveldb_t *db;
     leveldb_options_t *options;
     leveldb_cache_t *blocks;
@@ -97,11 +97,11 @@ struct index {
     /* True if the batch or the database contains a long key. */
     bool has_long_key;
     bool compressed; /* True if the database was opened with compression. */
-    uint64_t work;   /* See index_take_work(). */
-    struct progress progress;
+    uint64_t work;   /* See index_consume_work_count(). */
+    struct index_progress progress;
     struct buf key, value; /* Scratch buffers for building keys and values. */
     /* True if a lookup has found nothing since the last
-     * index_check_misses(). */
+     * index_check_missing_tables(). */
     bool missed;
     int err;
     /* The process-wide count of SIGBUS faults when this index was opened. */
@@ -117,7 +117,7 @@ struct index {
     uint64_t hash_seed;
     struct child_search searches[SEARCHES];
     size_t searches_begun;
-    struct tail tail;
+    struct index_tail tail;
 };
 
 static inline void key_begin(struct index *index, enum key_kind kind)
@@ -132,7 +132,7 @@ static inline void key_add_number(struct index *index, uint64_t number)
 }
 
 static inline void key_add_position(struct index *index,
-                                    struct position position)
+                                    struct change_position position)
 {
     key_add_number(index, position.zxid);
     bytes_store32(buf_extend(&index->key, 4), position.part);
@@ -140,14 +140,14 @@ static inline void key_add_position(struct index *index,
 
 #define POSITION_SIZE ((size_t)12)
 /* Decodes the position from the last bytes of a key. */
-static inline struct position key_position(struct slice key)
+static inline struct change_position key_position(struct slice key)
 {
     const uint8_t *at = key.ptr + key.len - POSITION_SIZE;
 
-    return (struct position){bytes_load64(at), bytes_load32(at + 8)};
+    return (struct change_position){bytes_load64(at), bytes_load32(at + 8)};
 }
 
-struct pair {
+struct key_value {
     struct slice key, value;
 };
 
@@ -157,14 +157,14 @@ void index_delete(struct index *index);
 /* Finds the first key at or after index->key. Returns false unless its first
  * prefix_len bytes match those of index->key. The result is valid until the
  * next call. */
-bool index_seek(struct index *index, size_t prefix_len, struct pair *pair);
-bool index_seek_next(struct index *index, size_t prefix_len, struct pair *pair);
+bool index_seek(struct index *index, size_t prefix_len, struct key_value *pair);
+bool index_seek_next(struct index *index, size_t prefix_len, struct key_value *pair);
 /* Looks up index->key and copies the value to index->value. Returns false if
  * the key does not exist. */
 bool index_find(struct index *index);
 /* Like index_find(), but marks the index as corrupt if the key does not
  * exist. */
-bool index_get(struct index *index);
+bool index_get_required(struct index *index);
 
 /* Returns *iterator, creating it if necessary. Returns NULL if the index has
  * failed. */
@@ -172,7 +172,7 @@ leveldb_iterator_t *index_iterator(struct index *index,
                                    leveldb_iterator_t **iterator);
 /* Reads the key and value at the iterator. Returns false if the iterator is at
  * the end or has failed. */
-bool index_pair(struct index *index, leveldb_iterator_t *iterator,
-                struct pair *pair);
+bool index_read_iterator(struct index *index, leveldb_iterator_t *iterator,
+                struct key_value *pair);
 
 #endif

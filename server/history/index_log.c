@@ -9,17 +9,17 @@
  * would have to skip the deleted keys of all later sessions. */
 #define END_OF_PATHS SLICE_LITERAL("~")
 
-static bool walk_has(struct index *index, struct found_change *found)
+static bool decode_current_change(struct index *index, struct found_change *found)
 {
-    struct pair pair;
+    struct key_value pair;
 
-    if (!index_pair(index, index->walker, &pair) ||
+    if (!index_read_iterator(index, index->walker, &pair) ||
         pair.key.ptr[0] != KEY_CHANGE) {
         return false;
     }
     if (pair.key.len != 1 + POSITION_SIZE ||
         pair.value.len <= sizeof(found->change)) {
-        index_doubt(index, "a change does not parse");
+        index_invalidate(index, "a change does not parse");
         return false;
     }
     found->position = key_position(pair.key);
@@ -29,7 +29,7 @@ static bool walk_has(struct index *index, struct found_change *found)
 }
 
 /* Positions the walk at the first key at or after `position`. */
-static bool walk_seek(struct index *index, struct position position)
+static bool walk_seek(struct index *index, struct change_position position)
 {
     if (index_iterator(index, &index->walker) == NULL) {
         return false;
@@ -51,17 +51,17 @@ bool index_walk_next(struct index *index, struct found_change *found)
         return true;
     }
     leveldb_iter_next(index->walker);
-    return walk_has(index, found);
+    return decode_current_change(index, found);
 }
 
-bool index_walk_from(struct index *index, struct position position,
+bool index_walk_from(struct index *index, struct change_position position,
                      struct found_change *found)
 {
     tail_seek(&index->tail, position, index->progress.zxid);
     if (index->tail.has_walk) {
         return index_walk_next(index, found);
     }
-    if (!walk_seek(index, position) || !walk_has(index, found)) {
+    if (!walk_seek(index, position) || !decode_current_change(index, found)) {
         return false;
     }
     return position_is_before(position, found->position) ||
@@ -71,27 +71,27 @@ bool index_walk_from(struct index *index, struct position position,
 bool index_walk_back(struct index *index, struct found_change *found)
 {
     leveldb_iter_prev(index->walker);
-    return walk_has(index, found);
+    return decode_current_change(index, found);
 }
 
-bool index_walk_back_from(struct index *index, struct position position,
+bool index_walk_back_from(struct index *index, struct change_position position,
                           struct found_change *found)
 {
-    struct pair pair;
+    struct key_value pair;
 
     if (!walk_seek(index, position)) {
         return false;
     }
-    if (index_pair(index, index->walker, &pair)) {
+    if (index_read_iterator(index, index->walker, &pair)) {
         return index_walk_back(index, found);
     }
     leveldb_iter_seek_to_last(index->walker);
-    return walk_has(index, found);
+    return decode_current_change(index, found);
 }
 
 /* Builds the key for an ephemeral znode. Returns the length of the key's prefix
  * before the path. */
-static size_t ephemeral_key(struct index *index, uint64_t session_id,
+static size_t build_ephemeral_key(struct index *index, uint64_t session_id,
                             struct slice path)
 {
     key_begin(index, KEY_EPHEMERAL);
@@ -103,30 +103,30 @@ static size_t ephemeral_key(struct index *index, uint64_t session_id,
 void index_add_ephemeral(struct index *index, uint64_t session_id,
                          struct slice path)
 {
-    (void)ephemeral_key(index, session_id, path);
+    (void)build_ephemeral_key(index, session_id, path);
     index_put(index, (struct slice){0});
-    (void)ephemeral_key(index, session_id, END_OF_PATHS);
+    (void)build_ephemeral_key(index, session_id, END_OF_PATHS);
     index_put(index, (struct slice){0});
 }
 
 void index_remove_ephemeral(struct index *index, uint64_t session_id,
                             struct slice path)
 {
-    (void)ephemeral_key(index, session_id, path);
+    (void)build_ephemeral_key(index, session_id, path);
     index_delete(index);
 }
 
 bool index_next_ephemeral(struct index *index, uint64_t session_id,
                           struct buf *path)
 {
-    struct pair pair;
+    struct key_value pair;
     size_t path_at;
 
-    (void)ephemeral_key(index, session_id, END_OF_PATHS);
+    (void)build_ephemeral_key(index, session_id, END_OF_PATHS);
     if (path->len == 0 && !index_find(index)) {
         return false;
     }
-    path_at = ephemeral_key(index, session_id, buf_bytes(path));
+    path_at = build_ephemeral_key(index, session_id, buf_bytes(path));
     *buf_extend(&index->key, 1) = '\0';
     if (!index_seek(index, path_at, &pair)) {
         return false;
@@ -136,21 +136,21 @@ bool index_next_ephemeral(struct index *index, uint64_t session_id,
     return !slice_equal(buf_bytes(path), END_OF_PATHS);
 }
 
-void index_add_who(struct index *index, uint64_t session_id, zxid_t zxid,
-                   struct slice who)
+void index_add_author(struct index *index, uint64_t session_id, zxid_t zxid,
+                   struct slice author)
 {
-    key_begin(index, KEY_WHO);
+    key_begin(index, KEY_AUTHOR);
     key_add_number(index, session_id);
     key_add_number(index, ~zxid);
-    index_put(index, who);
+    index_put(index, author);
 }
 
-struct slice index_who(struct index *index, uint64_t session_id, zxid_t first,
+struct slice index_find_author(struct index *index, uint64_t session_id, zxid_t first,
                        zxid_t last)
 {
-    struct pair pair;
+    struct key_value pair;
 
-    key_begin(index, KEY_WHO);
+    key_begin(index, KEY_AUTHOR);
     key_add_number(index, session_id);
     key_add_number(index, ~last);
     if (!index_seek(index, 9, &pair) ||
@@ -165,7 +165,7 @@ struct slice index_who(struct index *index, uint64_t session_id, zxid_t first,
  * chapter. */
 void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms)
 {
-    struct progress *progress = &index->progress;
+    struct index_progress *progress = &index->progress;
     bool first = progress->log.segment == 0;
 
     if (first || time_ms > progress->time_max_ms) {
@@ -189,9 +189,9 @@ void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms)
     index->dirty = true;
 }
 
-bool index_skips(struct index *index, zxid_t zxid)
+bool index_zxid_was_skipped(struct index *index, zxid_t zxid)
 {
-    struct pair pair;
+    struct key_value pair;
     zxid_t before;
 
     key_begin(index, KEY_JUMP);
@@ -203,9 +203,9 @@ bool index_skips(struct index *index, zxid_t zxid)
     return before < zxid;
 }
 
-bool index_zxid_at(struct index *index, int64_t time_ms, zxid_t *zxid)
+bool index_zxid_at_time(struct index *index, int64_t time_ms, zxid_t *zxid)
 {
-    struct pair pair;
+    struct key_value pair;
 
     key_begin(index, KEY_TIME);
     key_add_number(index, (uint64_t)time_ms ^ TIME_BIAS);
@@ -218,9 +218,9 @@ bool index_zxid_at(struct index *index, int64_t time_ms, zxid_t *zxid)
     return true;
 }
 
-bool index_clock_returns(struct index *index, zxid_t zxid, int64_t time_ms)
+bool index_clock_went_back(struct index *index, zxid_t zxid, int64_t time_ms)
 {
-    struct pair pair;
+    struct key_value pair;
 
     key_begin(index, KEY_CLOCK_BACK);
     key_add_number(index, zxid + 1);

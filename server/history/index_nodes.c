@@ -29,7 +29,7 @@ static struct cached_acl *parse_acl(struct index *index, struct slice bytes,
     jute_reader_init(&reader, bytes);
     parsed->count = read_vector_acl(&reader, arena, &parsed->acl);
     if (reader.err != 0) {
-        index_doubt(index, "an ACL does not parse");
+        index_invalidate(index, "an ACL does not parse");
         return NULL;
     }
     return parsed;
@@ -97,7 +97,7 @@ static const struct zk_acl *find_acl(struct index *index, uint64_t acl,
     key_add_number(index, acl);
     if (link != NULL) {
         cached = MAP_ENTRY(link, struct cached_acl, by_number);
-    } else if (index_get(index)) {
+    } else if (index_get_required(index)) {
         struct slice bytes = buf_bytes(&index->value);
 
         arena_reset(index->peeked_acl);
@@ -122,9 +122,9 @@ const struct zk_acl *index_peek_acl(struct index *index, uint64_t acl,
 
 /* Inverts all bits of a position. Keys contain inverted positions, so that a
  * seek finds the newest change first. */
-static struct position inverse(struct position position)
+static struct change_position invert_position(struct change_position position)
 {
-    return (struct position){~position.zxid, ~position.part};
+    return (struct change_position){~position.zxid, ~position.part};
 }
 
 static void key_add_name(struct index *index, struct slice name)
@@ -136,40 +136,40 @@ static void key_add_name(struct index *index, struct slice name)
 /* Builds the key for a change to a znode. The key starts with the parent's
  * path, so that siblings are adjacent. Returns the length of the prefix before
  * the position. */
-static size_t node_key(struct index *index, struct slice path,
-                       struct position position)
+static size_t build_node_key(struct index *index, struct slice path,
+                       struct change_position position)
 {
     key_begin(index, KEY_NODE);
     key_add_name(index, path.len == 1 ? SLICE_LITERAL("") : path_parent(path));
     key_add_name(index, path_name(path));
-    key_add_position(index, inverse(position));
+    key_add_position(index, invert_position(position));
     return index->key.len - POSITION_SIZE;
 }
 
-static size_t children_key(struct index *index, struct slice path,
-                           struct position position)
+static size_t build_children_key(struct index *index, struct slice path,
+                           struct change_position position)
 {
     key_begin(index, KEY_CHILDREN);
     key_add_name(index, path);
-    key_add_position(index, inverse(position));
+    key_add_position(index, invert_position(position));
     return index->key.len - POSITION_SIZE;
 }
 
-static void deleted_key(struct index *index, struct slice path, zxid_t czxid)
+static void build_deleted_key(struct index *index, struct slice path, zxid_t czxid)
 {
     key_begin(index, KEY_DELETED);
     key_add_number(index, czxid);
     buf_append(&index->key, path);
 }
 
-static enum node_state state_after(uint32_t kind)
+static enum node_state node_state_after_change(uint32_t kind)
 {
     return kind == ZK_HISTORY_DELETED || kind == ZK_HISTORY_EXPIRED
                ? NODE_DELETED
                : NODE_EXISTS;
 }
 
-static struct cached_node *find_cached(struct index *index, struct slice path)
+static struct cached_node *find_cached_node(struct index *index, struct slice path)
 {
     struct map_link *link = map_find_bytes(&index->nodes, path);
 
@@ -177,7 +177,7 @@ static struct cached_node *find_cached(struct index *index, struct slice path)
     return link == NULL ? NULL : MAP_ENTRY(link, struct cached_node, link);
 }
 
-static struct cached_node *add_cached(struct index *index, struct slice path)
+static struct cached_node *add_cached_node(struct index *index, struct slice path)
 {
     struct cached_node *cached = ARENA_NEW(index->arena, struct cached_node, 1);
 
@@ -189,7 +189,7 @@ static struct cached_node *add_cached(struct index *index, struct slice path)
 /* Reads the latest state of a znode from LevelDB. Uses a point lookup, which
  * reads one block thanks to the Bloom filters, whereas a seek would read one
  * block per level. */
-static struct latest_node read_latest(struct index *index, struct slice path)
+static struct latest_node read_latest_node(struct index *index, struct slice path)
 {
     struct latest_node latest = {.state = NODE_UNKNOWN};
 
@@ -201,13 +201,13 @@ static struct latest_node read_latest(struct index *index, struct slice path)
     return latest;
 }
 
-static struct cached_node *get_cached(struct index *index, struct slice path)
+static struct cached_node *get_or_load_cached_node(struct index *index, struct slice path)
 {
-    struct cached_node *cached = find_cached(index, path);
+    struct cached_node *cached = find_cached_node(index, path);
 
     if (cached == NULL) {
-        cached = add_cached(index, path);
-        cached->latest = read_latest(index, path);
+        cached = add_cached_node(index, path);
+        cached->latest = read_latest_node(index, path);
     }
     return cached;
 }
@@ -224,14 +224,14 @@ static void mark_changed(struct index *index, struct cached_node *cached,
 }
 
 void index_add_change(struct index *index, struct slice path,
-                      struct position position,
-                      const struct past_change *change)
+                      struct change_position position,
+                      const struct historical_change *change)
 {
-    struct cached_node *cached = find_cached(index, path);
+    struct cached_node *cached = find_cached_node(index, path);
     uint8_t kind = (uint8_t)change->kind;
 
-    cached = cached != NULL ? cached : add_cached(index, path);
-    cached->latest.state = state_after(kind);
+    cached = cached != NULL ? cached : add_cached_node(index, path);
+    cached->latest.state = node_state_after_change(kind);
     cached->latest.node = change->node;
     mark_changed(index, cached, position.zxid);
     /* Record the last ACL of a deleted znode, unless the same multi created it.
@@ -239,10 +239,10 @@ void index_add_change(struct index *index, struct slice path,
      * path and czxid. */
     if (cached->latest.state == NODE_DELETED &&
         change->node.czxid != position.zxid) {
-        deleted_key(index, path, change->node.czxid);
+        build_deleted_key(index, path, change->node.czxid);
         index_put(index, slice_make(&change->node.acl, sizeof(uint64_t)));
     }
-    (void)node_key(index, path, position);
+    (void)build_node_key(index, path, position);
     index_put(index, slice_make(&kind, 1));
     key_begin(index, KEY_CHANGE);
     key_add_position(index, position);
@@ -255,20 +255,20 @@ void index_add_change(struct index *index, struct slice path,
 
 /* Finds the last change to the znode at or before `position`. */
 static bool find_change(struct index *index, struct slice path,
-                        struct position position, struct found_change *found)
+                        struct change_position position, struct found_change *found)
 {
-    struct pair pair;
+    struct key_value pair;
 
-    if (!index_seek(index, node_key(index, path, position), &pair)) {
+    if (!index_seek(index, build_node_key(index, path, position), &pair)) {
         return false;
     }
-    found->position = inverse(key_position(pair.key));
+    found->position = invert_position(key_position(pair.key));
     found->path = path;
     key_begin(index, KEY_CHANGE);
     key_add_position(index, found->position);
-    if (!index_get(index) ||
+    if (!index_get_required(index) ||
         index->value.len != sizeof(found->change) + path.len) {
-        index_doubt(index, "a change does not parse");
+        index_invalidate(index, "a change does not parse");
         return false;
     }
     memcpy(&found->change, index->value.data, sizeof(found->change));
@@ -276,13 +276,13 @@ static bool find_change(struct index *index, struct slice path,
 }
 
 enum node_state index_node_at(struct index *index, struct slice path,
-                              struct position position, struct past_node *node)
+                              struct change_position position, struct historical_node *node)
 {
-    const struct cached_node *cached = find_cached(index, path);
+    const struct cached_node *cached = find_cached_node(index, path);
     struct latest_node latest =
-        cached != NULL ? cached->latest : read_latest(index, path);
+        cached != NULL ? cached->latest : read_latest_node(index, path);
     struct found_change found;
-    struct pair pair;
+    struct key_value pair;
 
     *node = latest.node;
     if (!position_is_before(position, position_after(latest.zxid))) {
@@ -292,46 +292,46 @@ enum node_state index_node_at(struct index *index, struct slice path,
         return NODE_UNKNOWN;
     }
     *node = found.change.node;
-    if (index_seek(index, children_key(index, path, position), &pair) &&
-        position_is_before(found.position, inverse(key_position(pair.key))) &&
+    if (index_seek(index, build_children_key(index, path, position), &pair) &&
+        position_is_before(found.position, invert_position(key_position(pair.key))) &&
         pair.value.len == sizeof(node->children)) {
         memcpy(&node->children, pair.value.ptr, sizeof(node->children));
     }
-    return state_after(found.change.kind);
+    return node_state_after_change(found.change.kind);
 }
 
-enum node_state index_latest(struct index *index, struct slice path,
-                             struct past_node *node)
+enum node_state index_latest_node(struct index *index, struct slice path,
+                             struct historical_node *node)
 {
     struct latest_node latest;
 
     /* Stop adding to a full cache, because the ancestors of one deep path can
      * require many times the size of the cache. */
     if (arena_used(index->arena) > CACHE_BYTES &&
-        find_cached(index, path) == NULL) {
-        latest = read_latest(index, path);
+        find_cached_node(index, path) == NULL) {
+        latest = read_latest_node(index, path);
     } else {
-        latest = get_cached(index, path)->latest;
+        latest = get_or_load_cached_node(index, path)->latest;
     }
     *node = latest.node;
     return (enum node_state)latest.state;
 }
 
 void index_set_children(struct index *index, struct slice path,
-                        struct position position, struct past_children children)
+                        struct change_position position, struct historical_children children)
 {
-    struct cached_node *cached = get_cached(index, path);
+    struct cached_node *cached = get_or_load_cached_node(index, path);
 
     cached->latest.node.children = children;
     mark_changed(index, cached, position.zxid);
-    (void)children_key(index, path, position);
+    (void)build_children_key(index, path, position);
     index_put(index, slice_make(&children, sizeof(children)));
 }
 
 bool index_last_acl(struct index *index, struct slice path, zxid_t czxid,
                     uint64_t *acl)
 {
-    deleted_key(index, path, czxid);
+    build_deleted_key(index, path, czxid);
     if (!index_find(index) || index->value.len != sizeof(*acl)) {
         return false;
     }
@@ -340,7 +340,7 @@ bool index_last_acl(struct index *index, struct slice path, zxid_t czxid,
 }
 
 bool index_change_before(struct index *index, struct slice path,
-                         struct position position, struct found_change *found)
+                         struct change_position position, struct found_change *found)
 {
     if (position.part == 0 && position.zxid == 0) {
         return false;
@@ -354,11 +354,11 @@ bool index_change_before(struct index *index, struct slice path,
 /* Advances `name` to the next name that any child of the znode has ever had,
  * and sets *existed to true if that child existed at zxid. Returns false at the
  * end. */
-static bool next_name(struct index *index, struct slice path, zxid_t zxid,
+static bool next_child_name(struct index *index, struct slice path, zxid_t zxid,
                       struct buf *name, bool *existed)
 {
     size_t name_at = 1 + path.len + 1;
-    struct pair pair;
+    struct key_value pair;
 
     key_begin(index, KEY_NODE);
     key_add_name(index, path);
@@ -373,17 +373,17 @@ static bool next_name(struct index *index, struct slice path, zxid_t zxid,
                                 pair.key.len - name_at - 1 - POSITION_SIZE));
     index->key.len = name_at;
     key_add_name(index, buf_bytes(name));
-    key_add_position(index, inverse(position_after(zxid)));
-    *existed = (inverse(key_position(pair.key)).zxid <= zxid ||
+    key_add_position(index, invert_position(position_after(zxid)));
+    *existed = (invert_position(key_position(pair.key)).zxid <= zxid ||
                 index_seek(index, index->key.len - POSITION_SIZE, &pair)) &&
                pair.value.len == 1 &&
-               state_after(pair.value.ptr[0]) == NODE_EXISTS;
+               node_state_after_change(pair.value.ptr[0]) == NODE_EXISTS;
     return true;
 }
 
 /* Returns the slot of the interrupted search whose key is in index->value, or
  * SEARCHES if there is none. */
-static size_t find_search(const struct index *index)
+static size_t find_saved_search(const struct index *index)
 {
     size_t at = 0;
 
@@ -394,7 +394,7 @@ static size_t find_search(const struct index *index)
     return at;
 }
 
-static void set_bytes(struct buf *to, const struct buf *from)
+static void copy_buf(struct buf *to, const struct buf *from)
 {
     buf_clear(to);
     buf_append(to, buf_bytes(from));
@@ -415,14 +415,14 @@ int index_next_child(struct index *index, struct slice path, zxid_t zxid,
     buf_append(&index->value, path);
     *buf_extend(&index->value, 1) = '\0';
     buf_append(&index->value, buf_bytes(name));
-    at = find_search(index);
+    at = find_saved_search(index);
     if (at < SEARCHES) {
-        set_bytes(name, &index->searches[at].name);
+        copy_buf(name, &index->searches[at].name);
     }
     for (size_t passed = 0; passed < NAMES_MAX;) {
         size_t cost = 1 + (path.len + name->len) / WORK_LOOKUP;
 
-        if (!next_name(index, path, zxid, name, &existed)) {
+        if (!next_child_name(index, path, zxid, name, &existed)) {
             return ERR_NOT_FOUND;
         }
         if (existed) {
@@ -433,8 +433,8 @@ int index_next_child(struct index *index, struct slice path, zxid_t zxid,
     }
     if (at == SEARCHES) {
         at = index->searches_begun++ % SEARCHES;
-        set_bytes(&index->searches[at].key, &index->value);
+        copy_buf(&index->searches[at].key, &index->value);
     }
-    set_bytes(&index->searches[at].name, name);
+    copy_buf(&index->searches[at].name, name);
     return ERR_BUSY;
 }

@@ -9,19 +9,19 @@
 #define TAIL_BYTES ((size_t)16 << 20)
 
 struct tail_change {
-    struct position position;
+    struct change_position position;
     /* The offset in tail.paths at which this change's path ends. */
     size_t path_end;
-    struct past_change change;
+    struct historical_change change;
 };
 
-void tail_finish(struct tail *tail)
+void tail_finish(struct index_tail *tail)
 {
     mem_free(tail->changes);
     buf_finish(&tail->paths);
 }
 
-static void drop_half(struct tail *tail)
+static void discard_older_half(struct index_tail *tail)
 {
     size_t count = (tail->count + 1) / 2;
     size_t bytes = tail->changes[count - 1].path_end;
@@ -36,14 +36,14 @@ static void drop_half(struct tail *tail)
     memmove(tail->paths.data, tail->paths.data + bytes, tail->paths.len);
 }
 
-void tail_add(struct tail *tail, struct slice path, struct position position,
-              const struct past_change *change)
+void tail_add(struct index_tail *tail, struct slice path, struct change_position position,
+              const struct historical_change *change)
 {
     if (!tail->on) {
         return;
     }
     if (tail->count * sizeof(*tail->changes) + tail->paths.len > TAIL_BYTES) {
-        drop_half(tail);
+        discard_older_half(tail);
     }
     tail->changes = mem_grow(tail->changes, &tail->capacity, tail->count + 1,
                              sizeof(*tail->changes));
@@ -52,7 +52,7 @@ void tail_add(struct tail *tail, struct slice path, struct position position,
         (struct tail_change){position, tail->paths.len, *change};
 }
 
-void tail_seek(struct tail *tail, struct position position, zxid_t indexed)
+void tail_seek(struct index_tail *tail, struct change_position position, zxid_t indexed)
 {
     size_t high = tail->count;
 
@@ -72,7 +72,7 @@ void tail_seek(struct tail *tail, struct position position, zxid_t indexed)
     }
 }
 
-bool tail_next(struct tail *tail, struct found_change *found)
+bool tail_next(struct index_tail *tail, struct found_change *found)
 {
     const struct tail_change *at;
     size_t begin;

@@ -22,54 +22,54 @@
 #define ARENA_SIZE ((size_t)16 << 10)
 
 struct base_loader {
-    struct volume volume;
-    struct checkpoint_part part;
+    struct store_fs fs;
+    struct checkpoint_files part;
     struct run_merge merge;
     struct arena *arena;
-    struct position position; /* The position to assign to the next znode. */
+    struct change_position position; /* The position to assign to the next znode. */
     size_t acl_bytes;         /* The size of the last record's ACL. */
 };
 
 /* The state of indexing one transaction. */
-struct adding {
+struct txn_indexer {
     struct index *index;
-    const struct reader *reader;
+    const struct segment_reader *reader;
     const struct txn *txn;
     struct change_listener listener;
     /* The part of the transaction's payload that stored_value_next() has not
      * consumed yet. */
     struct slice rest;
-    struct position position;
+    struct change_position position;
     /* The total size of the paths and ACLs indexed so far. */
     size_t path_bytes, acl_bytes;
 };
 
 /* Returns the on-disk location of a value within `message`. The argument `in`
  * specifies the file and the offset of `message` in that file. */
-static struct place place_of(struct stored_value value, const uint8_t *message,
-                             struct place in)
+static struct data_location locate_value(struct stored_value value, const uint8_t *message,
+                             struct data_location in)
 {
     if (slice_is_absent(value.data)) {
-        return (struct place){.kind = PLACE_NULL};
+        return (struct data_location){.kind = LOCATION_NULL};
     }
     in.offset += (uint64_t)(value.data.ptr - message);
     in.size = (uint32_t)value.data.len;
     in.crc = crc32c(0, value.data);
-    in.kind = value.erased ? PLACE_ERASED : in.kind;
+    in.kind = value.erased ? LOCATION_ERASED : in.kind;
     return in;
 }
 
 /* Updates the parent of `path` after a child has been created or deleted. Adds
  * by.count to the child count, and advances the pzxid and the sequence number.
  * Returns false if the parent does not exist. */
-static bool change_parent(struct index *index, struct slice path,
-                          struct position position, struct past_children by)
+static bool update_parent(struct index *index, struct slice path,
+                          struct change_position position, struct historical_children by)
 {
-    struct past_node parent;
-    struct past_children *children = &parent.children;
+    struct historical_node parent;
+    struct historical_children *children = &parent.children;
 
     if (path.len == 1 ||
-        index_latest(index, path_parent(path), &parent) != NODE_EXISTS) {
+        index_latest_node(index, path_parent(path), &parent) != NODE_EXISTS) {
         return false;
     }
     children->count += by.count;
@@ -82,8 +82,8 @@ static bool change_parent(struct index *index, struct slice path,
 }
 
 static void add_change(struct index *index, struct slice path,
-                       struct position position,
-                       const struct past_change *change)
+                       struct change_position position,
+                       const struct historical_change *change)
 {
     index_add_change(index, path, position, change);
     if ((change->kind == ZK_HISTORY_NODE ||
@@ -98,10 +98,10 @@ static void add_change(struct index *index, struct slice path,
 /* Adds a znode of the base checkpoint to the index. The record of a built-in
  * znode, such as the root, replaces that znode's initial state. */
 static int add_znode(struct base_loader *loader, struct index *index,
-                     const struct znode_record *record, struct place data)
+                     const struct znode_record *record, struct data_location data)
 {
-    struct position end = position_after(loader->position.zxid);
-    struct past_change change = {
+    struct change_position end = position_after(loader->position.zxid);
+    struct historical_change change = {
         .kind = ZK_HISTORY_NODE,
         .node = {.czxid = record->czxid,
                  .mzxid = record->mzxid,
@@ -114,17 +114,17 @@ static int add_znode(struct base_loader *loader, struct index *index,
                  .aversion = record->aversion,
                  .children = {record->pzxid, record->sequence, 0},
                  .data = data}};
-    struct past_node before;
+    struct historical_node before;
 
     if (path_is_builtin(record->path) &&
-        index_latest(index, record->path, &before) == NODE_EXISTS) {
+        index_latest_node(index, record->path, &before) == NODE_EXISTS) {
         change.node.children.count = before.children.count;
         index_set_children(index, record->path, end, change.node.children);
     } else if (record->path.len > 1 &&
-               !change_parent(index, record->path, end,
-                              (struct past_children){.count = 1}) &&
+               !update_parent(index, record->path, end,
+                              (struct historical_children){.count = 1}) &&
                index_error(index) == 0) {
-        return volume_damage(&loader->volume, loader->part.dir, 0,
+        return store_fs_report_corruption(&loader->fs, loader->part.dir, 0,
                              "a node has no parent");
     }
     add_change(index, record->path, loader->position, &change);
@@ -146,20 +146,20 @@ static void add_builtin_nodes(struct base_loader *loader, struct index *index)
         /* This cannot fail, because parents are visited first. Built-in znodes
          * have empty data, so no file location is needed. */
         (void)add_znode(loader, index, &record,
-                        (struct place){.kind = PLACE_RUN});
+                        (struct data_location){.kind = LOCATION_RUN});
     }
     buf_finish(&path);
     tree_destroy(tree);
 }
 
-static int add_entry(struct base_loader *loader, struct index *index)
+static int add_checkpoint_entry(struct base_loader *loader, struct index *index)
 {
     const struct run_cursor *cursor =
         &loader->merge.cursors[loader->merge.heap[0]];
     struct slice raw = cursor->entry.raw;
-    struct place block = {.file = cursor->run->number,
+    struct data_location block = {.file = cursor->run->number,
                           .offset = cursor->next - cursor->block.len,
-                          .kind = PLACE_RUN,
+                          .kind = LOCATION_RUN,
                           .run_kind = cursor->run->kind};
     struct znode_record record;
     struct record_entry entry;
@@ -172,26 +172,26 @@ static int add_entry(struct base_loader *loader, struct index *index)
     arena_reset(loader->arena);
     if (record_next(&raw, &entry) != 0 ||
         record_get_znode(&entry, loader->arena, &record) != 0) {
-        return volume_damage(&loader->volume, cursor->run->path, block.offset,
+        return store_fs_report_corruption(&loader->fs, cursor->run->path, block.offset,
                              "a node does not parse");
     }
     loader->acl_bytes = acl_stored_bytes(record.acl, record.acl_count);
     return add_znode(loader, index, &record,
-                     place_of(stored_value_of_znode(entry.value),
+                     locate_value(stored_value_of_znode(entry.value),
                               cursor->block.data, block));
 }
 
 static int open_base(struct base_loader *loader)
 {
-    struct checkpoint_part *part = &loader->part;
-    int err = checkpoint_open_part(part, &loader->volume);
+    struct checkpoint_files *part = &loader->part;
+    int err = checkpoint_files_open(part, &loader->fs);
 
     if (err == 0 && part->marker.zxid != loader->position.zxid) {
-        err = volume_damage(&loader->volume, part->dir, 0,
+        err = store_fs_report_corruption(&loader->fs, part->dir, 0,
                             "a file of the checkpoint is missing");
     }
     return err != 0 ? err
-                    : run_merge_open(&loader->merge, &loader->volume,
+                    : run_merge_open(&loader->merge, &loader->fs,
                                      part->runs, part->count);
 }
 
@@ -209,7 +209,7 @@ void base_loader_destroy(struct base_loader *loader)
 {
     if (loader != NULL) {
         run_merge_close(&loader->merge);
-        checkpoint_close_part(&loader->part);
+        checkpoint_files_close(&loader->part);
         arena_destroy(loader->arena);
         mem_free(loader);
     }
@@ -235,7 +235,7 @@ int base_loader_run(struct base_loader *loader, struct index *index,
         done += entry->raw.len / BYTES_PER_UNIT +
                 entry->key.len / PATH_BYTES_PER_UNIT;
         loader->acl_bytes = 0;
-        err = add_entry(loader, index);
+        err = add_checkpoint_entry(loader, index);
         done += loader->acl_bytes / ACL_BYTES_PER_UNIT;
         err = err != 0 ? err : run_merge_next(&loader->merge);
     }
@@ -244,181 +244,181 @@ int base_loader_run(struct base_loader *loader, struct index *index,
 
 const char *base_loader_failure(const struct base_loader *loader)
 {
-    return loader->volume.failure;
+    return loader->fs.failure;
 }
 
 /* ---- Indexing transactions */
 
-static uint64_t add_acl(struct adding *adding, const struct zk_acl *acl,
+static uint64_t add_acl(struct txn_indexer *indexer, const struct zk_acl *acl,
                         size_t count)
 {
-    adding->acl_bytes += acl_stored_bytes(acl, count);
-    return index_add_acl(adding->index, acl, count);
+    indexer->acl_bytes += acl_stored_bytes(acl, count);
+    return index_add_acl(indexer->index, acl, count);
 }
 
-static void finish_change(struct adding *adding, struct slice path,
-                          struct past_change *change)
+static void record_txn_change(struct txn_indexer *indexer, struct slice path,
+                          struct historical_change *change)
 {
     bool fences = path_is_within(path, SLICE_LITERAL(FENCES_PATH));
 
-    change->time_ms = adding->txn->time_ms;
-    change->session_id = adding->txn->session_id;
-    add_change(adding->index, path, adding->position, change);
-    adding->listener.changed(adding->listener.arg,
+    change->time_ms = indexer->txn->time_ms;
+    change->session_id = indexer->txn->session_id;
+    add_change(indexer->index, path, indexer->position, change);
+    indexer->listener.changed(indexer->listener.arg,
                              fences ? SLICE_LITERAL("") : path,
-                             adding->position.zxid);
-    adding->position.part++;
-    adding->path_bytes += path.len;
+                             indexer->position.zxid);
+    indexer->position.part++;
+    indexer->path_bytes += path.len;
 }
 
 /* Indexes the creation of a znode. This function and the following ones return
  * false if the change is inconsistent with the index. */
-static bool create(struct adding *adding, const struct txn *op,
-                   struct place data)
+static bool add_create_op(struct txn_indexer *indexer, const struct txn *op,
+                   struct data_location data)
 {
-    zxid_t zxid = adding->position.zxid;
-    struct past_change change = {
+    zxid_t zxid = indexer->position.zxid;
+    struct historical_change change = {
         .kind = ZK_HISTORY_CREATED,
         .node = {.czxid = zxid,
                  .mzxid = zxid,
-                 .ctime_ms = adding->txn->time_ms,
-                 .mtime_ms = adding->txn->time_ms,
+                 .ctime_ms = indexer->txn->time_ms,
+                 .mtime_ms = indexer->txn->time_ms,
                  .owner = op->create.ephemeral_owner,
-                 .acl = add_acl(adding, op->create.acl, op->create.acl_count),
+                 .acl = add_acl(indexer, op->create.acl, op->create.acl_count),
                  .acl_zxid = zxid,
                  .children.pzxid = zxid,
                  .data = data}};
 
-    if (!change_parent(
-            adding->index, op->create.path, adding->position,
-            (struct past_children){zxid, op->create.parent_sequence, 1})) {
+    if (!update_parent(
+            indexer->index, op->create.path, indexer->position,
+            (struct historical_children){zxid, op->create.parent_sequence, 1})) {
         return false;
     }
-    finish_change(adding, op->create.path, &change);
+    record_txn_change(indexer, op->create.path, &change);
     return true;
 }
 
-static bool remove_node(struct adding *adding, struct slice path,
-                        struct past_change *change)
+static bool add_deletion(struct txn_indexer *indexer, struct slice path,
+                        struct historical_change *change)
 {
     if (change->node.children.count != 0 ||
-        !change_parent(adding->index, path, adding->position,
-                       (struct past_children){.pzxid = adding->position.zxid,
+        !update_parent(indexer->index, path, indexer->position,
+                       (struct historical_children){.pzxid = indexer->position.zxid,
                                               .count = UINT64_MAX})) {
         return false;
     }
     if (zk_owner_kind(change->node.owner) == ZK_NODE_EPHEMERAL) {
-        index_remove_ephemeral(adding->index, change->node.owner, path);
+        index_remove_ephemeral(indexer->index, change->node.owner, path);
     }
-    finish_change(adding, path, change);
+    record_txn_change(indexer, path, change);
     return true;
 }
 
-static bool add_op(struct adding *adding, const struct txn *op)
+static bool add_op(struct txn_indexer *indexer, const struct txn *op)
 {
-    const struct log_walk *walk = &adding->reader->walk;
-    struct place data =
-        place_of(stored_value_next(&adding->rest), walk->payload.ptr,
-                 (struct place){.file = adding->reader->segment,
+    const struct log_walk *walk = &indexer->reader->walk;
+    struct data_location data =
+        locate_value(stored_value_next(&indexer->rest), walk->payload.ptr,
+                 (struct data_location){.file = indexer->reader->segment,
                                 .offset = walk->item + LOG_RECORD_HEADER_SIZE,
-                                .kind = PLACE_SEGMENT});
+                                .kind = LOCATION_SEGMENT});
     struct slice path = txn_path(op);
-    struct past_change change = {0};
-    struct past_node *node = &change.node;
+    struct historical_change change = {0};
+    struct historical_node *node = &change.node;
 
     if (path.len == 0 || op->op == ZK_OP_CHECK) {
         return true;
     }
     if (op->op == ZK_OP_CREATE) {
-        return create(adding, op, data);
+        return add_create_op(indexer, op, data);
     }
-    if (index_latest(adding->index, path, node) != NODE_EXISTS) {
+    if (index_latest_node(indexer->index, path, node) != NODE_EXISTS) {
         return false;
     }
     if (op->op == ZK_OP_DELETE) {
         change.kind = ZK_HISTORY_DELETED;
         change.by_server = op->request_op == ZK_OP_DELETE_CONTAINER;
-        return remove_node(adding, path, &change);
+        return add_deletion(indexer, path, &change);
     }
     if (op->op == ZK_OP_SET_DATA) {
         change.kind = ZK_HISTORY_SET;
         node->data = data;
         node->version = op->set_data.version;
-        node->mzxid = adding->position.zxid;
-        node->mtime_ms = adding->txn->time_ms;
+        node->mzxid = indexer->position.zxid;
+        node->mtime_ms = indexer->txn->time_ms;
     } else {
         change.kind = ZK_HISTORY_ACL_SET;
         change.acl_before = node->acl;
-        node->acl = add_acl(adding, op->set_acl.acl, op->set_acl.acl_count);
-        node->acl_zxid = adding->position.zxid;
+        node->acl = add_acl(indexer, op->set_acl.acl, op->set_acl.acl_count);
+        node->acl_zxid = indexer->position.zxid;
         node->aversion = op->set_acl.version;
     }
-    finish_change(adding, path, &change);
+    record_txn_change(indexer, path, &change);
     return true;
 }
 
 /* Deletes the ephemeral znodes of a closed session. Deletes them in path order,
  * so that all servers record the changes in the same order. */
-static bool remove_ephemerals(struct adding *adding)
+static bool add_ephemeral_deletions(struct txn_indexer *indexer)
 {
-    uint64_t session_id = adding->txn->session_id;
+    uint64_t session_id = indexer->txn->session_id;
     struct buf path = {0};
-    bool fits = true;
+    bool consistent = true;
 
-    while (fits && index_next_ephemeral(adding->index, session_id, &path)) {
-        struct past_change change = {.kind = ZK_HISTORY_EXPIRED};
+    while (consistent && index_next_ephemeral(indexer->index, session_id, &path)) {
+        struct historical_change change = {.kind = ZK_HISTORY_EXPIRED};
 
-        fits = index_latest(adding->index, buf_bytes(&path), &change.node) ==
+        consistent = index_latest_node(indexer->index, buf_bytes(&path), &change.node) ==
                    NODE_EXISTS &&
-               remove_node(adding, buf_bytes(&path), &change);
-        index_spill(adding->index);
+               add_deletion(indexer, buf_bytes(&path), &change);
+        index_flush_if_large(indexer->index);
     }
     buf_finish(&path);
-    return fits;
+    return consistent;
 }
 
-static bool add_txn(struct adding *adding)
+static bool add_txn(struct txn_indexer *indexer)
 {
-    const struct txn *txn = adding->txn;
-    bool fits = true;
+    const struct txn *txn = indexer->txn;
+    bool consistent = true;
 
     if (txn->op == ZK_OP_CLOSE_SESSION) {
         /* Flush, so that the session's newest ephemeral znodes are found. */
-        index_flush(adding->index);
-        fits = remove_ephemerals(adding);
+        index_flush(indexer->index);
+        consistent = add_ephemeral_deletions(indexer);
     } else if (txn->op != ZK_OP_MULTI) {
-        fits = add_op(adding, txn);
+        consistent = add_op(indexer, txn);
     }
     for (size_t i = 0; txn->op == ZK_OP_MULTI && i < txn->multi.count; i++) {
-        fits = fits && add_op(adding, &txn->multi.ops[i]);
+        consistent = consistent && add_op(indexer, &txn->multi.ops[i]);
     }
     if (!slice_is_absent(txn->who)) {
-        index_add_who(adding->index, txn->session_id, adding->position.zxid,
+        index_add_author(indexer->index, txn->session_id, indexer->position.zxid,
                       txn->who);
     }
-    return fits;
+    return consistent;
 }
 
-size_t indexer_add(struct index *index, const struct reader *reader,
+size_t indexer_add_txn(struct index *index, const struct segment_reader *reader,
                    struct arena *arena, struct change_listener listener)
 {
     const struct log_walk *walk = &reader->walk;
     struct txn txn;
-    struct adding adding = {.index = index,
+    struct txn_indexer indexer = {.index = index,
                             .reader = reader,
                             .txn = &txn,
                             .listener = listener,
                             .rest = walk->payload,
                             .position.zxid = walk->zxid};
 
-    if (txn_decode(walk->payload, arena, &txn) != 0 || !add_txn(&adding)) {
-        index_doubt(index, INDEXER_MISFIT);
+    if (txn_decode(walk->payload, arena, &txn) != 0 || !add_txn(&indexer)) {
+        index_invalidate(index, INDEXER_INCONSISTENT);
         return 1;
     }
     index_add_time(index, walk->zxid, txn.time_ms);
     index_progress(index)->zxid = walk->zxid;
-    index_progress(index)->log = reader_place(reader);
-    return 1 + adding.position.part + walk->payload.len / BYTES_PER_UNIT +
-           adding.path_bytes / PATH_BYTES_PER_UNIT +
-           adding.acl_bytes / ACL_BYTES_PER_UNIT;
+    index_progress(index)->log = segment_reader_position(reader);
+    return 1 + indexer.position.part + walk->payload.len / BYTES_PER_UNIT +
+           indexer.path_bytes / PATH_BYTES_PER_UNIT +
+           indexer.acl_bytes / ACL_BYTES_PER_UNIT;
 }

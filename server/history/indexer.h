@@ -9,7 +9,7 @@
 
 /* The index's failure message if a transaction refers to a znode that is
  * missing from the index. */
-#define INDEXER_MISFIT "a transaction does not fit"
+#define INDEXER_INCONSISTENT "a transaction does not fit"
 
 /* A callback that is invoked for each indexed change. An empty path means that
  * the change may affect any znode. */
@@ -33,7 +33,7 @@ const char *base_loader_failure(const struct base_loader *loader);
 
 /* Indexes the transaction that the reader has just read. Returns an estimate of
  * the work done, in units of about one small change. */
-size_t indexer_add(struct index *index, const struct reader *reader,
+size_t indexer_add_txn(struct index *index, const struct segment_reader *reader,
                    struct arena *arena, struct change_listener listener);
 
 #endif

@@ -71,7 +71,7 @@ static bool can_create_threads(void)
 
 /* Compacts the database. Returns true if a table was written, which proves that
  * the background thread is running. */
-static bool compact(leveldb_t *db)
+static bool force_compaction(leveldb_t *db)
 {
     char *tables;
     bool written;
@@ -105,7 +105,7 @@ const char *leveldb_thread_start(const char *scratch_dir)
         if (!can_create_threads()) {
             failure = "cannot start the thread for the index; raise the task "
                       "limit (ulimit -u, TasksMax or pids.max)";
-        } else if (error == NULL && compact(db)) {
+        } else if (error == NULL && force_compaction(db)) {
             atomic_store(&started, true);
             failure = NULL;
         }

@@ -12,15 +12,15 @@
 
 #define ARENA_SIZE ((size_t)16 << 10)
 #define SCRATCH_SIZE 512
-/* Converts the units of base/budget.h to those of index_take_work(). */
+/* Converts the units of base/budget.h to those of index_consume_work_count(). */
 #define WORK_PER_BUDGET_UNIT 256
 
-void asking_init(struct asking *asking, struct sources *sources,
-                 const struct history_question *question)
+void query_context_init(struct query_context *query, struct query_sources *sources,
+                 const struct history_client_query *question)
 {
     struct client_request request;
 
-    *asking = (struct asking){
+    *query = (struct query_context){
         .sources = sources,
         .question = question,
         .super = acl_is_super(question->auth, question->auth_count),
@@ -29,62 +29,62 @@ void asking_init(struct asking *asking, struct sources *sources,
         .window.fd = -1,
         .response.cluster =
             slice_make(question->cluster_id, sizeof(question->cluster_id))};
-    CHECK(client_request_decode(question->frame, asking->arena, &request) == 0);
-    asking->request = request.history;
+    CHECK(client_request_decode(question->frame, query->arena, &request) == 0);
+    query->request = request.history;
 }
 
-void asking_finish(struct asking *asking)
+void query_context_finish(struct query_context *query)
 {
-    if (asking->window.fd >= 0) {
+    if (query->window.fd >= 0) {
         /* Nothing was written, so ignore errors. */
-        (void)close(asking->window.fd);
+        (void)close(query->window.fd);
     }
-    buf_finish(&asking->window.bytes);
-    buf_finish(&asking->parent.path);
-    buf_finish(&asking->unfenced_then.path);
-    buf_finish(&asking->unfenced_now.path);
-    buf_finish(&asking->deleted);
-    mem_free(asking->entries);
-    arena_destroy(asking->scratch);
-    arena_destroy(asking->arena);
+    buf_finish(&query->window.bytes);
+    buf_finish(&query->parent.path);
+    buf_finish(&query->unfenced_then.path);
+    buf_finish(&query->unfenced_now.path);
+    buf_finish(&query->deleted);
+    mem_free(query->entries);
+    arena_destroy(query->scratch);
+    arena_destroy(query->arena);
 }
 
-struct index *asking_index(struct asking *asking, struct chapter *chapter)
+struct index *query_get_index(struct query_context *query, struct chapter *chapter)
 {
-    struct sources *sources = asking->sources;
-    zxid_t now = sources->shelf.now.zxid;
+    struct query_sources *sources = query->sources;
+    zxid_t now = sources->retention.now.zxid;
 
-    if (asking->err != 0) {
+    if (query->err != 0) {
         return NULL;
     }
-    sources->shelf.changed |= !chapter_is_indexed(chapter, now);
-    asking->err = chapter_index(chapter, now, &sources->indexing);
-    return asking->err == 0 ? chapter->index : NULL;
+    sources->retention.changed |= !chapter_is_indexed(chapter, now);
+    query->err = chapter_update_index(chapter, now, &sources->indexing);
+    return query->err == 0 ? chapter->index : NULL;
 }
 
-bool asking_find_live(struct asking *asking)
+bool query_find_current_chapter(struct query_context *query)
 {
-    struct shelf *shelf = &asking->sources->shelf;
+    struct retention *retention = &query->sources->retention;
 
-    asking->live = shelf_live(shelf);
-    if (asking->live != NULL && shelf->now.zxid >= asking->question->now &&
-        asking_index(asking, asking->live) != NULL &&
-        shelf_live(shelf) != NULL) {
+    query->live = retention_current_chapter(retention);
+    if (query->live != NULL && retention->now.zxid >= query->question->now &&
+        query_get_index(query, query->live) != NULL &&
+        retention_current_chapter(retention) != NULL) {
         return true;
     }
-    asking->err = asking->err != 0 ? asking->err : ERR_BUSY;
+    query->err = query->err != 0 ? query->err : ERR_BUSY;
     return false;
 }
 
-void asking_check(struct asking *asking)
+void query_check_indexes(struct query_context *query)
 {
-    struct sources *sources = asking->sources;
+    struct query_sources *sources = query->sources;
 
-    for (struct chapter *c = sources->shelf.oldest; c != NULL; c = c->newer) {
+    for (struct chapter *c = sources->retention.oldest; c != NULL; c = c->newer) {
         int err = chapter_check_index(c, &sources->indexing);
 
         if (err != 0) {
-            asking->err = err;
+            query->err = err;
             /* A walk may have skipped znodes that the index failed to read. */
             for (size_t i = 0; i < SAVED_WALKS; i++) {
                 sources->saved_walks[i].expires_ms = 0;
@@ -95,43 +95,43 @@ void asking_check(struct asking *asking)
     }
 }
 
-uint64_t asking_work(struct asking *asking)
+uint64_t query_total_work(struct query_context *query)
 {
-    for (struct chapter *c = asking->sources->shelf.oldest; c != NULL;
+    for (struct chapter *c = query->sources->retention.oldest; c != NULL;
          c = c->newer) {
-        asking->work += c->index == NULL ? 0 : index_take_work(c->index);
+        query->work += c->index == NULL ? 0 : index_consume_work_count(c->index);
     }
-    return asking->work;
+    return query->work;
 }
 
-bool asking_has_worked(struct asking *asking, unsigned pages)
+bool query_exceeds_work_limit(struct query_context *query, unsigned pages)
 {
-    return asking_work(asking) > pages * PAGE_WORK;
+    return query_total_work(query) > pages * PAGE_WORK;
 }
 
-bool asking_acl_allows(struct asking *asking, const struct zk_acl *acl,
+bool query_acl_allows(struct query_context *query, const struct zk_acl *acl,
                        size_t count, enum zk_perm perm)
 {
-    const struct history_question *question = asking->question;
+    const struct history_client_query *question = query->question;
 
-    asking->work += WORK_PER_BUDGET_UNIT *
+    query->work += WORK_PER_BUDGET_UNIT *
                     acl_allows_cost(count, acl_stored_bytes(acl, count),
                                     question->auth_count);
     return acl_allows(acl, count, perm, question->auth, question->auth_count);
 }
 
-bool asking_covers(const struct asking *asking, struct slice path)
+bool query_covers_path(const struct query_context *query, struct slice path)
 {
-    struct slice top = asking->request.path;
+    struct slice top = query->request.path;
 
-    if (asking->request.depth == 0) {
+    if (query->request.depth == 0) {
         return slice_equal(path, top);
     }
     return top.len == 1 || path_is_within(path, top);
 }
 
-void asking_unknown(struct asking *asking, const char *reason)
+void query_set_outcome_unknown(struct query_context *query, const char *reason)
 {
-    asking->response.outcome = ZK_HISTORY_UNKNOWN;
-    asking->response.reason = slice_from_text(reason);
+    query->response.outcome = ZK_HISTORY_UNKNOWN;
+    query->response.reason = slice_from_text(reason);
 }

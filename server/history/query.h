@@ -10,12 +10,12 @@
 /* The work limit of one page, which takes a few tens of milliseconds. */
 #define PAGE_WORK (UINT64_C(24) << 20)
 
-/* An ancestor_check records the progress of an expensive rights_parents() for
+/* An ancestor_check records the progress of an expensive access_allowed_to_ancestors() for
  * one change, so that the connection's next page can resume the check. */
 #define ANCESTOR_CHECKS 64
 struct ancestor_check {
     uint64_t conn_id;
-    struct position position;
+    struct change_position position;
     size_t checked_len; /* Ancestors of this length or more are readable. */
     int64_t expires_ms;
 };
@@ -36,10 +36,10 @@ struct saved_walk {
 };
 
 /* The data and the long-lived state that all queries share. */
-struct sources {
-    struct shelf shelf;
-    struct indexing indexing;
-    struct forgotten forgotten;
+struct query_sources {
+    struct retention retention;
+    struct indexing_context indexing;
+    struct redactor redactor;
     struct ancestor_check ancestor_checks[ANCESTOR_CHECKS];
     struct saved_walk saved_walks[SAVED_WALKS];
     bool skip_acl;
@@ -48,16 +48,16 @@ struct sources {
 /* A read buffer for the file from which znode data was last read. */
 struct value_window {
     uint64_t chapter;
-    struct place last;
+    struct data_location last;
     int fd;
     struct buf bytes;
     uint64_t offset;
 };
 
-/* Caches the last parent znode that passed rights_parents(). The client may
+/* Caches the last parent znode that passed access_allowed_to_ancestors(). The client may
  * read this znode and its ancestors both now and at every zxid of the chapter
  * after `since`. */
-struct open_parent {
+struct readable_parent {
     const struct chapter *chapter;
     struct buf path;
     zxid_t since;
@@ -73,9 +73,9 @@ struct unfenced_path {
 };
 
 /* The state of one attempt to answer a query. */
-struct asking {
-    struct sources *sources;
-    const struct history_question *question;
+struct query_context {
+    struct query_sources *sources;
+    const struct history_client_query *question;
     struct zk_history_request request;
     struct zk_history_response response;
     enum zk_code code;
@@ -89,131 +89,131 @@ struct asking {
     size_t entries_capacity, bytes;
     size_t steps; /* The number of changes or child names examined so far. */
     struct value_window window;
-    struct open_parent parent;
+    struct readable_parent parent;
     struct unfenced_path unfenced_then, unfenced_now;
-    /* The cache of rights_now(): the last deleted path that was checked, the
+    /* The cache of access_allowed_now(): the last deleted path that was checked, the
      * path length of its nearest existing ancestor, and whether the client may
      * read that ancestor. */
     struct buf deleted;
     size_t ancestor_len;
     bool ancestor_readable;
-    /* True if rights_parents() has reached the page's work limit. */
+    /* True if access_allowed_to_ancestors() has reached the page's work limit. */
     bool interrupted;
     struct arena *scratch; /* Holds temporary paths. */
-    /* The work done so far, in the units of index_take_work(). */
+    /* The work done so far, in the units of index_consume_work_count(). */
     uint64_t work;
 };
 
 /* ---- query.c */
 
-void asking_init(struct asking *asking, struct sources *sources,
-                 const struct history_question *question);
-void asking_finish(struct asking *asking);
+void query_context_init(struct query_context *query, struct query_sources *sources,
+                 const struct history_client_query *question);
+void query_context_finish(struct query_context *query);
 /* Returns the chapter's index if it is up to date. Otherwise does some
  * indexing, sets asking->err and returns NULL. */
-struct index *asking_index(struct asking *asking, struct chapter *chapter);
+struct index *query_get_index(struct query_context *query, struct chapter *chapter);
 /* Sets asking->live to the current chapter. Returns false if there is no
  * current chapter, or if its index is not up to date. */
-bool asking_find_live(struct asking *asking);
+bool query_find_current_chapter(struct query_context *query);
 /* Deletes any index that has failed during the query, and sets asking->err in
  * that case. Also trims the caches, which invalidates the ACL pointers in the
  * response's entries. */
-void asking_check(struct asking *asking);
+void query_check_indexes(struct query_context *query);
 /* Returns the work that the query has done so far. */
-uint64_t asking_work(struct asking *asking);
+uint64_t query_total_work(struct query_context *query);
 /* Returns true if the query has exceeded `pages` times the work limit of a
  * page. Counting steps is not enough, because long paths and ACLs make the cost
  * of a step vary widely. */
-bool asking_has_worked(struct asking *asking, unsigned pages);
+bool query_exceeds_work_limit(struct query_context *query, unsigned pages);
 /* Checks an ACL against the client's identities, and charges for the work. */
-bool asking_acl_allows(struct asking *asking, const struct zk_acl *acl,
+bool query_acl_allows(struct query_context *query, const struct zk_acl *acl,
                        size_t count, enum zk_perm perm);
 /* Returns true if path is the requested znode, or lies in the requested
  * subtree. */
-bool asking_covers(const struct asking *asking, struct slice path);
+bool query_covers_path(const struct query_context *query, struct slice path);
 /* Sets the outcome to ZK_HISTORY_UNKNOWN, which tells the client that this
  * server's history cannot answer the query. */
-void asking_unknown(struct asking *asking, const char *reason);
+void query_set_outcome_unknown(struct query_context *query, const char *reason);
 
 /* ---- query_time.c */
 
 /* Resolves the requested point in time to a zxid, and stores it in the
  * response. Returns false if the history does not cover that point, or if an
  * index is not up to date. */
-bool moment_resolve(struct asking *asking);
+bool query_resolve_zxid(struct query_context *query);
 /* Returns the newest chapter that contains the state at zxid, with an
- * up-to-date index. Returns NULL in the same cases in which moment_resolve()
+ * up-to-date index. Returns NULL in the same cases in which query_resolve_zxid()
  * fails. */
-struct chapter *moment_chapter(struct asking *asking, zxid_t zxid);
+struct chapter *query_find_chapter(struct query_context *query, zxid_t zxid);
 
 /* ---- query_access.c: permission checks. The superuser passes all of them. */
 
 /* Identifies a znode at a position in the history. */
-struct sight {
+struct node_ref {
     struct chapter *chapter;
-    struct position position;
+    struct change_position position;
     struct slice path;
 };
 /* Returns true if the chapter's ACL with the given number grants perm to the
  * client. */
-bool rights_acl(struct asking *asking, struct chapter *chapter, uint64_t acl,
+bool access_allowed_by_acl(struct query_context *query, struct chapter *chapter, uint64_t acl,
                 enum zk_perm perm);
 /* Returns true if no subtree ACL denies perm on the znode at that position. */
-bool rights_fences(struct asking *asking, struct sight sight,
+bool access_allowed_by_fences(struct query_context *query, struct node_ref ref,
                    enum zk_perm perm);
 /* Returns true if the current subtree ACLs and the znode's current ACL grant
  * perm. For a deleted znode, uses its last ACL, and also requires READ
  * permission on its nearest existing ancestor. */
-bool rights_now(struct asking *asking, struct slice path, enum zk_perm perm);
+bool access_allowed_now(struct query_context *query, struct slice path, enum zk_perm perm);
 /* Returns true if the client has perm on the znode both in the given historical
  * state and now. */
-bool rights_node(struct asking *asking, struct sight sight,
-                 const struct past_node *node, enum zk_perm perm);
+bool access_allowed_then_and_now(struct query_context *query, struct node_ref ref,
+                 const struct historical_node *node, enum zk_perm perm);
 /* Returns true if the client has READ permission on every ancestor of
  * sight.path within the requested subtree, both at sight.position and now. If
  * the check alone exceeds the work limit of a page, returns false and sets
  * asking->interrupted. The caller must then end the page before this change. */
-bool rights_parents(struct asking *asking, struct sight sight);
+bool access_allowed_to_ancestors(struct query_context *query, struct node_ref ref);
 
 /* ---- fences.c */
 
 /* Returns the path length of the outermost subtree ACL that denies access to
  * sight.path after the transaction at sight.position, or 0 if access is
  * allowed. */
-size_t fences_refusing(struct asking *asking, struct sight sight,
+size_t fences_find_denying(struct query_context *query, struct node_ref ref,
                        enum zk_perm perm);
 
 /* ---- query_page.c */
 
 /* Returns true if the page has space for another entry. An empty page always
  * has space. Pass NULL as node for an entry that contains only a name. */
-bool page_has_room(const struct asking *asking, struct slice path,
-                   const struct past_node *node);
-struct zk_history_entry *page_add(struct asking *asking,
-                                  enum zk_history_kind kind, struct sight sight,
-                                  const struct past_node *node);
+bool page_has_space(const struct query_context *query, struct slice path,
+                   const struct historical_node *node);
+struct zk_history_entry *page_add_entry(struct query_context *query,
+                                  enum zk_history_kind kind, struct node_ref ref,
+                                  const struct historical_node *node);
 /* Adds an entry for a change to the page. The entry includes the time and, for
  * administrators, the session and the author. */
-struct zk_history_entry *page_add_change(struct asking *asking,
-                                         struct sight sight,
-                                         const struct past_change *change,
+struct zk_history_entry *page_add_change(struct query_context *query,
+                                         struct node_ref ref,
+                                         const struct historical_change *change,
                                          bool name_only);
 /* Returns the author of a change, or a slice with a NULL pointer if the author
  * is unknown. The result is valid until the index is used again. */
-struct slice page_who(struct asking *asking, struct sight sight,
-                      const struct past_change *change);
+struct slice page_find_author(struct query_context *query, struct node_ref ref,
+                      const struct historical_change *change);
 /* Sets *position from the request's page cursor (`next`), if it has one. If the
  * cursor is malformed, sets an error code and returns false. */
-bool page_position(struct asking *asking, struct position *position);
-void page_set_next(struct asking *asking, struct position position);
+bool page_parse_cursor(struct query_context *query, struct change_position *position);
+void page_set_cursor(struct query_context *query, struct change_position position);
 
 /* ---- query_log.c, query_state.c, query_changes.c */
 
-void answer_log(struct asking *asking);
-void answer_state(struct asking *asking);
+void query_answer_log(struct query_context *query);
+void query_answer_state(struct query_context *query);
 /* Answers a change feed query. If `quiet` is not 0, the caller guarantees that
  * there is nothing to report between the requested zxid and `quiet`, so that
  * range is skipped. */
-void answer_changes(struct asking *asking, zxid_t quiet);
+void query_answer_changes(struct query_context *query, zxid_t quiet);
 
 #endif

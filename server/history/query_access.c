@@ -6,44 +6,44 @@
 
 #define CHECK_LIFETIME_MS 10000
 
-bool rights_fences(struct asking *asking, struct sight sight, enum zk_perm perm)
+bool access_allowed_by_fences(struct query_context *query, struct node_ref ref, enum zk_perm perm)
 {
-    return fences_refusing(asking, sight, perm) == 0;
+    return fences_find_denying(query, ref, perm) == 0;
 }
 
-bool rights_acl(struct asking *asking, struct chapter *chapter, uint64_t acl,
+bool access_allowed_by_acl(struct query_context *query, struct chapter *chapter, uint64_t acl,
                 enum zk_perm perm)
 {
     const struct zk_acl *list;
     size_t count;
 
-    if (asking->super || asking->sources->skip_acl) {
+    if (query->super || query->sources->skip_acl) {
         return true;
     }
     list = index_peek_acl(chapter->index, acl, &count);
-    return asking_acl_allows(asking, list, count, perm);
+    return query_acl_allows(query, list, count, perm);
 }
 
 /* Checks the last ACL of a znode that does not appear in the current chapter,
  * by searching the older chapters. If the znode still existed at the end of an
  * older chapter, it was deleted during a gap in the history. Its last ACL is
  * then unknown, so access is denied. */
-static bool older_acl_allows(struct asking *asking, struct slice path,
+static bool older_chapter_acl_allows(struct query_context *query, struct slice path,
                              enum zk_perm perm)
 {
-    for (struct chapter *c = asking->live->older; c != NULL; c = c->older) {
-        struct index *index = asking_index(asking, c);
-        struct past_node node;
+    for (struct chapter *c = query->live->older; c != NULL; c = c->older) {
+        struct index *index = query_get_index(query, c);
+        struct historical_node node;
         enum node_state state;
 
         if (index == NULL) {
             return false;
         }
-        state = index_node_at(index, path, position_after(chapter_last(c, 0)),
+        state = index_node_at(index, path, position_after(chapter_last_zxid(c, 0)),
                               &node);
         if (state != NODE_UNKNOWN) {
             return state == NODE_DELETED &&
-                   rights_acl(asking, c, node.acl, perm);
+                   access_allowed_by_acl(query, c, node.acl, perm);
         }
     }
     return false;
@@ -51,10 +51,10 @@ static bool older_acl_allows(struct asking *asking, struct slice path,
 
 /* Returns the deepest existing ancestor of a path that does not exist. A binary
  * search works because the ancestors of an existing znode exist too. */
-static struct slice existing_ancestor(struct index *index, struct slice path)
+static struct slice find_existing_ancestor(struct index *index, struct slice path)
 {
     size_t exists = 1, missing = path.len;
-    struct past_node node;
+    struct historical_node node;
 
     for (;;) {
         size_t len = (exists + missing) / 2;
@@ -68,7 +68,7 @@ static struct slice existing_ancestor(struct index *index, struct slice path)
         if (len <= exists) {
             return slice_make(path.ptr, exists);
         }
-        if (index_latest(index, slice_make(path.ptr, len), &node) ==
+        if (index_latest_node(index, slice_make(path.ptr, len), &node) ==
             NODE_EXISTS) {
             exists = len;
         } else {
@@ -80,180 +80,180 @@ static struct slice existing_ancestor(struct index *index, struct slice path)
 /* Returns true if the client may read the nearest existing ancestor of a
  * deleted path. The result is cached, because it also applies to all deleted
  * ancestors of the path. */
-static bool existing_ancestor_is_readable(struct asking *asking,
+static bool existing_ancestor_is_readable(struct query_context *query,
                                           struct slice path)
 {
-    struct chapter *live = asking->live;
-    struct past_node node;
+    struct chapter *live = query->live;
+    struct historical_node node;
 
-    if (path.len > asking->ancestor_len &&
-        path_is_within(buf_bytes(&asking->deleted), path)) {
-        return asking->ancestor_readable;
+    if (path.len > query->ancestor_len &&
+        path_is_within(buf_bytes(&query->deleted), path)) {
+        return query->ancestor_readable;
     }
-    buf_clear(&asking->deleted);
-    buf_append(&asking->deleted, path);
-    path = path.len > 1 ? existing_ancestor(live->index, path) : path;
-    (void)index_latest(live->index, path, &node);
-    asking->ancestor_len = path.len;
-    asking->ancestor_readable =
-        rights_acl(asking, live, node.acl, ZK_PERM_READ);
-    return asking->ancestor_readable;
+    buf_clear(&query->deleted);
+    buf_append(&query->deleted, path);
+    path = path.len > 1 ? find_existing_ancestor(live->index, path) : path;
+    (void)index_latest_node(live->index, path, &node);
+    query->ancestor_len = path.len;
+    query->ancestor_readable =
+        access_allowed_by_acl(query, live, node.acl, ZK_PERM_READ);
+    return query->ancestor_readable;
 }
 
-static bool acl_allows_now(struct asking *asking, struct slice path,
+static bool acl_allows_now(struct query_context *query, struct slice path,
                            enum zk_perm perm)
 {
-    struct chapter *live = asking->live;
-    struct past_node node;
+    struct chapter *live = query->live;
+    struct historical_node node;
     enum node_state state;
 
-    if (asking->super || asking->sources->skip_acl) {
+    if (query->super || query->sources->skip_acl) {
         return true;
     }
-    state = index_latest(live->index, path, &node);
-    if (state == NODE_UNKNOWN ? !older_acl_allows(asking, path, perm)
-                              : !rights_acl(asking, live, node.acl, perm)) {
+    state = index_latest_node(live->index, path, &node);
+    if (state == NODE_UNKNOWN ? !older_chapter_acl_allows(query, path, perm)
+                              : !access_allowed_by_acl(query, live, node.acl, perm)) {
         return false;
     }
-    return state == NODE_EXISTS || existing_ancestor_is_readable(asking, path);
+    return state == NODE_EXISTS || existing_ancestor_is_readable(query, path);
 }
 
-static bool fences_allow_now(struct asking *asking, struct slice path,
+static bool fences_allow_now(struct query_context *query, struct slice path,
                              enum zk_perm perm)
 {
-    return rights_fences(
-        asking, (struct sight){asking->live, position_after(UINT64_MAX), path},
+    return access_allowed_by_fences(
+        query, (struct node_ref){query->live, position_after(UINT64_MAX), path},
         perm);
 }
 
-bool rights_now(struct asking *asking, struct slice path, enum zk_perm perm)
+bool access_allowed_now(struct query_context *query, struct slice path, enum zk_perm perm)
 {
-    return fences_allow_now(asking, path, perm) &&
-           acl_allows_now(asking, path, perm);
+    return fences_allow_now(query, path, perm) &&
+           acl_allows_now(query, path, perm);
 }
 
 /* If the znode with this czxid has been deleted and its path reused, checks the
  * ACL that the znode had when it was deleted. This prevents a client from
  * gaining access to a deleted znode by creating a new znode at the same
  * path. */
-static bool own_last_acl_allows(struct asking *asking, struct sight sight,
+static bool acl_at_deletion_allows(struct query_context *query, struct node_ref ref,
                                 zxid_t czxid, enum zk_perm perm)
 {
-    struct past_node node;
+    struct historical_node node;
     uint64_t acl;
 
-    if (asking->super || asking->sources->skip_acl ||
-        (index_latest(asking->live->index, sight.path, &node) != NODE_UNKNOWN &&
+    if (query->super || query->sources->skip_acl ||
+        (index_latest_node(query->live->index, ref.path, &node) != NODE_UNKNOWN &&
          node.czxid == czxid)) {
         return true;
     }
-    for (struct chapter *c = sight.chapter; c != NULL; c = c->newer) {
-        struct index *index = asking_index(asking, c);
+    for (struct chapter *c = ref.chapter; c != NULL; c = c->newer) {
+        struct index *index = query_get_index(query, c);
 
-        if (index != NULL && index_last_acl(index, sight.path, czxid, &acl)) {
-            return rights_acl(asking, c, acl, perm);
+        if (index != NULL && index_last_acl(index, ref.path, czxid, &acl)) {
+            return access_allowed_by_acl(query, c, acl, perm);
         }
     }
     return false;
 }
 
-bool rights_node(struct asking *asking, struct sight sight,
-                 const struct past_node *node, enum zk_perm perm)
+bool access_allowed_then_and_now(struct query_context *query, struct node_ref ref,
+                 const struct historical_node *node, enum zk_perm perm)
 {
-    return rights_acl(asking, sight.chapter, node->acl, perm) &&
-           rights_fences(asking, sight, perm) &&
-           rights_now(asking, sight.path, perm) &&
-           own_last_acl_allows(asking, sight, node->czxid, perm);
+    return access_allowed_by_acl(query, ref.chapter, node->acl, perm) &&
+           access_allowed_by_fences(query, ref, perm) &&
+           access_allowed_now(query, ref.path, perm) &&
+           acl_at_deletion_allows(query, ref, node->czxid, perm);
 }
 
 /* Returns the path length from which an interrupted check of this change
  * continues, or the length of the whole path if there is no such check. */
-static size_t restore_check(struct asking *asking, struct sight sight)
+static size_t restore_ancestor_check(struct query_context *query, struct node_ref ref)
 {
     for (size_t i = 0; i < ANCESTOR_CHECKS; i++) {
-        struct ancestor_check *check = &asking->sources->ancestor_checks[i];
+        struct ancestor_check *check = &query->sources->ancestor_checks[i];
 
-        if (asking->sources->shelf.now.monotonic_ms < check->expires_ms &&
-            check->conn_id == asking->question->conn_id &&
-            check->position.zxid == sight.position.zxid &&
-            check->position.part == sight.position.part) {
+        if (query->sources->retention.now.monotonic_ms < check->expires_ms &&
+            check->conn_id == query->question->conn_id &&
+            check->position.zxid == ref.position.zxid &&
+            check->position.part == ref.position.part) {
             check->expires_ms = 0;
-            return min_size(check->checked_len, sight.path.len);
+            return min_size(check->checked_len, ref.path.len);
         }
     }
-    return sight.path.len;
+    return ref.path.len;
 }
 
 /* Saves the progress of a check in the slot that expires first. */
-static void save_check(struct asking *asking, struct sight sight,
+static void save_ancestor_check(struct query_context *query, struct node_ref ref,
                        size_t checked_len)
 {
-    struct ancestor_check *checks = asking->sources->ancestor_checks;
+    struct ancestor_check *checks = query->sources->ancestor_checks;
     struct ancestor_check *check = checks;
 
     for (size_t i = 1; i < ANCESTOR_CHECKS; i++) {
         check = checks[i].expires_ms < check->expires_ms ? &checks[i] : check;
     }
     *check = (struct ancestor_check){
-        asking->question->conn_id, sight.position, checked_len,
-        asking->sources->shelf.now.monotonic_ms + CHECK_LIFETIME_MS};
+        query->question->conn_id, ref.position, checked_len,
+        query->sources->retention.now.monotonic_ms + CHECK_LIFETIME_MS};
 }
 
 /* Checks subtree ACLs only for the parent, because that check covers all other
  * ancestors. */
-bool rights_parents(struct asking *asking, struct sight sight)
+bool access_allowed_to_ancestors(struct query_context *query, struct node_ref ref)
 {
-    struct open_parent *known = &asking->parent;
-    struct index *index = sight.chapter->index;
-    struct slice path = sight.path;
+    struct readable_parent *known = &query->parent;
+    struct index *index = ref.chapter->index;
+    struct slice path = ref.path;
     /* The check cannot be resumed for a change to a subtree ACL, because such
      * an event uses the position after its transaction, which does not identify
      * a path. */
-    bool resumable = sight.position.part != UINT32_MAX;
+    bool resumable = ref.position.part != UINT32_MAX;
     uint64_t work_max;
     zxid_t since;
 
-    if (asking->super || path.len <= asking->request.path.len ||
-        (known->chapter == sight.chapter &&
-         known->since < sight.position.zxid &&
+    if (query->super || path.len <= query->request.path.len ||
+        (known->chapter == ref.chapter &&
+         known->since < ref.position.zxid &&
          slice_equal(buf_bytes(&known->path), path_parent(path)))) {
         return true;
     }
-    if (!fences_allow_now(asking, path_parent(path), ZK_PERM_READ)) {
+    if (!fences_allow_now(query, path_parent(path), ZK_PERM_READ)) {
         return false;
     }
-    work_max = asking_work(asking) + PAGE_WORK;
-    path.len = restore_check(asking, sight);
-    since = path.len < sight.path.len ? UINT64_MAX : 0;
-    while (path.len > asking->request.path.len) {
-        struct past_node node;
+    work_max = query_total_work(query) + PAGE_WORK;
+    path.len = restore_ancestor_check(query, ref);
+    since = path.len < ref.path.len ? UINT64_MAX : 0;
+    while (path.len > query->request.path.len) {
+        struct historical_node node;
 
-        if (resumable && asking_work(asking) > work_max) {
-            save_check(asking, sight, path.len);
-            asking->interrupted = true;
+        if (resumable && query_total_work(query) > work_max) {
+            save_ancestor_check(query, ref, path.len);
+            query->interrupted = true;
             return false;
         }
         path = path_parent(path);
-        if (index_latest(index, path, &node) == NODE_EXISTS &&
-            node.acl_zxid < sight.position.zxid) {
+        if (index_latest_node(index, path, &node) == NODE_EXISTS &&
+            node.acl_zxid < ref.position.zxid) {
             since = node.acl_zxid > since ? node.acl_zxid : since;
-        } else if (index_node_at(index, path, sight.position, &node) ==
+        } else if (index_node_at(index, path, ref.position, &node) ==
                    NODE_EXISTS) {
             since = UINT64_MAX;
         } else {
             return false;
         }
-        if (!rights_acl(asking, sight.chapter, node.acl, ZK_PERM_READ) ||
-            !acl_allows_now(asking, path, ZK_PERM_READ) ||
-            !own_last_acl_allows(
-                asking, (struct sight){sight.chapter, sight.position, path},
+        if (!access_allowed_by_acl(query, ref.chapter, node.acl, ZK_PERM_READ) ||
+            !acl_allows_now(query, path, ZK_PERM_READ) ||
+            !acl_at_deletion_allows(
+                query, (struct node_ref){ref.chapter, ref.position, path},
                 node.czxid, ZK_PERM_READ)) {
             return false;
         }
     }
-    known->chapter = sight.chapter;
+    known->chapter = ref.chapter;
     known->since = since;
     buf_clear(&known->path);
-    buf_append(&known->path, path_parent(sight.path));
+    buf_append(&known->path, path_parent(ref.path));
     return true;
 }

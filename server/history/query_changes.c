@@ -17,43 +17,43 @@
  * amount of work. */
 #define TXN_PAGES_MAX 4
 
-/* Adds a change to the page. This function, tell_change() and tell_fence()
+/* Adds a change to the page. This function, report_change() and report_fence_change()
  * return false if the page is full. */
-static bool tell(struct asking *asking, struct sight sight,
-                 const struct past_change *change, bool name_only)
+static bool add_change_if_space(struct query_context *query, struct node_ref ref,
+                 const struct historical_change *change, bool name_only)
 {
-    if (!page_has_room(asking, sight.path, name_only ? NULL : &change->node)) {
+    if (!page_has_space(query, ref.path, name_only ? NULL : &change->node)) {
         return false;
     }
-    (void)page_add_change(asking, sight, change, name_only);
+    (void)page_add_change(query, ref, change, name_only);
     return true;
 }
 
-static struct sight before_txn(struct sight sight)
+static struct node_ref ref_before_txn(struct node_ref ref)
 {
-    sight.position = position_after(sight.position.zxid - 1);
-    return sight;
+    ref.position = position_after(ref.position.zxid - 1);
+    return ref;
 }
 
-static bool may_list_parent(struct asking *asking, struct sight sight)
+static bool may_list_parent(struct query_context *query, struct node_ref ref)
 {
-    return sight.path.len == asking->request.path.len ||
-           (rights_parents(asking, sight) &&
-            rights_now(asking, path_parent(sight.path), ZK_PERM_READ));
+    return ref.path.len == query->request.path.len ||
+           (access_allowed_to_ancestors(query, ref) &&
+            access_allowed_now(query, path_parent(ref.path), ZK_PERM_READ));
 }
 
 /* Adds a change to the page if the client may see it. An ACL change that grants
  * or revokes read access is reported as the znode appearing or disappearing. */
-static bool tell_change(struct asking *asking, struct sight sight,
-                        struct past_change change)
+static bool report_change(struct query_context *query, struct node_ref ref,
+                        struct historical_change change)
 {
     bool removes =
         change.kind == ZK_HISTORY_DELETED || change.kind == ZK_HISTORY_EXPIRED;
     bool reads =
-        rights_acl(asking, sight.chapter, change.node.acl, ZK_PERM_READ);
+        access_allowed_by_acl(query, ref.chapter, change.node.acl, ZK_PERM_READ);
     bool read = change.kind != ZK_HISTORY_ACL_SET
                     ? reads
-                    : rights_acl(asking, sight.chapter, change.acl_before,
+                    : access_allowed_by_acl(query, ref.chapter, change.acl_before,
                                  ZK_PERM_READ);
     bool readable;
 
@@ -62,87 +62,87 @@ static bool tell_change(struct asking *asking, struct sight sight,
      * the transaction lifts that restriction, an APPEARED entry covers the
      * change. */
     if ((!read && !reads) ||
-        !rights_fences(asking, before_txn(sight), ZK_PERM_READ)) {
+        !access_allowed_by_fences(query, ref_before_txn(ref), ZK_PERM_READ)) {
         return true;
     }
     if (read != reads) {
         change.kind = reads ? ZK_HISTORY_APPEARED : ZK_HISTORY_GONE;
     }
-    readable = rights_node(asking, sight, &change.node, ZK_PERM_READ);
-    if (removes || !reads ? !may_list_parent(asking, sight)
-                          : !readable || !rights_parents(asking, sight)) {
+    readable = access_allowed_then_and_now(query, ref, &change.node, ZK_PERM_READ);
+    if (removes || !reads ? !may_list_parent(query, ref)
+                          : !readable || !access_allowed_to_ancestors(query, ref)) {
         return true;
     }
-    return tell(asking, sight, &change, !readable);
+    return add_change_if_space(query, ref, &change, !readable);
 }
 
 /* Reports that the subtree at sight.path has become readable or unreadable. One
  * transaction can change several subtree ACLs above a path, so the change is
  * reported only for the outermost subtree ACL that denies access. fence_len is
  * the path length of the subtree ACL that has changed. */
-static void tell_fenced(struct asking *asking, struct sight sight,
-                        struct past_change change, size_t fence_len)
+static void report_visibility_change(struct query_context *query, struct node_ref ref,
+                        struct historical_change change, size_t fence_len)
 {
-    struct slice top = asking->request.path;
-    struct sight seen;
+    struct slice top = query->request.path;
+    struct node_ref seen;
     size_t before, after;
     bool reads;
 
-    if (sight.path.len == 1 || path_is_within(top, sight.path)) {
-        sight.path = top;
+    if (ref.path.len == 1 || path_is_within(top, ref.path)) {
+        ref.path = top;
     }
-    if (!asking_covers(asking, sight.path)) {
+    if (!query_covers_path(query, ref.path)) {
         return;
     }
-    sight.position = position_after(sight.position.zxid);
-    before = fences_refusing(asking, before_txn(sight), ZK_PERM_READ);
-    after = fences_refusing(asking, sight, ZK_PERM_READ);
+    ref.position = position_after(ref.position.zxid);
+    before = fences_find_denying(query, ref_before_txn(ref), ZK_PERM_READ);
+    after = fences_find_denying(query, ref, ZK_PERM_READ);
     reads = after == 0;
-    seen = reads ? sight : before_txn(sight);
+    seen = reads ? ref : ref_before_txn(ref);
     if ((reads ? before != fence_len : before != 0 || after != fence_len) ||
-        index_node_at(sight.chapter->index, sight.path, seen.position,
+        index_node_at(ref.chapter->index, ref.path, seen.position,
                       &change.node) != NODE_EXISTS ||
-        !rights_acl(asking, sight.chapter, change.node.acl, ZK_PERM_READ) ||
-        !may_list_parent(asking, seen) ||
-        (reads && !rights_node(asking, sight, &change.node, ZK_PERM_READ))) {
+        !access_allowed_by_acl(query, ref.chapter, change.node.acl, ZK_PERM_READ) ||
+        !may_list_parent(query, seen) ||
+        (reads && !access_allowed_then_and_now(query, ref, &change.node, ZK_PERM_READ))) {
         return;
     }
     change.kind = reads ? ZK_HISTORY_APPEARED : ZK_HISTORY_GONE;
-    (void)page_add_change(asking, sight, &change, !reads);
+    (void)page_add_change(query, ref, &change, !reads);
 }
 
 /* Returns true if this is the transaction's last change to the path. Replacing
  * a subtree ACL deletes and creates its znode in the same transaction. */
-static bool is_last_in_txn(struct sight sight)
+static bool is_last_in_txn(struct node_ref ref)
 {
     struct found_change last;
 
-    return index_change_before(sight.chapter->index, sight.path,
-                               position_after(sight.position.zxid), &last) &&
-           last.position.part == sight.position.part;
+    return index_change_before(ref.chapter->index, ref.path,
+                               position_after(ref.position.zxid), &last) &&
+           last.position.part == ref.position.part;
 }
 
-static bool overlaps_request(const struct asking *asking, struct slice path)
+static bool overlaps_request(const struct query_context *query, struct slice path)
 {
-    return path.len == 1 || path_is_within(asking->request.path, path) ||
-           asking_covers(asking, path);
+    return path.len == 1 || path_is_within(query->request.path, path) ||
+           query_covers_path(query, path);
 }
 
 /* If the change modifies a subtree ACL, reports its effect on the subtree and
  * on the subtree's quota znodes, which the ACL also covers. The two entries
  * start a new page, because one change cannot be split across pages. */
-static bool tell_fence(struct asking *asking, struct sight sight,
-                       const struct past_change *change)
+static bool report_fence_change(struct query_context *query, struct node_ref ref,
+                       const struct historical_change *change)
 {
     struct buf bytes = {0};
     struct slice fenced, quotas;
     enum fence_kind kind;
     bool fits = true;
 
-    arena_reset(asking->scratch);
-    if (asking->super || sight.path.len < sizeof(FENCES_PATH) ||
-        !slice_equal_text(path_parent(sight.path), FENCES_PATH) ||
-        !fence_name_parse(path_name(sight.path), asking->scratch, &fenced,
+    arena_reset(query->scratch);
+    if (query->super || ref.path.len < sizeof(FENCES_PATH) ||
+        !slice_equal_text(path_parent(ref.path), FENCES_PATH) ||
+        !fence_name_parse(path_name(ref.path), query->scratch, &fenced,
                           &kind) ||
         kind != FENCE_ENFORCED) {
         return true;
@@ -151,17 +151,17 @@ static bool tell_fence(struct asking *asking, struct sight sight,
     buf_append(&bytes, fenced);
     quotas = buf_bytes(&bytes);
     fenced = slice_after(quotas, QUOTA_ROOT.len);
-    if ((overlaps_request(asking, fenced) ||
-         overlaps_request(asking, quotas)) &&
-        is_last_in_txn(sight)) {
-        fits = asking->response.entries_count == 0;
+    if ((overlaps_request(query, fenced) ||
+         overlaps_request(query, quotas)) &&
+        is_last_in_txn(ref)) {
+        fits = query->response.entries_count == 0;
         if (fits) {
-            sight.path = fenced;
-            tell_fenced(asking, sight, *change, fenced.len);
+            ref.path = fenced;
+            report_visibility_change(query, ref, *change, fenced.len);
         }
         if (fits && fenced.len > 1) {
-            sight.path = quotas;
-            tell_fenced(asking, sight, *change, fenced.len);
+            ref.path = quotas;
+            report_visibility_change(query, ref, *change, fenced.len);
         }
     }
     buf_finish(&bytes);
@@ -170,92 +170,92 @@ static bool tell_fence(struct asking *asking, struct sight sight,
 
 /* Counts a step, and returns true if the page has reached its work limit. A
  * page ends at a transaction boundary unless the transaction is very large. */
-static bool page_is_spent(struct asking *asking, bool between_txns)
+static bool page_work_exhausted(struct query_context *query, bool between_txns)
 {
-    if (++asking->steps == 1) {
+    if (++query->steps == 1) {
         return false; /* Every page makes progress. */
     }
     return between_txns
-               ? asking->steps > STEPS_MAX || asking_has_worked(asking, 1)
-               : asking_has_worked(asking, TXN_PAGES_MAX);
+               ? query->steps > STEPS_MAX || query_exceeds_work_limit(query, 1)
+               : query_exceeds_work_limit(query, TXN_PAGES_MAX);
 }
 
 /* Adds the chapter's changes after *told to the page, and advances *told.
  * Returns false if the page ends before the chapter does. */
-static bool tell_chapter(struct asking *asking, struct chapter *chapter,
-                         struct position *told)
+static bool report_chapter_changes(struct query_context *query, struct chapter *chapter,
+                         struct change_position *cursor)
 {
-    zxid_t last = chapter_last(chapter, asking->sources->shelf.now.zxid);
+    zxid_t last = chapter_last_zxid(chapter, query->sources->retention.now.zxid);
     struct found_change found;
 
-    for (bool more = index_walk_from(chapter->index, *told, &found);
+    for (bool more = index_walk_from(chapter->index, *cursor, &found);
          more && found.position.zxid <= last;
          more = index_walk_next(chapter->index, &found)) {
-        struct sight sight = {chapter, found.position, found.path};
+        struct node_ref ref = {chapter, found.position, found.path};
 
-        if (found.position.zxid > told->zxid) {
-            *told = position_after(told->zxid);
+        if (found.position.zxid > cursor->zxid) {
+            *cursor = position_after(cursor->zxid);
         }
-        if (page_is_spent(asking, told->part == UINT32_MAX) ||
-            asking->err != 0 || !tell_fence(asking, sight, &found.change) ||
-            (asking_covers(asking, found.path) &&
-             !tell_change(asking, sight, found.change)) ||
-            asking->interrupted) {
+        if (page_work_exhausted(query, cursor->part == UINT32_MAX) ||
+            query->err != 0 || !report_fence_change(query, ref, &found.change) ||
+            (query_covers_path(query, found.path) &&
+             !report_change(query, ref, found.change)) ||
+            query->interrupted) {
             return false;
         }
-        *told = found.position;
+        *cursor = found.position;
     }
-    *told = position_after(last > told->zxid ? last : told->zxid);
+    *cursor = position_after(last > cursor->zxid ? last : cursor->zxid);
     return true;
 }
 
 /* Sets ZK_HISTORY_ENDS_TXN on the last entry of each transaction, unless the
  * page ends in the middle of that transaction. */
-static void mark_ends(struct asking *asking, struct position told)
+static void mark_transaction_ends(struct query_context *query, struct change_position cursor)
 {
-    size_t count = asking->response.entries_count;
+    size_t count = query->response.entries_count;
 
     for (size_t i = 0; i < count; i++) {
-        struct zk_history_entry *entry = &asking->entries[i];
+        struct zk_history_entry *entry = &query->entries[i];
 
         if (i + 1 < count
                 ? entry[1].zxid != entry->zxid
-                : entry->zxid < told.zxid || told.part == UINT32_MAX) {
+                : entry->zxid < cursor.zxid || cursor.part == UINT32_MAX) {
             entry->flags |= ZK_HISTORY_ENDS_TXN;
         }
     }
 }
 
-void answer_changes(struct asking *asking, zxid_t quiet)
+void query_answer_changes(struct query_context *query, zxid_t quiet)
 {
-    struct zk_history_response *response = &asking->response;
+    struct zk_history_response *response = &query->response;
     struct chapter *chapter;
-    struct position told;
+    struct change_position cursor;
     bool all;
 
-    if (!moment_resolve(asking)) {
+    if (!query_resolve_zxid(query)) {
         return;
     }
-    told = position_after(quiet > response->zxid ? quiet : response->zxid);
-    if (!page_position(asking, &told)) {
+    cursor = position_after(quiet > response->zxid ? quiet : response->zxid);
+    if (!page_parse_cursor(query, &cursor)) {
         return;
     }
-    chapter = moment_chapter(asking, told.zxid - (told.part != UINT32_MAX));
+    chapter = query_find_chapter(query, cursor.zxid - (cursor.part != UINT32_MAX));
     if (chapter == NULL) {
         return;
     }
     for (;;) {
-        all = tell_chapter(asking, chapter, &told);
+        all = report_chapter_changes(query, chapter, &cursor);
         if (!all || chapter->newer == NULL) {
             break;
         }
         chapter = chapter->newer;
         /* At a gap, first return the changes that precede it. The next page
          * then reports the gap. */
-        if (!chapter_continues(chapter) ||
-            asking_index(asking, chapter) == NULL) {
-            if (response->entries_count == 0 && asking->err == 0) {
-                asking_unknown(asking, "the history of this server has a gap "
+        if (!chapter_follows_without_gap(chapter) ||
+            query_get_index(query, chapter) == NULL) {
+            if (response->entries_count == 0 && query->err == 0) {
+                query_set_outcome_unknown(query, "the history of this server has a gap "
                                        "behind that zxid");
                 return;
             }
@@ -263,9 +263,9 @@ void answer_changes(struct asking *asking, zxid_t quiet)
             break;
         }
     }
-    mark_ends(asking, told);
-    response->zxid = told.zxid - (told.part != UINT32_MAX);
+    mark_transaction_ends(query, cursor);
+    response->zxid = cursor.zxid - (cursor.part != UINT32_MAX);
     if (!all) {
-        page_set_next(asking, told);
+        page_set_cursor(query, cursor);
     }
 }

@@ -10,20 +10,20 @@
  * and before position_after() of that zxid. */
 #define GAP_PART (UINT32_MAX - 1)
 
-struct log {
-    struct asking *asking;
+struct log_query {
+    struct query_context *query;
     /* All changes at or after this position have already been processed. */
-    struct position before;
+    struct change_position before;
     size_t steps;
 };
 
 /* Returns true if a change's author matches `user`. The author consists of an
  * address, a space, and comma-separated identities of the form "scheme:name".
  * `user` may be the address, an identity, or a name without its scheme. */
-static bool is_by(struct slice who, struct slice user)
+static bool author_matches(struct slice author, struct slice user)
 {
-    for (char separator = ' '; who.len > 0; separator = ',') {
-        struct slice id = parse_field(&who, (uint8_t)separator);
+    for (char separator = ' '; author.len > 0; separator = ',') {
+        struct slice id = parse_field(&author, (uint8_t)separator);
         const uint8_t *colon = memchr(id.ptr, ':', id.len);
 
         if (slice_equal(id, user) ||
@@ -36,66 +36,66 @@ static bool is_by(struct slice who, struct slice user)
     return false;
 }
 
-static bool is_still_deleted(struct asking *asking,
+static bool is_still_deleted(struct query_context *query,
                              const struct found_change *found)
 {
-    struct past_node node;
+    struct historical_node node;
 
     return (found->change.kind == ZK_HISTORY_DELETED ||
             found->change.kind == ZK_HISTORY_EXPIRED) &&
-           index_latest(asking->live->index, found->path, &node) != NODE_EXISTS;
+           index_latest_node(query->live->index, found->path, &node) != NODE_EXISTS;
 }
 
 /* Returns true if the change matches the request's filters and the client may
  * see it. */
-static bool is_wanted(struct asking *asking, struct sight sight,
+static bool should_report_change(struct query_context *query, struct node_ref ref,
                       const struct found_change *found)
 {
-    const struct zk_history_request *request = &asking->request;
+    const struct zk_history_request *request = &query->request;
 
-    return asking_covers(asking, found->path) &&
+    return query_covers_path(query, found->path) &&
            (request->since_time == 0 ||
             found->change.time_ms >= request->since_time) &&
            ((request->options & ZK_HISTORY_ONLY_DELETED) == 0 ||
-            is_still_deleted(asking, found)) &&
+            is_still_deleted(query, found)) &&
            (slice_is_absent(request->user) ||
-            is_by(page_who(asking, sight, &found->change), request->user)) &&
-           rights_node(asking, sight, &found->change.node, ZK_PERM_READ) &&
-           rights_parents(asking, sight);
+            author_matches(page_find_author(query, ref, &found->change), request->user)) &&
+           access_allowed_then_and_now(query, ref, &found->change.node, ZK_PERM_READ) &&
+           access_allowed_to_ancestors(query, ref);
 }
 
 /* Adds the chapter's changes that are newer than the zxid `after` to the page,
  * newest first. Returns false if the page ends first. */
-static bool tell_changes(struct log *log, struct chapter *chapter, zxid_t after)
+static bool report_changes(struct log_query *log, struct chapter *chapter, zxid_t after)
 {
-    struct asking *asking = log->asking;
-    struct slice path = asking->request.path;
+    struct query_context *query = log->query;
+    struct slice path = query->request.path;
     struct index *index = chapter->index;
-    bool alone = asking->request.depth == 0;
+    bool single_node = query->request.depth == 0;
     struct found_change found;
-    bool more = alone ? index_change_before(index, path, log->before, &found)
+    bool more = single_node ? index_change_before(index, path, log->before, &found)
                       : index_walk_back_from(index, log->before, &found);
 
     while (more && found.position.zxid > after) {
-        struct sight sight = {chapter, found.position, found.path};
+        struct node_ref ref = {chapter, found.position, found.path};
 
-        if (log->steps++ >= STEPS_MAX || asking->err != 0 ||
-            (log->steps > 1 && asking_has_worked(asking, 1))) {
+        if (log->steps++ >= STEPS_MAX || query->err != 0 ||
+            (log->steps > 1 && query_exceeds_work_limit(query, 1))) {
             return false;
         }
-        if (is_wanted(asking, sight, &found)) {
-            if (!page_has_room(asking, found.path, &found.change.node)) {
+        if (should_report_change(query, ref, &found)) {
+            if (!page_has_space(query, found.path, &found.change.node)) {
                 return false;
             }
-            (void)page_add_change(asking, sight, &found.change, false);
+            (void)page_add_change(query, ref, &found.change, false);
         }
-        if (asking->interrupted) {
+        if (query->interrupted) {
             return false;
         }
         log->before = found.position;
         /* Charge extra, because each step for a single znode needs a seek. */
-        log->steps += alone ? 10 : 0;
-        more = alone ? index_change_before(index, path, log->before, &found)
+        log->steps += single_node ? 10 : 0;
+        more = single_node ? index_change_before(index, path, log->before, &found)
                      : index_walk_back(index, &found);
     }
     return true;
@@ -103,25 +103,25 @@ static bool tell_changes(struct log *log, struct chapter *chapter, zxid_t after)
 
 /* Adds an entry for the gap before the chapter, if there is a gap and the
  * requested range extends into it. Returns false if the page is full. */
-static bool tell_gap(struct log *log, struct chapter *chapter)
+static bool report_gap(struct log_query *log, struct chapter *chapter)
 {
-    struct asking *asking = log->asking;
+    struct query_context *query = log->query;
     zxid_t base = chapter->head.base;
-    struct position gap = {base < log->before.zxid ? base : log->before.zxid,
+    struct change_position gap = {base < log->before.zxid ? base : log->before.zxid,
                            GAP_PART};
 
-    if (gap.zxid <= asking->request.since_zxid ||
+    if (gap.zxid <= query->request.since_zxid ||
         !position_is_before(gap, log->before) ||
         (chapter->older != NULL &&
-         (asking_index(asking, chapter->older) == NULL ||
-          chapter_last(chapter->older, 0) >= gap.zxid))) {
+         (query_get_index(query, chapter->older) == NULL ||
+          chapter_last_zxid(chapter->older, 0) >= gap.zxid))) {
         return true;
     }
-    if (!page_has_room(asking, asking->request.path, NULL)) {
+    if (!page_has_space(query, query->request.path, NULL)) {
         return false;
     }
-    page_add(asking, ZK_HISTORY_GAP,
-             (struct sight){chapter, gap, asking->request.path}, NULL)
+    page_add_entry(query, ZK_HISTORY_GAP,
+             (struct node_ref){chapter, gap, query->request.path}, NULL)
         ->time = chapter->head.began_ms;
     log->before = gap;
     return true;
@@ -130,15 +130,15 @@ static bool tell_gap(struct log *log, struct chapter *chapter)
 /* Sets *after to the zxid after which the chapter's changes are in the
  * requested range. Returns true if the range also extends to before this
  * chapter. */
-static bool find_beginning(struct asking *asking, const struct chapter *chapter,
+static bool find_range_start(struct query_context *query, const struct chapter *chapter,
                            zxid_t *after)
 {
-    const struct zk_history_request *request = &asking->request;
+    const struct zk_history_request *request = &query->request;
     zxid_t base = chapter->head.base;
     zxid_t too_old = base;
 
     if (request->since_time > 0 &&
-        !index_zxid_at(chapter->index, request->since_time - 1, &too_old)) {
+        !index_zxid_at_time(chapter->index, request->since_time - 1, &too_old)) {
         too_old = chapter->indexed;
     }
     *after = request->since_zxid > too_old ? request->since_zxid : too_old;
@@ -146,54 +146,54 @@ static bool find_beginning(struct asking *asking, const struct chapter *chapter,
            request->since_time <= chapter->head.began_ms;
 }
 
-static bool tell_chapters(struct log *log)
+static bool report_all_chapters(struct log_query *log)
 {
-    struct asking *asking = log->asking;
+    struct query_context *query = log->query;
     bool older = true;
 
-    for (struct chapter *c = asking->live; c != NULL && older; c = c->older) {
+    for (struct chapter *c = query->live; c != NULL && older; c = c->older) {
         zxid_t after;
 
         if (c->head.base < log->before.zxid) {
-            struct position end;
+            struct change_position end;
 
-            if (asking_index(asking, c) == NULL) {
+            if (query_get_index(query, c) == NULL) {
                 return false;
             }
             end = position_after(
-                chapter_last(c, asking->sources->shelf.now.zxid));
+                chapter_last_zxid(c, query->sources->retention.now.zxid));
             log->before =
                 position_is_before(end, log->before) ? end : log->before;
-            older = find_beginning(asking, c, &after);
-            if (!tell_changes(log, c, after)) {
+            older = find_range_start(query, c, &after);
+            if (!report_changes(log, c, after)) {
                 return false;
             }
         }
-        if (older && !tell_gap(log, c)) {
+        if (older && !report_gap(log, c)) {
             return false;
         }
     }
     return true;
 }
 
-void answer_log(struct asking *asking)
+void query_answer_log(struct query_context *query)
 {
-    struct slice path = asking->request.path;
-    struct log log = {.asking = asking};
-    struct past_node node;
+    struct slice path = query->request.path;
+    struct log_query log = {.query = query};
+    struct historical_node node;
 
-    if ((!slice_is_absent(asking->request.user) &&
-         !asking->question->administers) ||
-        (index_latest(asking->live->index, path, &node) == NODE_EXISTS &&
-         !rights_now(asking, path, ZK_PERM_READ))) {
-        asking->code = ZK_NO_AUTH;
+    if ((!slice_is_absent(query->request.user) &&
+         !query->question->administers) ||
+        (index_latest_node(query->live->index, path, &node) == NODE_EXISTS &&
+         !access_allowed_now(query, path, ZK_PERM_READ))) {
+        query->code = ZK_NO_AUTH;
         return;
     }
-    if (!moment_resolve(asking)) {
+    if (!query_resolve_zxid(query)) {
         return;
     }
-    log.before = position_after(asking->response.zxid);
-    if (page_position(asking, &log.before) && !tell_chapters(&log)) {
-        page_set_next(asking, log.before);
+    log.before = position_after(query->response.zxid);
+    if (page_parse_cursor(query, &log.before) && !report_all_chapters(&log)) {
+        page_set_cursor(query, log.before);
     }
 }

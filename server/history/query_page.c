@@ -23,30 +23,30 @@
 #define WINDOW_BYTES ((size_t)32 << 10)
 #define NEXT_SIZE ((size_t)12)
 
-static bool wants_values(const struct asking *asking)
+static bool request_includes_data(const struct query_context *query)
 {
-    return (asking->request.options & ZK_HISTORY_VALUES) != 0;
+    return (query->request.options & ZK_HISTORY_VALUES) != 0;
 }
 
-static void open_file(struct asking *asking, const struct chapter *chapter,
-                      const struct place *place)
+static void open_value_file(struct query_context *query, const struct chapter *chapter,
+                      const struct data_location *location)
 {
-    struct value_window *window = &asking->window;
-    char path[VOLUME_PATH_SIZE];
+    struct value_window *window = &query->window;
+    char path[STORE_PATH_SIZE];
 
     if (window->fd >= 0) {
         (void)close(window->fd); /* Nothing was written, so ignore errors. */
     }
-    if (place->kind == PLACE_SEGMENT) {
-        window->fd = segments_open(&asking->sources->shelf.segments,
-                                   chapter->head.generation, place->file, path);
+    if (location->kind == LOCATION_SEGMENT) {
+        window->fd = segments_open(&query->sources->retention.segments,
+                                   chapter->head.generation, location->file, path);
     } else {
-        run_path(chapter->dir, (enum run_kind)place->run_kind, place->file,
+        run_path(chapter->dir, (enum run_kind)location->run_kind, location->file,
                  path);
         window->fd = open(path, O_RDONLY | O_CLOEXEC);
     }
-    if (window->fd < 0 && chapters_may_try_again(errno)) {
-        asking->err = ERR_BUSY;
+    if (window->fd < 0 && chapters_error_is_transient(errno)) {
+        query->err = ERR_BUSY;
     }
     window->chapter = chapter->head.number;
     buf_clear(&window->bytes);
@@ -54,94 +54,94 @@ static void open_file(struct asking *asking, const struct chapter *chapter,
 
 /* Reads a znode's data into the query's arena. Returns a slice with a NULL
  * pointer if the file is missing or corrupt. */
-static struct slice read_value(struct asking *asking,
+static struct slice read_value(struct query_context *query,
                                const struct chapter *chapter,
-                               const struct place *place)
+                               const struct data_location *location)
 {
-    struct value_window *window = &asking->window;
-    size_t size = place->size;
+    struct value_window *window = &query->window;
+    size_t size = location->size;
     struct slice value;
 
     if (size == 0) {
         return SLICE_LITERAL("");
     }
     if (window->chapter != chapter->head.number ||
-        window->last.kind != place->kind || window->last.file != place->file) {
-        open_file(asking, chapter, place);
-    } else if (place->offset - window->last.offset < WINDOW_BYTES / 8) {
+        window->last.kind != location->kind || window->last.file != location->file) {
+        open_value_file(query, chapter, location);
+    } else if (location->offset - window->last.offset < WINDOW_BYTES / 8) {
         size = max_size(size, WINDOW_BYTES);
     }
-    window->last = *place;
-    if (place->offset < window->offset ||
-        place->offset + place->size > window->offset + window->bytes.len) {
+    window->last = *location;
+    if (location->offset < window->offset ||
+        location->offset + location->size > window->offset + window->bytes.len) {
         ssize_t len;
 
         buf_clear(&window->bytes);
         len = pread(window->fd, buf_extend(&window->bytes, size), size,
-                    (off_t)place->offset);
+                    (off_t)location->offset);
         window->bytes.len = len < 0 ? 0 : (size_t)len;
-        window->offset = place->offset;
-        if (window->bytes.len < place->size) {
+        window->offset = location->offset;
+        if (window->bytes.len < location->size) {
             return (struct slice){0};
         }
     }
-    value = slice_make(window->bytes.data + (place->offset - window->offset),
-                       place->size);
-    return crc32c(0, value) == place->crc ? arena_copy(asking->arena, value)
+    value = slice_make(window->bytes.data + (location->offset - window->offset),
+                       location->size);
+    return crc32c(0, value) == location->crc ? arena_copy(query->arena, value)
                                           : (struct slice){0};
 }
 
 /* Sets the entry's data, or the flags that explain why it is unavailable. The
  * length of a redacted value is hidden as well. */
-static void put_data(struct asking *asking, struct sight sight,
-                     const struct past_node *node,
+static void set_entry_data(struct query_context *query, struct node_ref ref,
+                     const struct historical_node *node,
                      struct zk_history_entry *entry)
 {
-    if (quota_flags(sight.path) == ZNODE_USAGE) {
+    if (quota_flags(ref.path) == ZNODE_USAGE) {
         entry->flags |= ZK_HISTORY_DATA_LOST | ZK_HISTORY_NOT_RECORDED;
         entry->stat.data_length = 0;
         return;
     }
-    if (node->data.kind == PLACE_NULL) {
+    if (node->data.kind == LOCATION_NULL) {
         return;
     }
-    if (node->data.kind == PLACE_ERASED ||
-        redactions_cover(&asking->sources->forgotten.set, sight.path,
+    if (node->data.kind == LOCATION_ERASED ||
+        redactions_cover(&query->sources->redactor.set, ref.path,
                          node->mzxid)) {
         entry->flags |= ZK_HISTORY_FORGOTTEN;
         entry->stat.data_length = 0;
-    } else if (wants_values(asking)) {
-        entry->data = read_value(asking, sight.chapter, &node->data);
+    } else if (request_includes_data(query)) {
+        entry->data = read_value(query, ref.chapter, &node->data);
         entry->flags |= slice_is_absent(entry->data) ? ZK_HISTORY_DATA_LOST : 0;
-        asking->bytes += entry->data.len;
+        query->bytes += entry->data.len;
     }
 }
 
-static void put_acl(struct asking *asking, struct sight sight,
-                    const struct past_node *node,
+static void set_entry_acl(struct query_context *query, struct node_ref ref,
+                    const struct historical_node *node,
                     struct zk_history_entry *entry)
 {
     bool has_hash = false;
 
-    entry->acl = index_acl(sight.chapter->index, node->acl, &entry->acl_count);
+    entry->acl = index_acl(ref.chapter->index, node->acl, &entry->acl_count);
     for (size_t i = 0; i < entry->acl_count; i++) {
         const struct zk_id *id = &entry->acl[i].id;
 
         has_hash = has_hash || slice_equal_text(id->scheme, "digest");
-        asking->bytes += 3 * sizeof(int32_t) + id->scheme.len + id->id.len;
+        query->bytes += 3 * sizeof(int32_t) + id->scheme.len + id->id.len;
     }
-    if (has_hash && ((asking->request.options & ZK_HISTORY_EXACT_ACLS) == 0 ||
-                     !rights_node(asking, sight, node, ZK_PERM_ADMIN))) {
+    if (has_hash && ((query->request.options & ZK_HISTORY_EXACT_ACLS) == 0 ||
+                     !access_allowed_then_and_now(query, ref, node, ZK_PERM_ADMIN))) {
         entry->acl =
-            acl_mask_digests(entry->acl, entry->acl_count, asking->arena);
+            acl_mask_digests(entry->acl, entry->acl_count, query->arena);
         entry->flags |= ZK_HISTORY_ACL_MASKED;
     }
 }
 
 /* Builds the stat of a historical znode, in the same way as znode_stat(). */
-static struct zk_stat stat_of(const struct past_node *node)
+static struct zk_stat build_stat(const struct historical_node *node)
 {
-    const struct past_children *children = &node->children;
+    const struct historical_children *children = &node->children;
     bool ephemeral = zk_owner_kind(node->owner) == ZK_NODE_EPHEMERAL;
 
     return (struct zk_stat){
@@ -160,107 +160,107 @@ static struct zk_stat stat_of(const struct past_node *node)
     };
 }
 
-bool page_has_room(const struct asking *asking, struct slice path,
-                   const struct past_node *node)
+bool page_has_space(const struct query_context *query, struct slice path,
+                   const struct historical_node *node)
 {
-    size_t count = asking->response.entries_count;
-    size_t value = node != NULL && wants_values(asking) ? node->data.size : 0;
+    size_t count = query->response.entries_count;
+    size_t value = node != NULL && request_includes_data(query) ? node->data.size : 0;
 
-    return count == 0 || (count != (size_t)asking->request.limit &&
-                          asking->bytes + path.len + value < PAGE_BYTES);
+    return count == 0 || (count != (size_t)query->request.limit &&
+                          query->bytes + path.len + value < PAGE_BYTES);
 }
 
-struct zk_history_entry *page_add(struct asking *asking,
-                                  enum zk_history_kind kind, struct sight sight,
-                                  const struct past_node *node)
+struct zk_history_entry *page_add_entry(struct query_context *query,
+                                  enum zk_history_kind kind, struct node_ref ref,
+                                  const struct historical_node *node)
 {
-    struct zk_history_response *response = &asking->response;
+    struct zk_history_response *response = &query->response;
     struct zk_history_entry *entry;
 
-    asking->entries = mem_grow(asking->entries, &asking->entries_capacity,
+    query->entries = mem_grow(query->entries, &query->entries_capacity,
                                response->entries_count + 1, sizeof(*entry));
-    response->entries = asking->entries;
-    entry = &asking->entries[response->entries_count++];
+    response->entries = query->entries;
+    entry = &query->entries[response->entries_count++];
     *entry = (struct zk_history_entry){
         .kind = (int32_t)kind,
         .flags = node == NULL ? ZK_HISTORY_NAME_ONLY : 0,
-        .zxid = sight.position.zxid,
-        .path = arena_copy(asking->arena, sight.path)};
-    asking->bytes += ENTRY_BYTES + sight.path.len;
+        .zxid = ref.position.zxid,
+        .path = arena_copy(query->arena, ref.path)};
+    query->bytes += ENTRY_BYTES + ref.path.len;
     if (node != NULL) {
-        entry->stat = stat_of(node);
+        entry->stat = build_stat(node);
         entry->owner = node->owner;
-        put_data(asking, sight, node, entry);
-        put_acl(asking, sight, node, entry);
+        set_entry_data(query, ref, node, entry);
+        set_entry_acl(query, ref, node, entry);
     }
     return entry;
 }
 
 /* Searches older chapters too. The log records a session's author only once per
  * window of zxids, and the window may have begun before this chapter. */
-struct slice page_who(struct asking *asking, struct sight sight,
-                      const struct past_change *change)
+struct slice page_find_author(struct query_context *query, struct node_ref ref,
+                      const struct historical_change *change)
 {
-    zxid_t last = sight.position.zxid;
+    zxid_t last = ref.position.zxid;
     zxid_t first = change->kind == ZK_HISTORY_EXPIRED
                        ? last
                        : last >> TXN_WHO_WINDOW_BITS << TXN_WHO_WINDOW_BITS;
-    struct chapter *chapter = sight.chapter;
+    struct chapter *chapter = ref.chapter;
 
     for (;;) {
-        struct slice who =
-            index_who(chapter->index, change->session_id, first, last);
+        struct slice author =
+            index_find_author(chapter->index, change->session_id, first, last);
 
-        if (!slice_is_absent(who) || chapter->head.base < first ||
+        if (!slice_is_absent(author) || chapter->head.base < first ||
             chapter->older == NULL ||
-            asking_index(asking, chapter->older) == NULL ||
-            !chapter_continues(chapter)) {
-            return who;
+            query_get_index(query, chapter->older) == NULL ||
+            !chapter_follows_without_gap(chapter)) {
+            return author;
         }
         last = chapter->head.base;
         chapter = chapter->older;
     }
 }
 
-struct zk_history_entry *page_add_change(struct asking *asking,
-                                         struct sight sight,
-                                         const struct past_change *change,
+struct zk_history_entry *page_add_change(struct query_context *query,
+                                         struct node_ref ref,
+                                         const struct historical_change *change,
                                          bool name_only)
 {
     struct zk_history_entry *entry =
-        page_add(asking, (enum zk_history_kind)change->kind, sight,
+        page_add_entry(query, (enum zk_history_kind)change->kind, ref,
                  name_only ? NULL : &change->node);
 
     entry->time = change->time_ms;
     entry->flags |= change->by_server != 0 ? ZK_HISTORY_BY_SERVER : 0;
-    if (asking->question->administers && change->session_id != 0) {
+    if (query->question->administers && change->session_id != 0) {
         entry->session = change->session_id;
-        entry->who = arena_copy(asking->arena, page_who(asking, sight, change));
-        asking->bytes += entry->who.len;
+        entry->who = arena_copy(query->arena, page_find_author(query, ref, change));
+        query->bytes += entry->who.len;
     }
     return entry;
 }
 
-bool page_position(struct asking *asking, struct position *position)
+bool page_parse_cursor(struct query_context *query, struct change_position *position)
 {
-    struct slice next = asking->request.next;
+    struct slice next = query->request.next;
 
     /* Reject a cursor inside transaction 0, because no change has that zxid. */
     if (next.len == NEXT_SIZE && (bytes_load64(next.ptr) != 0 ||
                                   bytes_load32(next.ptr + 8) == UINT32_MAX)) {
-        *position = (struct position){bytes_load64(next.ptr),
+        *position = (struct change_position){bytes_load64(next.ptr),
                                       bytes_load32(next.ptr + 8)};
     } else if (!slice_is_absent(next)) {
-        asking->code = ZK_BAD_ARGUMENTS;
+        query->code = ZK_BAD_ARGUMENTS;
     }
-    return asking->code == ZK_OK;
+    return query->code == ZK_OK;
 }
 
-void page_set_next(struct asking *asking, struct position position)
+void page_set_cursor(struct query_context *query, struct change_position position)
 {
-    uint8_t *next = arena_alloc(asking->arena, NEXT_SIZE, 1);
+    uint8_t *next = arena_alloc(query->arena, NEXT_SIZE, 1);
 
     bytes_store64(next, position.zxid);
     bytes_store32(next + 8, position.part);
-    asking->response.next = slice_make(next, NEXT_SIZE);
+    query->response.next = slice_make(next, NEXT_SIZE);
 }

@@ -12,43 +12,43 @@
 #define STEPS_MAX 5000
 #define SAVED_WALK_LIFETIME_MS 10000
 
-struct walk {
-    struct asking *asking;
+struct subtree_walk {
+    struct query_context *query;
     /* The current znode. Its path points into the `path` buffer. */
-    struct sight sight;
+    struct node_ref ref;
     struct buf path, name;
     int32_t depth; /* The depth below the requested path. */
-    struct past_node node;
+    struct historical_node node;
     bool readable;
     /* The walk has reached a work limit before it found the next znode. */
     bool interrupted;
-    /* The path length of the last subtree that step() has finished, or 0. */
+    /* The path length of the last subtree that advance_walk() has finished, or 0. */
     size_t finished_len;
 };
 
 /* Loads the znode at walk->path and checks whether the client may read it.
  * Returns false if the znode did not exist at the requested zxid. */
-static bool look(struct walk *walk)
+static bool load_current_node(struct subtree_walk *walk)
 {
-    struct sight *sight = &walk->sight;
+    struct node_ref *ref = &walk->ref;
 
-    sight->path = buf_bytes(&walk->path);
-    if (index_node_at(sight->chapter->index, sight->path, sight->position,
+    ref->path = buf_bytes(&walk->path);
+    if (index_node_at(ref->chapter->index, ref->path, ref->position,
                       &walk->node) != NODE_EXISTS) {
         return false;
     }
     walk->readable =
-        rights_node(walk->asking, *sight, &walk->node, ZK_PERM_READ);
+        access_allowed_then_and_now(walk->query, *ref, &walk->node, ZK_PERM_READ);
     return true;
 }
 
 /* Descends to the first child whose name sorts after walk->name. Returns false
  * if there is none, or if the search was interrupted. */
-static bool go_down(struct walk *walk)
+static bool descend_to_next_child(struct subtree_walk *walk)
 {
     int err = index_next_child(
-        walk->sight.chapter->index, buf_bytes(&walk->path),
-        walk->sight.position.zxid, &walk->name, &walk->asking->steps);
+        walk->ref.chapter->index, buf_bytes(&walk->path),
+        walk->ref.position.zxid, &walk->name, &walk->query->steps);
 
     if (err != 0) {
         walk->interrupted = err == ERR_BUSY;
@@ -60,7 +60,7 @@ static bool go_down(struct walk *walk)
     return true;
 }
 
-static void go_up(struct walk *walk)
+static void ascend_to_parent(struct subtree_walk *walk)
 {
     buf_clear(&walk->name);
     buf_append(&walk->name, path_name(buf_bytes(&walk->path)));
@@ -70,31 +70,31 @@ static void go_up(struct walk *walk)
 
 /* Moves to the next znode in preorder. Returns false if there is none, or if
  * the walk was interrupted. */
-static bool step(struct walk *walk)
+static bool advance_walk(struct subtree_walk *walk)
 {
     int32_t depth = walk->depth;
 
     buf_clear(&walk->name);
     if (walk->readable && walk->node.children.count > 0 &&
-        walk->depth != walk->asking->request.depth && go_down(walk)) {
-        return look(walk);
+        walk->depth != walk->query->request.depth && descend_to_next_child(walk)) {
+        return load_current_node(walk);
     }
     while (walk->depth > 0 && !walk->interrupted) {
         walk->finished_len = walk->path.len;
-        if (walk->depth < depth && asking_has_worked(walk->asking, 1)) {
+        if (walk->depth < depth && query_exceeds_work_limit(walk->query, 1)) {
             walk->interrupted = true;
             break;
         }
-        go_up(walk);
-        if (go_down(walk)) {
-            return look(walk);
+        ascend_to_parent(walk);
+        if (descend_to_next_child(walk)) {
+            return load_current_node(walk);
         }
     }
     return false;
 }
 
 /* Extends walk->path by the next component of a path below it. */
-static void append_component(struct walk *walk, struct slice below)
+static void append_component(struct subtree_walk *walk, struct slice below)
 {
     size_t from = walk->path.len, len = from + 1;
 
@@ -105,33 +105,33 @@ static void append_component(struct walk *walk, struct slice below)
     walk->depth++;
 }
 
-static uint64_t key_of(const struct zk_history_request *request)
+static uint64_t hash_request(const struct zk_history_request *request)
 {
     return hash_bytes((uint64_t)request->depth, request->next);
 }
 
 /* Saves the progress of a walk that has not left the path in the request's
  * `next`. If all slots are in use, the query has to wait for one. */
-static void save_walk(const struct walk *walk)
+static void save_walk(const struct subtree_walk *walk)
 {
-    const struct asking *asking = walk->asking;
-    int64_t now_ms = asking->sources->shelf.now.monotonic_ms;
+    const struct query_context *query = walk->query;
+    int64_t now_ms = query->sources->retention.now.monotonic_ms;
     bool finished = walk->finished_len > 0;
     size_t len = finished ? walk->finished_len : walk->path.len;
 
-    for (size_t i = 0; len > asking->request.path.len && i < SAVED_WALKS; i++) {
-        struct saved_walk *saved = &asking->sources->saved_walks[i];
+    for (size_t i = 0; len > query->request.path.len && i < SAVED_WALKS; i++) {
+        struct saved_walk *saved = &query->sources->saved_walks[i];
 
         if (now_ms >= saved->expires_ms) {
             buf_finish(&saved->path);
-            *saved = (struct saved_walk){.key = key_of(&asking->request),
-                                         .conn_id = asking->question->conn_id,
-                                         .zxid = walk->sight.position.zxid,
-                                         .top_len = asking->request.path.len,
+            *saved = (struct saved_walk){.key = hash_request(&query->request),
+                                         .conn_id = query->question->conn_id,
+                                         .zxid = walk->ref.position.zxid,
+                                         .top_len = query->request.path.len,
                                          .finished = finished,
                                          .expires_ms =
                                              now_ms + SAVED_WALK_LIFETIME_MS};
-            buf_append(&saved->path, slice_make(asking->request.next.ptr, len));
+            buf_append(&saved->path, slice_make(query->request.next.ptr, len));
             return;
         }
     }
@@ -140,24 +140,24 @@ static void save_walk(const struct walk *walk)
 /* Moves the walk to where the previous attempt of this query stopped, if any.
  * The saved path is compared in full, because the hash alone would not stop a
  * client from skipping the permission checks of another path. */
-static void restore_walk(struct walk *walk)
+static void restore_walk(struct subtree_walk *walk)
 {
-    const struct asking *asking = walk->asking;
-    const struct zk_history_request *request = &asking->request;
+    const struct query_context *query = walk->query;
+    const struct zk_history_request *request = &query->request;
 
     for (size_t i = 0; i < SAVED_WALKS; i++) {
-        struct saved_walk *saved = &asking->sources->saved_walks[i];
+        struct saved_walk *saved = &query->sources->saved_walks[i];
 
-        if (asking->sources->shelf.now.monotonic_ms < saved->expires_ms &&
-            saved->conn_id == asking->question->conn_id &&
-            saved->zxid == walk->sight.position.zxid &&
+        if (query->sources->retention.now.monotonic_ms < saved->expires_ms &&
+            saved->conn_id == query->question->conn_id &&
+            saved->zxid == walk->ref.position.zxid &&
             saved->top_len == request->path.len &&
-            saved->key == key_of(request) &&
+            saved->key == hash_request(request) &&
             path_is_within(request->next, buf_bytes(&saved->path))) {
             while (walk->path.len < saved->path.len) {
                 append_component(walk, request->next);
             }
-            walk->readable = !saved->finished && look(walk) && walk->readable;
+            walk->readable = !saved->finished && load_current_node(walk) && walk->readable;
             buf_finish(&saved->path);
             *saved = (struct saved_walk){0};
             return;
@@ -167,78 +167,78 @@ static void restore_walk(struct walk *walk)
 
 /* Descends along the path at which the previous page ended, as far as the
  * client may read, and then moves to the next znode. */
-static bool resume(struct walk *walk, struct slice next)
+static bool resume_walk(struct subtree_walk *walk, struct slice next)
 {
-    struct asking *asking = walk->asking;
+    struct query_context *query = walk->query;
     size_t start;
 
-    if (!path_is_valid(next) || !asking_covers(asking, next)) {
-        asking->code = ZK_BAD_ARGUMENTS;
+    if (!path_is_valid(next) || !query_covers_path(query, next)) {
+        query->code = ZK_BAD_ARGUMENTS;
         return false;
     }
     restore_walk(walk);
     start = walk->path.len;
     while (walk->path.len < next.len && walk->readable &&
-           walk->depth != asking->request.depth) {
-        if (walk->path.len > start && asking_has_worked(asking, 1)) {
+           walk->depth != query->request.depth) {
+        if (walk->path.len > start && query_exceeds_work_limit(query, 1)) {
             walk->interrupted = true;
             return false;
         }
         append_component(walk, next);
-        walk->readable = look(walk) && walk->readable;
+        walk->readable = load_current_node(walk) && walk->readable;
     }
-    return step(walk);
+    return advance_walk(walk);
 }
 
-static void tell_nodes(struct walk *walk)
+static void report_nodes(struct subtree_walk *walk)
 {
-    struct asking *asking = walk->asking;
-    struct zk_history_response *response = &asking->response;
-    bool more = slice_is_absent(asking->request.next) ||
-                resume(walk, asking->request.next);
+    struct query_context *query = walk->query;
+    struct zk_history_response *response = &query->response;
+    bool more = slice_is_absent(query->request.next) ||
+                resume_walk(walk, query->request.next);
 
-    for (; more && asking->err == 0; more = step(walk)) {
-        const struct past_node *node = walk->readable ? &walk->node : NULL;
+    for (; more && query->err == 0; more = advance_walk(walk)) {
+        const struct historical_node *node = walk->readable ? &walk->node : NULL;
         struct zk_history_entry *entry;
 
-        if (!page_has_room(asking, walk->sight.path, node) ||
+        if (!page_has_space(query, walk->ref.path, node) ||
             (response->entries_count > 0 &&
-             (asking->steps > STEPS_MAX || asking_has_worked(asking, 1)))) {
+             (query->steps > STEPS_MAX || query_exceeds_work_limit(query, 1)))) {
             break;
         }
-        entry = page_add(asking, ZK_HISTORY_NODE, walk->sight, node);
+        entry = page_add_entry(query, ZK_HISTORY_NODE, walk->ref, node);
         entry->zxid = entry->stat.mzxid;
         entry->time = entry->stat.mtime;
     }
     if ((more || walk->interrupted) && response->entries_count > 0) {
         response->next = response->entries[response->entries_count - 1].path;
-    } else if (walk->interrupted && asking->err == 0) {
-        asking->err = ERR_BUSY;
+    } else if (walk->interrupted && query->err == 0) {
+        query->err = ERR_BUSY;
         save_walk(walk);
     }
 }
 
-void answer_state(struct asking *asking)
+void query_answer_state(struct query_context *query)
 {
-    struct walk walk = {.asking = asking, .sight.path = asking->request.path};
+    struct subtree_walk walk = {.query = query, .ref.path = query->request.path};
     bool unfenced;
 
-    if (!moment_resolve(asking)) {
+    if (!query_resolve_zxid(query)) {
         return;
     }
-    walk.sight.position = position_after(asking->response.zxid);
-    walk.sight.chapter = moment_chapter(asking, asking->response.zxid);
-    if (walk.sight.chapter == NULL) {
+    walk.ref.position = position_after(query->response.zxid);
+    walk.ref.chapter = query_find_chapter(query, query->response.zxid);
+    if (walk.ref.chapter == NULL) {
         return;
     }
-    unfenced = rights_fences(asking, walk.sight, ZK_PERM_READ);
-    buf_append(&walk.path, asking->request.path);
-    if (unfenced && !look(&walk)) {
-        asking->code = ZK_NO_NODE;
+    unfenced = access_allowed_by_fences(query, walk.ref, ZK_PERM_READ);
+    buf_append(&walk.path, query->request.path);
+    if (unfenced && !load_current_node(&walk)) {
+        query->code = ZK_NO_NODE;
     } else if (!walk.readable) {
-        asking->code = ZK_NO_AUTH;
+        query->code = ZK_NO_AUTH;
     } else {
-        tell_nodes(&walk);
+        report_nodes(&walk);
     }
     buf_finish(&walk.path);
     buf_finish(&walk.name);

@@ -7,27 +7,27 @@
 
 /* Finds the oldest zxid from which the history continues to the present without
  * a gap. */
-static bool find_start(struct asking *asking, zxid_t *zxid)
+static bool find_oldest_gapless_zxid(struct query_context *query, zxid_t *zxid)
 {
-    struct chapter *chapter = asking->live;
+    struct chapter *chapter = query->live;
 
     while (chapter->older != NULL &&
-           asking_index(asking, chapter->older) != NULL &&
-           chapter_continues(chapter)) {
+           query_get_index(query, chapter->older) != NULL &&
+           chapter_follows_without_gap(chapter)) {
         chapter = chapter->older;
     }
     *zxid = chapter->head.base;
-    return asking->err == 0;
+    return query->err == 0;
 }
 
-static bool clock_returns(struct asking *asking, struct chapter *chapter,
+static bool clock_went_back(struct query_context *query, struct chapter *chapter,
                           zxid_t zxid)
 {
     for (; chapter != NULL; chapter = chapter->newer) {
-        struct index *index = asking_index(asking, chapter);
+        struct index *index = query_get_index(query, chapter);
 
         if (index != NULL &&
-            index_clock_returns(index, zxid, asking->request.time)) {
+            index_clock_went_back(index, zxid, query->request.time)) {
             return true;
         }
     }
@@ -38,41 +38,41 @@ static bool clock_returns(struct asking *asking, struct chapter *chapter,
  * time that precedes a chapter's first transaction resolves to the base
  * checkpoint only if that state is known to have existed then. After a gap,
  * this is known only from the time at which the chapter began. */
-static bool find_time(struct asking *asking, zxid_t *zxid)
+static bool find_zxid_at_time(struct query_context *query, zxid_t *zxid)
 {
-    int64_t time_ms = asking->request.time;
-    zxid_t now = asking->sources->shelf.now.zxid;
-    struct chapter *chapter = asking->sources->shelf.oldest;
+    int64_t time_ms = query->request.time;
+    zxid_t now = query->sources->retention.now.zxid;
+    struct chapter *chapter = query->sources->retention.oldest;
 
     for (;; chapter = chapter->newer) {
-        struct index *index = asking_index(asking, chapter);
+        struct index *index = query_get_index(query, chapter);
 
         if (index == NULL) {
             return false;
         }
-        if (index_zxid_at(index, time_ms, zxid) &&
-            *zxid < chapter_last(chapter, now)) {
+        if (index_zxid_at_time(index, time_ms, zxid) &&
+            *zxid < chapter_last_zxid(chapter, now)) {
             break;
         }
         if (chapter->newer == NULL) {
-            *zxid = chapter_last(chapter, now);
+            *zxid = chapter_last_zxid(chapter, now);
             break;
         }
     }
     if (*zxid == chapter->head.base && *zxid != 0 &&
-        !chapter_continues(chapter) && time_ms < chapter->head.began_ms) {
-        asking_unknown(asking, chapter->older == NULL ? TOO_OLD : IN_GAP);
+        !chapter_follows_without_gap(chapter) && time_ms < chapter->head.began_ms) {
+        query_set_outcome_unknown(query, chapter->older == NULL ? TOO_OLD : IN_GAP);
         return false;
     }
-    if (clock_returns(asking, chapter, *zxid)) {
-        asking->response.notes |= ZK_HISTORY_CLOCK_WENT_BACK;
+    if (clock_went_back(query, chapter, *zxid)) {
+        query->response.notes |= ZK_HISTORY_CLOCK_WENT_BACK;
     }
-    return asking->err == 0;
+    return query->err == 0;
 }
 
-static struct chapter *chapter_with(const struct asking *asking, zxid_t zxid)
+static struct chapter *chapter_containing(const struct query_context *query, zxid_t zxid)
 {
-    struct chapter *chapter = asking->live;
+    struct chapter *chapter = query->live;
 
     while (chapter != NULL && chapter->head.base > zxid) {
         chapter = chapter->older;
@@ -82,25 +82,25 @@ static struct chapter *chapter_with(const struct asking *asking, zxid_t zxid)
 
 /* Returns true if no transaction had this zxid. The state at such a zxid is
  * well defined, but the user has probably mistyped it. */
-static bool never_was(struct asking *asking, zxid_t zxid)
+static bool zxid_was_skipped(struct query_context *query, zxid_t zxid)
 {
-    struct chapter *chapter = chapter_with(asking, zxid);
+    struct chapter *chapter = chapter_containing(query, zxid);
 
-    return chapter != NULL && asking_index(asking, chapter) != NULL &&
-           index_skips(chapter->index, zxid);
+    return chapter != NULL && query_get_index(query, chapter) != NULL &&
+           index_zxid_was_skipped(chapter->index, zxid);
 }
 
-bool moment_resolve(struct asking *asking)
+bool query_resolve_zxid(struct query_context *query)
 {
-    const struct zk_history_request *request = &asking->request;
-    zxid_t now = chapter_last(asking->live, asking->sources->shelf.now.zxid);
-    zxid_t *zxid = &asking->response.zxid;
+    const struct zk_history_request *request = &query->request;
+    zxid_t now = chapter_last_zxid(query->live, query->sources->retention.now.zxid);
+    zxid_t *zxid = &query->response.zxid;
 
     if ((request->options & ZK_HISTORY_BY_TIME) != 0) {
-        return find_time(asking, zxid);
+        return find_zxid_at_time(query, zxid);
     }
     if (request->zxid == ZK_HISTORY_START) {
-        return find_start(asking, zxid);
+        return find_oldest_gapless_zxid(query, zxid);
     }
     /* Limit the zxid to the present, except for a subscriber, which may come
      * from a server that is ahead of this one. */
@@ -108,34 +108,34 @@ bool moment_resolve(struct asking *asking)
                                     request->zxid != ZK_HISTORY_NOW)
                 ? request->zxid
                 : now;
-    if (*zxid >= now || !never_was(asking, *zxid)) {
-        return asking->err == 0;
+    if (*zxid >= now || !zxid_was_skipped(query, *zxid)) {
+        return query->err == 0;
     }
     if (request->question != ZK_HISTORY_CHANGES) {
-        asking->response.notes |= ZK_HISTORY_NO_SUCH_ZXID;
+        query->response.notes |= ZK_HISTORY_NO_SUCH_ZXID;
     } else if (zxid_counter(*zxid) != 0) {
         /* The subscriber has seen changes that the ensemble has lost. A counter
          * of 0 is exempt, because it denotes the start of an epoch. */
-        asking_unknown(asking, "no transaction has that zxid; the ensemble may "
+        query_set_outcome_unknown(query, "no transaction has that zxid; the ensemble may "
                                "have been recovered from older data");
         return false;
     }
-    return asking->err == 0;
+    return query->err == 0;
 }
 
-struct chapter *moment_chapter(struct asking *asking, zxid_t zxid)
+struct chapter *query_find_chapter(struct query_context *query, zxid_t zxid)
 {
-    struct chapter *chapter = chapter_with(asking, zxid);
+    struct chapter *chapter = chapter_containing(query, zxid);
 
     if (chapter == NULL) {
-        asking_unknown(asking, TOO_OLD);
+        query_set_outcome_unknown(query, TOO_OLD);
         return NULL;
     }
-    if (asking_index(asking, chapter) == NULL) {
+    if (query_get_index(query, chapter) == NULL) {
         return NULL;
     }
-    if (chapter != asking->live && zxid > chapter_last(chapter, 0)) {
-        asking_unknown(asking, IN_GAP);
+    if (chapter != query->live && zxid > chapter_last_zxid(chapter, 0)) {
+        query_set_outcome_unknown(query, IN_GAP);
         return NULL;
     }
     return chapter;

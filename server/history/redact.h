@@ -8,7 +8,7 @@
 #include "server/history/redactions.h"
 #include "server/history/retention.h"
 
-struct forgotten {
+struct redactor {
     struct redactions set;
     /* True if the set has changes that are not yet saved to its file. */
     bool unsaved;
@@ -18,7 +18,7 @@ struct forgotten {
     /* The reason why the saved redactions could not be loaded, or NULL. While
      * it is set, the history rejects all queries, because any value might be
      * redacted. */
-    const char *trouble;
+    const char *disabled_reason;
     /* The redactions that are stored in the tree. The list is allocated in the
      * arena. */
     struct redaction_list replicated;
@@ -27,28 +27,28 @@ struct forgotten {
     int64_t prune_ms;   /* The next attempt is not made before this time. */
 };
 
-void forgotten_init(struct forgotten *forgotten,
+void redactor_init(struct redactor *redactor,
                     const struct history_options *options);
 /* Loads the saved redactions from their file. May be called again after a
  * failure. */
-void forgotten_load(struct forgotten *forgotten, struct shelf *shelf);
-void forgotten_finish(struct forgotten *forgotten);
+void redactor_load(struct redactor *redactor, struct retention *retention);
+void redactor_finish(struct redactor *redactor);
 /* Stores the redaction durably. Returns 0 or ERR_IO. */
-int forgotten_add(struct forgotten *forgotten, struct shelf *shelf,
+int redactor_add(struct redactor *redactor, struct retention *retention,
                   const struct redaction *redaction);
-/* Implements history_redact(). */
-void forgotten_replicate(struct forgotten *forgotten, struct shelf *shelf,
+/* Implements history_apply_redactions(). */
+void redactor_apply_replicated(struct redactor *redactor, struct retention *retention,
                          struct redaction_list list, struct arena *arena);
 /* Erases the redacted values from one log segment or base checkpoint. Returns 0
  * if no file remains to be processed, ERR_BUSY if it must be called again, or
  * ERR_IO. */
-int forgotten_erase(struct forgotten *forgotten, struct shelf *shelf);
+int redactor_erase_next_file(struct redactor *redactor, struct retention *retention);
 /* Returns true if the server's active log or checkpoint still contains a
  * redacted value, or if that cannot be determined. */
-bool forgotten_in_store(const struct forgotten *forgotten, struct shelf *shelf);
+bool redactor_store_has_values(const struct redactor *redactor, struct retention *retention);
 /* Removes the redactions whose values are no longer in any file. Does nothing
  * until the set has grown large. Call this function only after
- * forgotten_erase() has returned 0. */
-void forgotten_prune(struct forgotten *forgotten, struct shelf *shelf);
+ * redactor_erase_next_file() has returned 0. */
+void redactor_prune(struct redactor *redactor, struct retention *retention);
 
 #endif

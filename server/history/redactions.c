@@ -11,16 +11,16 @@
  * 0.3.0 preserves the entry, and the path never matches a znode. */
 #define SEQUENCE_PATH SLICE_LITERAL("sequence")
 
-struct entry {
+struct redaction_entry {
     struct map_link link; /* The key is the path. */
     zxid_t zxid;
     bool marked;
     uint8_t path[];
 };
 
-static struct entry *entry_of(struct map_link *link)
+static struct redaction_entry *entry_of(struct map_link *link)
 {
-    return link == NULL ? NULL : MAP_ENTRY(link, struct entry, link);
+    return link == NULL ? NULL : MAP_ENTRY(link, struct redaction_entry, link);
 }
 
 void redactions_init(struct redactions *set, uint64_t hash_seed)
@@ -35,7 +35,7 @@ void redactions_sweep(struct redactions *set, bool removes)
     for (struct map *map = set->by_path; map < set->by_path + 2; map++) {
         for (struct map_link *link = map_first(map), *next; link != NULL;
              link = next) {
-            struct entry *entry = entry_of(link);
+            struct redaction_entry *entry = entry_of(link);
 
             next = map_next(map, link);
             if (removes && !entry->marked) {
@@ -65,7 +65,7 @@ bool redactions_add(struct redactions *set, const struct redaction *redaction,
 {
     struct map *map = &set->by_path[redaction->subtree];
     struct slice path = redaction->path;
-    struct entry *entry = entry_of(map_find_bytes(map, path));
+    struct redaction_entry *entry = entry_of(map_find_bytes(map, path));
 
     if (entry != NULL && entry->zxid >= redaction->zxid) {
         return false;
@@ -86,12 +86,12 @@ bool redactions_add(struct redactions *set, const struct redaction *redaction,
 
 /* Returns the next redaction that covers the value, or NULL. *at holds the
  * length of the next path prefix to try, and must be 0 for the first call. */
-static struct entry *next_cover(const struct redactions *set, struct slice path,
+static struct redaction_entry *next_covering_redaction(const struct redactions *set, struct slice path,
                                 zxid_t mzxid, size_t *at)
 {
     while (*at <= min_size(path.len, set->subtree_len_max)) {
         size_t len = (*at)++;
-        struct entry *entry = NULL;
+        struct redaction_entry *entry = NULL;
 
         if (len == 0) {
             entry = entry_of(map_find_bytes(&set->by_path[0], path));
@@ -111,20 +111,20 @@ bool redactions_cover(const struct redactions *set, struct slice path,
 {
     size_t at = 0;
 
-    return mzxid <= set->zxid_max && next_cover(set, path, mzxid, &at) != NULL;
+    return mzxid <= set->zxid_max && next_covering_redaction(set, path, mzxid, &at) != NULL;
 }
 
 void redactions_mark(struct redactions *set, struct slice path, zxid_t mzxid)
 {
-    struct entry *entry;
+    struct redaction_entry *entry;
     size_t at = 0;
 
-    while ((entry = next_cover(set, path, mzxid, &at)) != NULL) {
+    while ((entry = next_covering_redaction(set, path, mzxid, &at)) != NULL) {
         entry->marked = true;
     }
 }
 
-static void put(struct buf *out, struct slice path, bool subtree, zxid_t zxid)
+static void encode_redaction(struct buf *out, struct slice path, bool subtree, zxid_t zxid)
 {
     struct jute_writer writer = {
         buf_extend(out, jute_size_bytes(path) + 1 + sizeof(zxid))};
@@ -142,10 +142,10 @@ void redactions_encode(const struct redactions *set, struct buf *out)
     for (size_t i = 0; i < 2; i++) {
         for (struct map_link *link = map_first(&set->by_path[i]); link != NULL;
              link = map_next(&set->by_path[i], link)) {
-            put(out, link->key.bytes, i == 1, entry_of(link)->zxid);
+            encode_redaction(out, link->key.bytes, i == 1, entry_of(link)->zxid);
         }
     }
-    put(out, SEQUENCE_PATH, false, set->next_sequence);
+    encode_redaction(out, SEQUENCE_PATH, false, set->next_sequence);
     bytes_store32(out->data + start,
                   crc32c(0, slice_after(buf_bytes(out), start + CRC_SIZE)));
 }

@@ -30,105 +30,105 @@
 #define DAY_MS INT64_C(86400000)
 #define CHECK_MS 1000
 #define MEASURE_MS 60000
-#define ASK_AGAIN_MS 10000
+#define REQUEST_RETRY_MS 10000
 /* An index is closed after this much idle time, to free its memory. */
 #define INDEX_IDLE_MS 30000
 
 #define TOO_LARGE "the tree needs more than half of historyBytes"
 
-void shelf_init(struct shelf *shelf, const struct history_options *options)
+void retention_init(struct retention *retention, const struct history_options *options)
 {
-    struct volume *volume = MEM_NEW(struct volume);
-    char path[VOLUME_PATH_SIZE];
+    struct store_fs *fs = MEM_NEW(struct store_fs);
+    char path[STORE_PATH_SIZE];
 
-    (void)snprintf(volume->data_dir, VOLUME_PATH_SIZE, "%s", options->data_dir);
-    (void)snprintf(volume->log_dir, VOLUME_PATH_SIZE, "%s", options->log_dir);
-    *shelf =
-        (struct shelf){.store = options->store,
-                       .volume = volume,
+    (void)snprintf(fs->data_dir, STORE_PATH_SIZE, "%s", options->data_dir);
+    (void)snprintf(fs->log_dir, STORE_PATH_SIZE, "%s", options->log_dir);
+    *retention =
+        (struct retention){.store = options->store,
+                       .fs = fs,
                        .additions = UINT64_MAX,
                        .generation = atomic_load(&options->store->generation),
                        .bytes_max = options->bytes_max,
                        .age_ms_max = options->days_max * DAY_MS};
-    memcpy(shelf->segments.live_dir, volume->log_dir, VOLUME_PATH_SIZE);
-    memcpy(shelf->segments.kept_dir, shelf->store->log_dir, VOLUME_PATH_SIZE);
-    if (shelf->bytes_max == HISTORY_BYTES_DEFAULT) {
-        shelf->bytes_max = reserve_share(
-            volume->log_dir,
-            reserve_share(volume->data_dir, BYTES_DEFAULT, DISK_SHARE),
+    memcpy(retention->segments.live_dir, fs->log_dir, STORE_PATH_SIZE);
+    memcpy(retention->segments.retained_dir, retention->store->log_dir, STORE_PATH_SIZE);
+    if (retention->bytes_max == HISTORY_BYTES_DEFAULT) {
+        retention->bytes_max = reserve_limit_to_disk_share(
+            fs->log_dir,
+            reserve_limit_to_disk_share(fs->data_dir, BYTES_DEFAULT, DISK_SHARE),
             DISK_SHARE);
     }
-    shelf->tree_bytes_max = shelf->bytes_max / 2;
+    retention->tree_bytes_max = retention->bytes_max / 2;
     /* Delete the temporary file that a crash during a redaction may have left,
      * because it is not counted toward any size limit. */
-    volume_path(path, shelf->store->log_dir, CHAPTERS_TEMPORARY);
+    store_fs_join_path(path, retention->store->log_dir, CHAPTERS_TEMPORARY);
     (void)unlink(path);
 }
 
-static void take_out(struct shelf *shelf, struct chapter *chapter)
+static void remove_chapter_from_list(struct retention *retention, struct chapter *chapter)
 {
-    *(chapter->older != NULL ? &chapter->older->newer : &shelf->oldest) =
+    *(chapter->older != NULL ? &chapter->older->newer : &retention->oldest) =
         chapter->newer;
-    *(chapter->newer != NULL ? &chapter->newer->older : &shelf->newest) =
+    *(chapter->newer != NULL ? &chapter->newer->older : &retention->newest) =
         chapter->older;
-    shelf->count--;
+    retention->count--;
     chapter_destroy(chapter);
 }
 
-void shelf_finish(struct shelf *shelf)
+void retention_finish(struct retention *retention)
 {
-    while (shelf->oldest != NULL) {
-        take_out(shelf, shelf->oldest);
+    while (retention->oldest != NULL) {
+        remove_chapter_from_list(retention, retention->oldest);
     }
-    segments_finish(&shelf->segments);
-    mem_free(shelf->volume);
+    segments_finish(&retention->segments);
+    mem_free(retention->fs);
 }
 
 /* Deletes a chapter, and logs the reason unless reason is NULL. The next call
- * to measure() deletes the chapter's log segments. If the preceding chapter
+ * to measure_disk_usage() deletes the chapter's log segments. If the preceding chapter
  * belongs to the same log generation, it now extends over the deleted chapter's
  * range, so its log is capped at the point where the deleted chapter's log
  * ended. */
-static void drop(struct shelf *shelf, struct chapter *chapter,
+static void delete_chapter(struct retention *retention, struct chapter *chapter,
                  enum log_level level, const char *reason)
 {
     struct chapter *older = chapter->older;
     zxid_t base = chapter->head.base;
-    zxid_t reach = chapter->reach > base ? chapter->reach : base;
+    zxid_t log_end = chapter->log_end > base ? chapter->log_end : base;
 
     if (older != NULL && older->head.generation == chapter->head.generation &&
-        older->reach > reach) {
-        older->reach = reach;
+        older->log_end > log_end) {
+        older->log_end = log_end;
     }
     if (reason != NULL) {
-        chapter_log_drop(level, chapter->dir, base,
-                         chapter_last(chapter, shelf->now.zxid), reason);
+        chapter_log_deletion(level, chapter->dir, base,
+                         chapter_last_zxid(chapter, retention->now.zxid), reason);
     }
     chapter_close_index(chapter);
     chapter_remove(chapter->dir);
-    take_out(shelf, chapter);
-    shelf->changed = true;
+    remove_chapter_from_list(retention, chapter);
+    retention->changed = true;
 }
 
 /* Appends a chapter to the list. First deletes any chapters whose base is at or
  * after the new base, which can happen because a snapshot may be older than the
  * data it replaced. Deletes the oldest chapter if there are too many. */
-static void add(struct shelf *shelf, const struct chapter_head *head)
+static void append_chapter(struct retention *retention, const struct chapter_head *head)
 {
-    struct chapter *chapter = chapter_create(shelf->store->data_dir, head);
+    struct chapter *chapter = chapter_create(retention->store->data_dir, head);
 
-    while (shelf->newest != NULL && shelf->newest->head.base >= head->base) {
-        drop(shelf, shelf->newest, LOG_INFO,
+    while (retention->newest != NULL && retention->newest->head.base >= head->base) {
+        delete_chapter(retention, retention->newest, LOG_INFO,
              "a new chapter begins at the same or an earlier zxid");
     }
-    chapter->older = shelf->newest;
-    *(shelf->newest != NULL ? &shelf->newest->newer : &shelf->oldest) = chapter;
-    shelf->newest = chapter;
-    shelf->count++;
-    shelf->last_number = head->number;
-    shelf->last_base = head->base;
-    if (shelf->count > HISTORY_CHAPTERS_MAX) {
-        drop(shelf, shelf->oldest, LOG_INFO,
+    chapter->older = retention->newest;
+    *(retention->newest != NULL ? &retention->newest->newer : &retention->oldest) = chapter;
+    retention->newest = chapter;
+    retention->count++;
+    retention->last_number = head->number;
+    retention->last_base = head->base;
+    if (retention->count > HISTORY_CHAPTERS_MAX) {
+        delete_chapter(retention, retention->oldest, LOG_INFO,
              "the history has the maximum number of chapters");
     }
 }
@@ -137,98 +137,98 @@ static void add(struct shelf *shelf, const struct chapter_head *head)
  * to be committed, because the tail of a replaced log may never have been
  * committed. A zxid is known to be committed if it was applied while that
  * generation was current, or if a batch header says so. */
-static void close_replaced(struct shelf *shelf, uint32_t generation)
+static void end_replaced_chapters(struct retention *retention, uint32_t generation)
 {
-    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
-        struct reader *reader;
+    for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
+        struct segment_reader *reader;
 
-        if (c->head.generation == generation || c->reach != REACH_OPEN ||
+        if (c->head.generation == generation || c->log_end != LOG_END_UNKNOWN ||
             (c->newer != NULL &&
              c->newer->head.generation == c->head.generation)) {
             continue;
         }
-        reader = MEM_NEW(struct reader);
-        reader_init(reader, &shelf->segments, &c->head, 0);
-        c->reach = reader_committed(reader);
-        if (c->head.generation == shelf->generation &&
-            shelf->now.zxid > c->reach) {
-            c->reach = shelf->now.zxid;
+        reader = MEM_NEW(struct segment_reader);
+        segment_reader_init(reader, &retention->segments, &c->head, 0);
+        c->log_end = segment_reader_last_committed(reader);
+        if (c->head.generation == retention->generation &&
+            retention->now.zxid > c->log_end) {
+            c->log_end = retention->now.zxid;
         }
-        reader_finish(reader);
+        segment_reader_finish(reader);
         mem_free(reader);
     }
 }
 
 /* Trusts now.zxid only if the generation is unchanged. The caller read the zxid
  * earlier, so after a change it could belong to either generation. */
-void shelf_advance(struct shelf *shelf, struct history_now now)
+void retention_refresh(struct retention *retention, struct history_now now)
 {
-    uint64_t additions = atomic_load(&shelf->store->additions);
+    uint64_t additions = atomic_load(&retention->store->additions);
     uint32_t generation;
 
-    if (additions != shelf->additions) {
+    if (additions != retention->additions) {
         struct chapter_head *heads;
         size_t count;
 
-        if (chapters_list(shelf->store->data_dir, &heads, &count) == 0) {
-            shelf->additions = additions;
+        if (chapters_list(retention->store->data_dir, &heads, &count) == 0) {
+            retention->additions = additions;
         }
-        for (size_t i = 0; i < count && shelf->additions == additions; i++) {
-            if (heads[i].number > shelf->last_number) {
-                add(shelf, &heads[i]);
+        for (size_t i = 0; i < count && retention->additions == additions; i++) {
+            if (heads[i].number > retention->last_number) {
+                append_chapter(retention, &heads[i]);
             }
         }
         mem_free(heads);
-        shelf->changed = true;
-        shelf->checked_ms = 0;
+        retention->changed = true;
+        retention->checked_ms = 0;
     }
-    generation = atomic_load(&shelf->store->generation);
-    if (generation != shelf->generation || shelf->checked_ms == 0) {
+    generation = atomic_load(&retention->store->generation);
+    if (generation != retention->generation || retention->checked_ms == 0) {
         /* If the listing fails, the chapters merely end earlier than
          * necessary. */
-        (void)segments_list(&shelf->segments);
-        close_replaced(shelf, generation);
+        (void)segments_list(&retention->segments);
+        end_replaced_chapters(retention, generation);
     }
-    if (generation != shelf->generation) {
+    if (generation != retention->generation) {
         now.zxid = 0;
     } else if (now.zxid == 0) {
-        now.zxid = shelf->now.zxid;
+        now.zxid = retention->now.zxid;
     }
-    shelf->generation = generation;
-    shelf->now = now;
+    retention->generation = generation;
+    retention->now = now;
 }
 
-struct chapter *shelf_live(const struct shelf *shelf)
+struct chapter *retention_current_chapter(const struct retention *retention)
 {
-    struct chapter *newest = shelf->newest;
+    struct chapter *newest = retention->newest;
 
-    return newest != NULL && newest->reach == REACH_OPEN && !newest->useless &&
-                   shelf->pause == NULL
+    return newest != NULL && newest->log_end == LOG_END_UNKNOWN && !newest->base_corrupt &&
+                   retention->pause_reason == NULL
                ? newest
                : NULL;
 }
 
-const char *shelf_trouble(const struct shelf *shelf)
+const char *retention_pause_reason(const struct retention *retention)
 {
-    return shelf->pause != NULL ? shelf->pause
-                                : atomic_load(&shelf->store->failure);
+    return retention->pause_reason != NULL ? retention->pause_reason
+                                : atomic_load(&retention->store->failure);
 }
 
-size_t shelf_describe(const struct shelf *shelf,
+size_t retention_describe_chapters(const struct retention *retention,
                       struct zk_history_chapter *chapters)
 {
     size_t count = 0;
 
-    for (const struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
+    for (const struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         enum zk_history_cause cause =
             c->head.replaces ? ZK_HISTORY_REPLACED : ZK_HISTORY_BEGAN;
 
         chapters[count++] = (struct zk_history_chapter){
             .first = c->head.base,
-            .last = chapter_last(c, shelf->now.zxid),
+            .last = chapter_last_zxid(c, retention->now.zxid),
             .began = c->head.began_ms,
             .cause =
-                (int32_t)(chapter_continues(c) ? ZK_HISTORY_CONTINUED : cause),
+                (int32_t)(chapter_follows_without_gap(c) ? ZK_HISTORY_CONTINUED : cause),
             .bytes = (int64_t)c->bytes};
     }
     return count;
@@ -259,17 +259,17 @@ static uint64_t trim_segment(const char *path)
 
 /* Returns the oldest chapter that needs the segment at index `at`, or NULL if
  * no chapter needs it. */
-static struct chapter *user_of(const struct shelf *shelf, size_t at)
+static struct chapter *oldest_chapter_using_segment(const struct retention *retention, size_t at)
 {
-    const struct known_segment *segment = &shelf->segments.items[at];
+    const struct known_segment *segment = &retention->segments.items[at];
     const struct known_segment *next = segment + 1;
-    bool is_last = at + 1 == shelf->segments.count ||
+    bool is_last = at + 1 == retention->segments.count ||
                    next->generation != segment->generation;
 
-    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
+    for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         if (c->head.generation == segment->generation &&
             (is_last || next->first > c->head.base + 1) &&
-            segment->first <= chapter_last(c, REACH_OPEN)) {
+            segment->first <= chapter_last_zxid(c, LOG_END_UNKNOWN)) {
             return c;
         }
     }
@@ -278,58 +278,58 @@ static struct chapter *user_of(const struct shelf *shelf, size_t at)
 
 /* Measures the disk usage of each chapter, and deletes the retained segments
  * that no chapter needs. */
-static void measure(struct shelf *shelf)
+static void measure_disk_usage(struct retention *retention)
 {
-    const struct segments *segments = &shelf->segments;
-    char path[VOLUME_PATH_SIZE];
+    const struct segments *segments = &retention->segments;
+    char path[STORE_PATH_SIZE];
 
     /* If the listing fails, no segments are deleted. */
-    (void)segments_list(&shelf->segments);
+    (void)segments_list(&retention->segments);
     /* Add any new chapters first, because they may need some of the
      * segments. */
-    if (atomic_load(&shelf->store->additions) != shelf->additions) {
-        shelf_advance(shelf, shelf->now);
+    if (atomic_load(&retention->store->additions) != retention->additions) {
+        retention_refresh(retention, retention->now);
     }
-    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
+    for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         c->log_bytes = 0;
     }
     for (size_t i = 0; i < segments->count; i++) {
-        struct chapter *user = user_of(shelf, i);
+        struct chapter *user = oldest_chapter_using_segment(retention, i);
 
-        log_path_in(segments->kept_dir, segments->items[i].generation,
+        log_segment_path_in_dir(segments->retained_dir, segments->items[i].generation,
                     segments->items[i].first, path);
-        if (segments->items[i].kept && user != NULL) {
+        if (segments->items[i].retained && user != NULL) {
             user->log_bytes += trim_segment(path);
-        } else if (segments->items[i].kept) {
+        } else if (segments->items[i].retained) {
             /* After a failure, the next call tries again. */
             (void)chapters_remove_segment(path, segments->items[i].generation);
         }
     }
-    shelf->bytes = 0;
-    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
-        volume_path(path, c->dir, CHAPTER_INDEX);
+    retention->bytes = 0;
+    for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
+        store_fs_join_path(path, c->dir, CHAPTER_INDEX);
         c->bytes = c->log_bytes + file_dir_bytes(c->dir, NULL) +
                    file_dir_bytes(path, NULL);
-        shelf->bytes += c->bytes;
+        retention->bytes += c->bytes;
     }
-    shelf->changed = false;
-    shelf->measured_ms = shelf->now.monotonic_ms;
+    retention->changed = false;
+    retention->measured_ms = retention->now.monotonic_ms;
 }
 
 /* Ends the chapters that need log segments which the store failed to retain. */
-static void end_at_lost_segments(struct shelf *shelf)
+static void end_at_lost_segments(struct retention *retention)
 {
-    zxid_t first = atomic_exchange(&shelf->store->lost_first, 0);
-    zxid_t last = atomic_load(&shelf->store->lost_last);
-    const char *reason = atomic_load(&shelf->store->lost_reason);
+    zxid_t first = atomic_exchange(&retention->store->lost_first, 0);
+    zxid_t last = atomic_load(&retention->store->lost_last);
+    const char *reason = atomic_load(&retention->store->lost_reason);
 
     if (first == 0) {
         return;
     }
-    shelf_advance(shelf, shelf->now); /* A new chapter may be affected too. */
-    for (struct chapter *c = shelf->oldest; c != NULL; c = c->newer) {
-        if (c->head.base < last && chapter_last(c, REACH_OPEN) >= first) {
-            chapter_end(c, first - 1,
+    retention_refresh(retention, retention->now); /* A new chapter may be affected too. */
+    for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
+        if (c->head.base < last && chapter_last_zxid(c, LOG_END_UNKNOWN) >= first) {
+            chapter_end_at_gap(c, first - 1,
                         reason != NULL ? reason : "the history was paused");
         }
     }
@@ -338,21 +338,21 @@ static void end_at_lost_segments(struct shelf *shelf)
 /* Returns the reason why the chapter must be deleted regardless of its size, or
  * NULL. A chapter that ended without any transaction is deleted because its
  * base may never have been committed. */
-static const char *why_outdated(const struct shelf *shelf,
+static const char *chapter_deletion_reason(const struct retention *retention,
                                 const struct chapter *chapter)
 {
-    if (chapter->useless) {
+    if (chapter->base_corrupt) {
         return "the chapter's checkpoint is corrupted";
     }
-    if (chapter->head.base < shelf->base_min) {
+    if (chapter->head.base < retention->base_min) {
         return "this server has missed redactions that may cover the chapter";
     }
-    if (chapter->reach <= chapter->head.base) {
+    if (chapter->log_end <= chapter->head.base) {
         return "the chapter contains no transaction";
     }
-    if (chapter->newer != NULL && shelf->age_ms_max > 0 &&
-        shelf->now.wall_ms - chapter->newer->head.began_ms >
-            shelf->age_ms_max) {
+    if (chapter->newer != NULL && retention->age_ms_max > 0 &&
+        retention->now.wall_ms - chapter->newer->head.began_ms >
+            retention->age_ms_max) {
         return "the chapter is older than historyDays";
     }
     return NULL;
@@ -361,86 +361,86 @@ static const char *why_outdated(const struct shelf *shelf,
 /* Returns true if the history is paused or the index is idle. Also returns true
  * as soon as a finished chapter is fully indexed, so that a query across all
  * chapters does not keep the write buffers of every index in memory. */
-static bool should_close_index(const struct shelf *shelf,
+static bool should_close_index(const struct retention *retention,
                                const struct chapter *chapter)
 {
-    if (shelf->pause != NULL ||
-        (chapter->grew && chapter->newer != NULL &&
-         chapter_is_indexed(chapter, shelf->now.zxid))) {
+    if (retention->pause_reason != NULL ||
+        (chapter->index_written && chapter->newer != NULL &&
+         chapter_is_indexed(chapter, retention->now.zxid))) {
         return true;
     }
     return chapter->loader == NULL &&
-           shelf->now.monotonic_ms - chapter->used_ms > INDEX_IDLE_MS;
+           retention->now.monotonic_ms - chapter->used_ms > INDEX_IDLE_MS;
 }
 
-static void drop_outdated(struct shelf *shelf)
+static void delete_outdated_chapters(struct retention *retention)
 {
     bool files_open = false;
 
-    for (struct chapter *c = shelf->oldest, *newer; c != NULL; c = newer) {
-        const char *reason = why_outdated(shelf, c);
+    for (struct chapter *c = retention->oldest, *newer; c != NULL; c = newer) {
+        const char *reason = chapter_deletion_reason(retention, c);
 
         newer = c->newer;
         if (reason != NULL) {
-            drop(shelf, c, LOG_INFO, reason);
-        } else if (c->index != NULL && should_close_index(shelf, c)) {
+            delete_chapter(retention, c, LOG_INFO, reason);
+        } else if (c->index != NULL && should_close_index(retention, c)) {
             chapter_close_index(c);
         } else {
             files_open = files_open || c->index != NULL;
         }
     }
-    atomic_store(&shelf->store->files_open, files_open);
+    atomic_store(&retention->store->files_open, files_open);
 }
 
-void shelf_drop_before(struct shelf *shelf, zxid_t zxid)
+void retention_delete_before(struct retention *retention, zxid_t zxid)
 {
-    shelf->base_min = zxid;
-    drop_outdated(shelf);
+    retention->base_min = zxid;
+    delete_outdated_chapters(retention);
 }
 
-bool shelf_is_outdated(const struct shelf *shelf)
+bool retention_list_is_stale(const struct retention *retention)
 {
-    return atomic_load(&shelf->store->removals) != shelf->removals;
+    return atomic_load(&retention->store->removals) != retention->removals;
 }
 
 /* Removes chapters from the list if the store or an operator has deleted their
  * files. */
-static void drop_removed(struct shelf *shelf)
+static void prune_deleted_chapters(struct retention *retention)
 {
-    uint64_t removals = atomic_load(&shelf->store->removals);
+    uint64_t removals = atomic_load(&retention->store->removals);
 
-    for (struct chapter *c = shelf->oldest, *newer; c != NULL; c = newer) {
+    for (struct chapter *c = retention->oldest, *newer; c != NULL; c = newer) {
         newer = c->newer;
         if (!chapter_has_head(c->dir)) {
-            drop(shelf, c, LOG_WARN,
-                 shelf_is_outdated(shelf) || removals % 2 != 0
+            delete_chapter(retention, c, LOG_WARN,
+                 retention_list_is_stale(retention) || removals % 2 != 0
                      ? NULL /* The store has logged the deletion. */
                      : "the chapter's files have been deleted");
         }
     }
-    shelf->removals = removals;
-    atomic_store(&shelf->store->removals_seen, removals);
+    retention->removals = removals;
+    atomic_store(&retention->store->removals_seen, removals);
 }
 
 /* Returns the free space that the history must leave on a disk: 1.5 times the
  * store's minimum. A paused history requires 25% more before it resumes. */
-static uint64_t free_wanted(const struct shelf *shelf, uint64_t store_min)
+static uint64_t required_free_space(const struct retention *retention, uint64_t store_min)
 {
     uint64_t least = store_min / 2 * 3;
 
-    return least + (shelf->pause != NULL ? least / 4 : 0);
+    return least + (retention->pause_reason != NULL ? least / 4 : 0);
 }
 
 /* Returns the free space that the history could still use on the fuller of the
  * two disks. The result is negative if the history must shrink. */
-static int64_t spare_bytes(const struct shelf *shelf)
+static int64_t disk_space_left_for_history(const struct retention *retention)
 {
-    const struct chapters *store = shelf->store;
+    const struct chapters *store = retention->store;
     const uint64_t most = INT64_MAX / 2;
-    uint64_t free_bytes[] = {file_free_bytes(shelf->volume->log_dir),
-                             file_free_bytes(shelf->volume->data_dir)};
-    uint64_t wanted[] = {free_wanted(shelf, store->log_free_min),
-                         free_wanted(shelf, store->data_free_min) +
+    uint64_t free_bytes[] = {file_free_bytes(retention->fs->log_dir),
+                             file_free_bytes(retention->fs->data_dir)};
+    uint64_t wanted[] = {required_free_space(retention, store->log_free_min),
+                         required_free_space(retention, store->data_free_min) +
                              atomic_load(&store->merge_bytes)};
     int64_t least = INT64_MAX;
 
@@ -453,72 +453,72 @@ static int64_t spare_bytes(const struct shelf *shelf)
     return least;
 }
 
-static void log_pause(struct shelf *shelf)
+static void log_pause_or_resume(struct retention *retention)
 {
-    const struct chapter *live = shelf_live(shelf);
-    const char *why = live == NULL ? shelf_trouble(shelf) : NULL;
+    const struct chapter *live = retention_current_chapter(retention);
+    const char *why = live == NULL ? retention_pause_reason(retention) : NULL;
 
-    if (why != NULL && why != shelf->logged) {
-        log_one(LOG_WARN, "history_paused", "reason", why);
-        shelf->logged = why;
-    } else if (live != NULL && shelf->logged != NULL) {
+    if (why != NULL && why != retention->logged) {
+        log_single_field(LOG_WARN, "history_paused", "reason", why);
+        retention->logged = why;
+    } else if (live != NULL && retention->logged != NULL) {
         log_event(LOG_INFO, "history_resumed", "zxid=0x%llx",
-                  (unsigned long long)shelf->now.zxid);
-        shelf->logged = NULL;
+                  (unsigned long long)retention->now.zxid);
+        retention->logged = NULL;
     }
 }
 
 /* Returns true if the oldest chapter must be deleted to meet the size limit.
  * The live chapter is normally kept until a new chapter replaces it. */
-static bool exceeds_bytes(const struct shelf *shelf)
+static bool exceeds_size_limit(const struct retention *retention)
 {
-    return shelf->bytes > shelf->bytes_max &&
-           (shelf->oldest != shelf_live(shelf) ||
-            atomic_load(&shelf->store->failure) != NULL);
+    return retention->bytes > retention->bytes_max &&
+           (retention->oldest != retention_current_chapter(retention) ||
+            atomic_load(&retention->store->failure) != NULL);
 }
 
 /* Deletes the oldest chapters until the size and free space limits are met, and
  * pauses or resumes the history as necessary. */
-static void keep_bytes(struct shelf *shelf)
+static void enforce_size_limits(struct retention *retention)
 {
-    uint64_t tree_bytes = atomic_load(&shelf->store->tree_bytes);
+    uint64_t tree_bytes = atomic_load(&retention->store->tree_bytes);
     const struct chapter *live;
 
-    while (shelf->oldest != NULL) {
-        if (exceeds_bytes(shelf)) {
-            drop(shelf, shelf->oldest, LOG_INFO,
+    while (retention->oldest != NULL) {
+        if (exceeds_size_limit(retention)) {
+            delete_chapter(retention, retention->oldest, LOG_INFO,
                  "the history exceeds historyBytes");
-        } else if (spare_bytes(shelf) < 0) {
-            drop(shelf, shelf->oldest, LOG_WARN, CHAPTERS_NO_SPACE);
+        } else if (disk_space_left_for_history(retention) < 0) {
+            delete_chapter(retention, retention->oldest, LOG_WARN, CHAPTERS_NO_SPACE);
         } else {
             break;
         }
-        measure(shelf);
+        measure_disk_usage(retention);
     }
-    live = shelf_live(shelf);
-    if (live != NULL && live->bytes > shelf->bytes_max &&
+    live = retention_current_chapter(retention);
+    if (live != NULL && live->bytes > retention->bytes_max &&
         live->log_bytes == 0 && live->indexed <= live->head.base) {
         /* The base checkpoint and its index alone exceed the limit, so pause
          * until the tree has shrunk. */
-        shelf->tree_bytes_max = tree_bytes / 4 * 3;
+        retention->tree_bytes_max = tree_bytes / 4 * 3;
     }
-    shelf->pause = tree_bytes > shelf->tree_bytes_max ? TOO_LARGE
-                   : shelf->oldest == NULL && spare_bytes(shelf) < 0
+    retention->pause_reason = tree_bytes > retention->tree_bytes_max ? TOO_LARGE
+                   : retention->oldest == NULL && disk_space_left_for_history(retention) < 0
                        ? CHAPTERS_NO_SPACE
                        : NULL;
-    atomic_store(&shelf->store->on, shelf->pause == NULL);
+    atomic_store(&retention->store->on, retention->pause_reason == NULL);
 }
 
 /* Returns the target size of a chapter's log. Retention deletes whole chapters,
  * so each chapter must be a small fraction of the available space. */
-static uint64_t chapter_bytes(const struct shelf *shelf)
+static uint64_t target_chapter_size(const struct retention *retention)
 {
-    int64_t spare = spare_bytes(shelf);
-    uint64_t capacity = shelf->bytes + (spare > 0 ? (uint64_t)spare : 0);
+    int64_t spare = disk_space_left_for_history(retention);
+    uint64_t capacity = retention->bytes + (spare > 0 ? (uint64_t)spare : 0);
     uint64_t share =
-        (capacity < shelf->bytes_max ? capacity : shelf->bytes_max) / LOG_SHARE;
-    uint64_t bytes = atomic_load(&shelf->store->tree_bytes);
-    uint64_t least = shelf->store->segment_size / SEGMENT_CHAPTERS;
+        (capacity < retention->bytes_max ? capacity : retention->bytes_max) / LOG_SHARE;
+    uint64_t bytes = atomic_load(&retention->store->tree_bytes);
+    uint64_t least = retention->store->segment_size / SEGMENT_CHAPTERS;
 
     bytes = bytes < share ? share : bytes > 2 * share ? 2 * share : bytes;
     return bytes > least ? bytes : least;
@@ -526,74 +526,74 @@ static uint64_t chapter_bytes(const struct shelf *shelf)
 
 /* Returns true if the current chapter is large or old enough to begin a new
  * one. */
-static bool is_long(const struct shelf *shelf, const struct chapter *live)
+static bool chapter_is_full(const struct retention *retention, const struct chapter *live)
 {
-    return live->bytes > shelf->bytes_max ||
-           live->log_bytes >= atomic_load(&shelf->store->chapter_bytes) ||
-           (shelf->age_ms_max > 0 && shelf->now.wall_ms - live->head.began_ms >
-                                         shelf->age_ms_max / AGE_SHARE);
+    return live->bytes > retention->bytes_max ||
+           live->log_bytes >= atomic_load(&retention->store->chapter_bytes) ||
+           (retention->age_ms_max > 0 && retention->now.wall_ms - live->head.began_ms >
+                                         retention->age_ms_max / AGE_SHARE);
 }
 
 /* Returns the lowest acceptable base zxid for a new chapter. After a gap, any
  * checkpoint beyond the last known zxid is acceptable, so that the log after
  * that checkpoint is not lost. If the new chapter runs into the same
  * corruption, the next one begins later. */
-static zxid_t least_base(const struct shelf *shelf)
+static zxid_t min_base_for_new_chapter(const struct retention *retention)
 {
     zxid_t known;
 
-    if (shelf->newest == NULL) {
-        return shelf->now.zxid;
+    if (retention->newest == NULL) {
+        return retention->now.zxid;
     }
-    known = chapter_last(shelf->newest, shelf->now.zxid);
-    known = known > shelf->last_base ? known : shelf->last_base;
-    return known < shelf->now.zxid ? known + 1 : shelf->now.zxid;
+    known = chapter_last_zxid(retention->newest, retention->now.zxid);
+    known = known > retention->last_base ? known : retention->last_base;
+    return known < retention->now.zxid ? known + 1 : retention->now.zxid;
 }
 
-static void ask_for_chapter(struct shelf *shelf)
+static void request_chapter_if_due(struct retention *retention)
 {
-    const struct chapter *live = shelf_live(shelf);
+    const struct chapter *live = retention_current_chapter(retention);
     uint64_t none = 0;
 
-    if (shelf->pause != NULL || atomic_load(&shelf->store->wanted) != 0 ||
-        atomic_load(&shelf->store->additions) != shelf->additions ||
+    if (retention->pause_reason != NULL || atomic_load(&retention->store->wanted) != 0 ||
+        atomic_load(&retention->store->additions) != retention->additions ||
         (live != NULL &&
-         (shelf->now.zxid <= live->head.base || !is_long(shelf, live))) ||
-        (atomic_load(&shelf->store->failure) != NULL &&
-         shelf->now.monotonic_ms - shelf->asked_ms < ASK_AGAIN_MS)) {
+         (retention->now.zxid <= live->head.base || !chapter_is_full(retention, live))) ||
+        (atomic_load(&retention->store->failure) != NULL &&
+         retention->now.monotonic_ms - retention->requested_ms < REQUEST_RETRY_MS)) {
         return;
     }
-    shelf->asked_ms = shelf->now.monotonic_ms;
-    (void)atomic_compare_exchange_strong(&shelf->store->wanted, &none,
-                                         1 + least_base(shelf));
+    retention->requested_ms = retention->now.monotonic_ms;
+    (void)atomic_compare_exchange_strong(&retention->store->wanted, &none,
+                                         1 + min_base_for_new_chapter(retention));
 }
 
-void shelf_keep(struct shelf *shelf)
+void retention_enforce(struct retention *retention)
 {
-    int64_t now_ms = shelf->now.monotonic_ms;
+    int64_t now_ms = retention->now.monotonic_ms;
 
-    if (shelf_is_outdated(shelf)) {
-        drop_removed(shelf);
-        shelf->checked_ms = 0;
+    if (retention_list_is_stale(retention)) {
+        prune_deleted_chapters(retention);
+        retention->checked_ms = 0;
     }
-    end_at_lost_segments(shelf);
-    drop_outdated(shelf);
-    if (shelf->checked_ms != 0 && now_ms - shelf->checked_ms < CHECK_MS) {
-        if (shelf_live(shelf) == NULL) {
-            ask_for_chapter(shelf);
+    end_at_lost_segments(retention);
+    delete_outdated_chapters(retention);
+    if (retention->checked_ms != 0 && now_ms - retention->checked_ms < CHECK_MS) {
+        if (retention_current_chapter(retention) == NULL) {
+            request_chapter_if_due(retention);
         }
         return;
     }
-    drop_removed(shelf);
-    if (shelf->changed || now_ms - shelf->measured_ms >= MEASURE_MS) {
-        measure(shelf);
+    prune_deleted_chapters(retention);
+    if (retention->changed || now_ms - retention->measured_ms >= MEASURE_MS) {
+        measure_disk_usage(retention);
     }
-    keep_bytes(shelf);
-    if (shelf->changed) {
-        measure(shelf);
+    enforce_size_limits(retention);
+    if (retention->changed) {
+        measure_disk_usage(retention);
     }
-    atomic_store(&shelf->store->chapter_bytes, chapter_bytes(shelf));
-    ask_for_chapter(shelf);
-    log_pause(shelf);
-    shelf->checked_ms = now_ms;
+    atomic_store(&retention->store->chapter_bytes, target_chapter_size(retention));
+    request_chapter_if_due(retention);
+    log_pause_or_resume(retention);
+    retention->checked_ms = now_ms;
 }

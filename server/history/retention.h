@@ -7,9 +7,9 @@
 #include "server/history/chapter.h"
 #include "server/history/history.h"
 
-struct shelf {
+struct retention {
     struct chapters *store;
-    struct volume *volume; /* Holds the paths of the store's directories. */
+    struct store_fs *fs; /* Holds the paths of the store's directories. */
     struct segments segments;
     /* The ends of the list of chapters, or NULL. */
     struct chapter *oldest, *newest;
@@ -27,41 +27,41 @@ struct shelf {
     bool changed;
     int64_t checked_ms, measured_ms;
     /* The time of the last request for a new chapter, used to delay retries. */
-    int64_t asked_ms;
+    int64_t requested_ms;
     /* The largest tree that fits into the history's size limit. */
     uint64_t tree_bytes_max;
     /* The reason why the history is paused, or NULL if it is not. */
-    const char *pause;
+    const char *pause_reason;
     const char *logged; /* The reason in the last history_paused event. */
-    /* Chapters with an earlier base are deleted. See shelf_drop_before(). */
+    /* Chapters with an earlier base are deleted. See retention_delete_before(). */
     zxid_t base_min;
     uint64_t removals; /* The last seen value of store->removals. */
 };
 
-void shelf_init(struct shelf *shelf, const struct history_options *options);
-void shelf_finish(struct shelf *shelf);
+void retention_init(struct retention *retention, const struct history_options *options);
+void retention_finish(struct retention *retention);
 /* Updates the current zxid and time, and adds any chapters that the store has
  * created. */
-void shelf_advance(struct shelf *shelf, struct history_now now);
+void retention_refresh(struct retention *retention, struct history_now now);
 /* Enforces the limits, which may delete any chapter, and requests a new chapter
  * if one is due. Returns quickly if there is nothing to do. */
-void shelf_keep(struct shelf *shelf);
+void retention_enforce(struct retention *retention);
 
 /* Deletes all current and future chapters that begin before this zxid, because
  * they may contain values covered by redactions that this server has missed. */
-void shelf_drop_before(struct shelf *shelf, zxid_t zxid);
-/* Returns true if the store has deleted chapters since shelf_keep(). */
-bool shelf_is_outdated(const struct shelf *shelf);
+void retention_delete_before(struct retention *retention, zxid_t zxid);
+/* Returns true if the store has deleted chapters since retention_enforce(). */
+bool retention_list_is_stale(const struct retention *retention);
 
 /* Returns the current chapter, which extends to the present, or NULL if there
  * is none. */
-struct chapter *shelf_live(const struct shelf *shelf);
+struct chapter *retention_current_chapter(const struct retention *retention);
 /* Returns the reason why there is no current chapter, or NULL if one is about
  * to begin. */
-const char *shelf_trouble(const struct shelf *shelf);
+const char *retention_pause_reason(const struct retention *retention);
 /* Describes each chapter in `chapters`, which must have space for
  * HISTORY_CHAPTERS_MAX elements. Returns the number of chapters. */
-size_t shelf_describe(const struct shelf *shelf,
+size_t retention_describe_chapters(const struct retention *retention,
                       struct zk_history_chapter *chapters);
 
 #endif

@@ -13,7 +13,7 @@
 #include "base/mem.h"
 #include "store/log.h"
 
-static int compare(const void *a, const void *b)
+static int compare_segments(const void *a, const void *b)
 {
     const struct known_segment *left = a;
     const struct known_segment *right = b;
@@ -24,17 +24,17 @@ static int compare(const void *a, const void *b)
     if (left->first != right->first) {
         return left->first < right->first ? -1 : 1;
     }
-    return (int)right->kept - (int)left->kept;
+    return (int)right->retained - (int)left->retained;
 }
 
-static bool list_dir(struct segments *segments, bool kept)
+static bool list_segments_in_dir(struct segments *segments, bool retained)
 {
-    DIR *listing = opendir(kept ? segments->kept_dir : segments->live_dir);
+    DIR *listing = opendir(retained ? segments->retained_dir : segments->live_dir);
     bool listed = listing != NULL || errno == ENOENT;
-    struct known_segment found = {.kept = kept};
+    struct known_segment found = {.retained = retained};
     const char *name;
 
-    while ((name = file_next(&listing)) != NULL) {
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
         if (log_parse_name(name, &found.generation, &found.first)) {
             segments->items = mem_grow(segments->items, &segments->capacity,
                                        segments->count + 1, sizeof(found));
@@ -47,18 +47,18 @@ static bool list_dir(struct segments *segments, bool kept)
 /* Lists the segments in both directories, and removes duplicates. The active
  * log is listed first, so that a segment that is purged concurrently appears in
  * at least one listing. */
-static int list_both(struct segments *segments)
+static int list_all_segments(struct segments *segments)
 {
     size_t count = 1;
 
-    if (!list_dir(segments, false) || !list_dir(segments, true)) {
+    if (!list_segments_in_dir(segments, false) || !list_segments_in_dir(segments, true)) {
         segments->count = 0;
         return ERR_IO;
     }
     if (segments->count == 0) {
         return 0;
     }
-    qsort(segments->items, segments->count, sizeof(*segments->items), compare);
+    qsort(segments->items, segments->count, sizeof(*segments->items), compare_segments);
     for (size_t i = 1; i < segments->count; i++) {
         const struct known_segment *last = &segments->items[count - 1];
 
@@ -79,10 +79,10 @@ int segments_list(struct segments *segments)
 
     segments->items = NULL;
     segments->count = segments->capacity = 0;
-    err = list_both(segments);
+    err = list_all_segments(segments);
     for (size_t i = 0; i < segments->count && old_count > 0; i++) {
         const struct known_segment *same =
-            bsearch(&segments->items[i], old, old_count, sizeof(*old), compare);
+            bsearch(&segments->items[i], old, old_count, sizeof(*old), compare_segments);
 
         segments->items[i].erased = same != NULL ? same->erased : 0;
     }
@@ -95,7 +95,7 @@ void segments_finish(struct segments *segments)
     mem_free(segments->items);
 }
 
-size_t segments_after(const struct segments *segments,
+size_t segments_count_after(const struct segments *segments,
                       const struct chapter_head *head, zxid_t zxid)
 {
     size_t count = 0;
@@ -113,41 +113,41 @@ size_t segments_after(const struct segments *segments,
 int segments_open(const struct segments *segments, uint32_t generation,
                   zxid_t first, char *path)
 {
-    const char *dirs[] = {segments->kept_dir, segments->live_dir,
-                          segments->kept_dir};
+    const char *dirs[] = {segments->retained_dir, segments->live_dir,
+                          segments->retained_dir};
     int fd = -1;
 
     errno = ENOENT;
     for (size_t i = 0; i < 3 && fd < 0 && errno == ENOENT; i++) {
-        log_path_in(dirs[i], generation, first, path);
+        log_segment_path_in_dir(dirs[i], generation, first, path);
         fd = open(path, O_RDONLY | O_CLOEXEC);
     }
     /* Disable readahead, which would create large folios for pages that the log
-     * is about to write. See zero_ahead() in store/log.c. */
+     * is about to write. See prewrite_zeros() in store/log.c. */
     if (fd >= 0) {
         (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
     }
     return fd;
 }
 
-void reader_init(struct reader *reader, struct segments *segments,
+void segment_reader_init(struct segment_reader *reader, struct segments *segments,
                  const struct chapter_head *head, zxid_t zxid)
 {
-    *reader = (struct reader){
+    *reader = (struct segment_reader){
         .segments = segments, .head = head, .walk.fd = -1, .last = zxid};
 }
 
-void reader_finish(struct reader *reader)
+void segment_reader_finish(struct segment_reader *reader)
 {
     log_walk_close(&reader->walk);
 }
 
-int reader_enter(struct reader *reader, zxid_t first)
+int segment_reader_open(struct segment_reader *reader, zxid_t first)
 {
     struct log_walk *walk = &reader->walk;
 
     log_walk_close(walk);
-    *walk = (struct log_walk){.volume = &reader->volume,
+    *walk = (struct log_walk){.fs = &reader->fs,
                               .path = reader->path,
                               .salt = reader->head->salt,
                               .generation = reader->head->generation};
@@ -155,45 +155,45 @@ int reader_enter(struct reader *reader, zxid_t first)
         segments_open(reader->segments, walk->generation, first, reader->path);
     reader->segment = first;
     if (walk->fd >= 0) {
-        return file_size(walk->volume, walk->fd, walk->path, &walk->end);
+        return file_size(walk->fs, walk->fd, walk->path, &walk->end);
     }
     return errno == ENOENT
-               ? volume_damage(walk->volume, walk->path, 0, "it is missing")
-               : volume_fail(walk->volume, "open", walk->path);
+               ? store_fs_report_corruption(walk->fs, walk->path, 0, "it is missing")
+               : store_fs_report_errno(walk->fs, "open", walk->path);
 }
 
-int reader_resume(struct reader *reader, const struct log_place *place)
+int segment_reader_resume(struct segment_reader *reader, const struct log_resume_point *location)
 {
     struct log_walk *walk = &reader->walk;
     uint8_t crc[4] = {0};
     size_t len;
-    int err = reader_enter(reader, place->segment);
+    int err = segment_reader_open(reader, location->segment);
 
     if (err == 0) {
-        err = file_read(walk->volume, walk->fd, walk->path, crc, sizeof(crc),
-                        place->record_offset, &len);
+        err = file_read(walk->fs, walk->fd, walk->path, crc, sizeof(crc),
+                        location->record_offset, &len);
     }
     if (err == 0 &&
-        (place->offset > walk->end || bytes_load32(crc) != place->chain)) {
+        (location->offset > walk->end || bytes_load32(crc) != location->chain)) {
         err = ERR_CORRUPT;
     }
-    walk->offset = place->offset;
+    walk->offset = location->offset;
     walk->linked = true;
-    walk->chain = (uint32_t)place->chain;
-    walk->number = place->batch;
+    walk->chain = (uint32_t)location->chain;
+    walk->number = location->batch;
     walk->last = reader->last;
     return err;
 }
 
 /* Opens the last segment that starts at or before the wanted record. If there
  * is no such segment after the current one, opens the next segment. */
-static int enter_next(struct reader *reader)
+static int open_next_segment(struct segment_reader *reader)
 {
     const struct segments *segments = reader->segments;
     zxid_t best = 0;
 
     if (segments_list(reader->segments) != 0) {
-        return volume_fail(&reader->volume, "open", segments->live_dir);
+        return store_fs_report_errno(&reader->fs, "open", segments->live_dir);
     }
     for (size_t i = 0; i < segments->count; i++) {
         const struct known_segment *segment = &segments->items[i];
@@ -204,15 +204,15 @@ static int enter_next(struct reader *reader)
             best = segment->first;
         }
     }
-    return best != 0 ? reader_enter(reader, best)
-                     : volume_damage(&reader->volume, segments->kept_dir, 0,
+    return best != 0 ? segment_reader_open(reader, best)
+                     : store_fs_report_corruption(&reader->fs, segments->retained_dir, 0,
                                      "the end of the log is missing");
 }
 
-int reader_next(struct reader *reader)
+int segment_reader_next(struct segment_reader *reader)
 {
     struct log_walk *walk = &reader->walk;
-    int err = reader->segment == 0 ? enter_next(reader) : 0;
+    int err = reader->segment == 0 ? open_next_segment(reader) : 0;
 
     while (err == 0) {
         zxid_t before = walk->last;
@@ -221,7 +221,7 @@ int reader_next(struct reader *reader)
 
         if (item == LOG_RECORD && walk->zxid > reader->last) {
             if (before != reader->last) {
-                return volume_damage(walk->volume, walk->path, walk->item,
+                return store_fs_report_corruption(walk->fs, walk->path, walk->item,
                                      "records before this one are missing");
             }
             reader->last = walk->zxid;
@@ -230,10 +230,10 @@ int reader_next(struct reader *reader)
         /* Skip corruption, which is harmless if it precedes the wanted
          * record. */
         if (item == LOG_BAD) {
-            err = log_walk_resume(walk, &dirty);
+            err = log_walk_skip_to_next_batch(walk, &dirty);
         }
         if (item == LOG_END || err == ERR_NOT_FOUND) {
-            err = enter_next(reader);
+            err = open_next_segment(reader);
         } else if (item == LOG_FAILED) {
             err = ERR_IO;
         }
@@ -241,16 +241,16 @@ int reader_next(struct reader *reader)
     return err;
 }
 
-struct log_place reader_place(const struct reader *reader)
+struct log_resume_point segment_reader_position(const struct segment_reader *reader)
 {
-    return (struct log_place){.segment = reader->segment,
+    return (struct log_resume_point){.segment = reader->segment,
                               .record_offset = reader->walk.item,
                               .offset = reader->walk.offset,
                               .batch = reader->walk.number,
                               .chain = reader->walk.chain};
 }
 
-zxid_t reader_committed(struct reader *reader)
+zxid_t segment_reader_last_committed(struct segment_reader *reader)
 {
     const struct segments *segments = reader->segments;
     zxid_t committed = 0;
@@ -259,7 +259,7 @@ zxid_t reader_committed(struct reader *reader)
         enum log_item item;
 
         if (segments->items[i].generation != reader->head->generation ||
-            reader_enter(reader, segments->items[i].first) != 0) {
+            segment_reader_open(reader, segments->items[i].first) != 0) {
             continue;
         }
         while ((item = log_walk_next(&reader->walk)) == LOG_BATCH ||

@@ -12,14 +12,14 @@
 struct known_segment {
     uint32_t generation;
     zxid_t first; /* The zxid in the segment's file name. */
-    bool kept;
+    bool retained;
     /* The segment's last zxid once it is known to contain no redacted values,
      * and otherwise 0. */
     zxid_t erased;
 };
 
 struct segments {
-    char live_dir[VOLUME_PATH_SIZE], kept_dir[VOLUME_PATH_SIZE];
+    char live_dir[STORE_PATH_SIZE], retained_dir[STORE_PATH_SIZE];
     /* The result of the last listing, sorted by generation and zxid. */
     struct known_segment *items;
     size_t count, capacity;
@@ -31,7 +31,7 @@ int segments_list(struct segments *segments);
 void segments_finish(struct segments *segments);
 /* Returns the number of segments in the chapter's log generation that may
  * contain records after zxid. */
-size_t segments_after(const struct segments *segments,
+size_t segments_count_after(const struct segments *segments,
                       const struct chapter_head *head, zxid_t zxid);
 /* Opens a segment in either the history's or the active log's directory, and
  * writes its path to `path`. Returns the file descriptor, or -1 with errno
@@ -40,34 +40,34 @@ int segments_open(const struct segments *segments, uint32_t generation,
                   zxid_t first, char *path);
 
 /* Reads the records of a chapter's log sequentially, across segments. */
-struct reader {
+struct segment_reader {
     struct segments *segments;
     const struct chapter_head *head;
-    struct volume volume; /* Holds the error message after a failure. */
+    struct store_fs fs; /* Holds the error message after a failure. */
     struct log_walk walk; /* Holds the current record. */
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     /* The zxid in the open segment's name, or 0 if none is open. */
     zxid_t segment;
     zxid_t last; /* The zxid of the last record returned. */
 };
 
 /* Initializes a reader that starts with the first record after zxid. */
-void reader_init(struct reader *reader, struct segments *segments,
+void segment_reader_init(struct segment_reader *reader, struct segments *segments,
                  const struct chapter_head *head, zxid_t zxid);
-void reader_finish(struct reader *reader);
-/* Moves the reader directly to a position saved by reader_place(), which avoids
+void segment_reader_finish(struct segment_reader *reader);
+/* Moves the reader directly to a position saved by segment_reader_position(), which avoids
  * searching for the next record. Returns ERR_CORRUPT if the preceding record is
  * no longer at that position, or ERR_IO. */
-int reader_resume(struct reader *reader, const struct log_place *place);
+int segment_reader_resume(struct segment_reader *reader, const struct log_resume_point *location);
 /* Reads the next record, which the caller must know to be durable. Returns
  * ERR_CORRUPT if the record is missing or corrupt, or ERR_IO. */
-int reader_next(struct reader *reader);
-struct log_place reader_place(const struct reader *reader);
+int segment_reader_next(struct segment_reader *reader);
+struct log_resume_point segment_reader_position(const struct segment_reader *reader);
 /* Returns the highest zxid that the log's batch headers record as committed.
  * Used for a log that a snapshot has replaced. */
-zxid_t reader_committed(struct reader *reader);
+zxid_t segment_reader_last_committed(struct segment_reader *reader);
 /* Opens a segment, so that the caller can iterate over it with reader->walk.
  * Returns ERR_CORRUPT if the segment is missing, or ERR_IO. */
-int reader_enter(struct reader *reader, zxid_t first);
+int segment_reader_open(struct segment_reader *reader, zxid_t first);
 
 #endif

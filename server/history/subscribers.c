@@ -10,97 +10,97 @@
 /* The memory limit, which is enough for roughly ten thousand subscribers. */
 #define BYTES_MAX ((size_t)16 << 20)
 /* STEPS_MAX is the number of changes that one call may examine. Starting to
- * read a feed costs as much as examining STEPS_OF_A_FEED changes. */
+ * read a feed costs as much as examining STEPS_PER_FEED changes. */
 #define STEPS_MAX 100000
-#define STEPS_OF_A_FEED 50
+#define STEPS_PER_FEED 50
 /* A change to a path longer than this makes every subscriber check its feed. */
 #define MATCHED_PATH_MAX 1024
 #define WORK_PER_STEP 256
 #define ARENA_SIZE 512
 #define KEY_PREFIX ((size_t)9)
 
-struct followed_path {
+struct subscribed_path {
     struct map_link link;
-    size_t followers;
+    size_t subscribers;
     zxid_t changed; /* The zxid of the last change at or below this path. */
     uint8_t path[];
 };
 
-struct follower {
+struct subscriber {
     struct map_link link;
     /* Owns the subscriber's memory, including this struct. */
     struct arena *arena;
-    struct followed_path *path;
+    struct subscribed_path *path;
     /* A query for the first entry after `from`. */
-    struct history_question question;
+    struct history_client_query question;
     zxid_t from, quiet;
     int64_t expires_ms;
     uint64_t round; /* The last round in which this subscriber was checked. */
-    bool rung;
+    bool notified;
 };
 
-void followers_init(struct followers *followers, uint64_t hash_seed)
+void subscribers_init(struct subscribers *subscribers, uint64_t hash_seed)
 {
-    *followers = (struct followers){.round = 1};
-    map_init(&followers->by_key, hash_seed);
-    map_init(&followers->paths, hash_seed);
+    *subscribers = (struct subscribers){.round = 1};
+    map_init(&subscribers->by_key, hash_seed);
+    map_init(&subscribers->paths, hash_seed);
 }
 
-static struct follower *follower_of(struct map_link *link)
+static struct subscriber *subscriber_from_link(struct map_link *link)
 {
-    return link == NULL ? NULL : MAP_ENTRY(link, struct follower, link);
+    return link == NULL ? NULL : MAP_ENTRY(link, struct subscriber, link);
 }
 
-static size_t bytes_of(const struct follower *follower)
+static size_t subscriber_memory_size(const struct subscriber *subscriber)
 {
-    return ARENA_SIZE + arena_used(follower->arena) +
-           follower->path->link.key.bytes.len;
+    return ARENA_SIZE + arena_used(subscriber->arena) +
+           subscriber->path->link.key.bytes.len;
 }
 
-static void drop(struct followers *followers, struct follower *follower)
+static void remove_subscriber(struct subscribers *subscribers, struct subscriber *subscriber)
 {
-    followers->bytes -= bytes_of(follower);
-    if (--follower->path->followers == 0) {
-        map_remove(&followers->paths, &follower->path->link);
-        mem_free(follower->path);
+    subscribers->bytes -= subscriber_memory_size(subscriber);
+    if (--subscriber->path->subscribers == 0) {
+        map_remove(&subscribers->paths, &subscriber->path->link);
+        mem_free(subscriber->path);
     }
-    map_remove(&followers->by_key, &follower->link);
-    arena_destroy(follower->arena);
+    map_remove(&subscribers->by_key, &subscriber->link);
+    arena_destroy(subscriber->arena);
 }
 
-void followers_finish(struct followers *followers)
+void subscribers_finish(struct subscribers *subscribers)
 {
-    while (map_count(&followers->by_key) > 0) {
-        drop(followers, follower_of(map_first(&followers->by_key)));
+    while (map_count(&subscribers->by_key) > 0) {
+        remove_subscriber(subscribers, subscriber_from_link(map_first(&subscribers->by_key)));
     }
-    map_finish(&followers->by_key);
-    map_finish(&followers->paths);
-    buf_finish(&followers->key);
+    map_finish(&subscribers->by_key);
+    map_finish(&subscribers->paths);
+    buf_finish(&subscribers->key);
 }
 
-static struct followed_path *find_path(const struct followers *followers,
+static struct subscribed_path *find_subscribed_path(const struct subscribers *subscribers,
                                        struct slice path)
 {
-    struct map_link *link = map_find_bytes(&followers->paths, path);
+    struct map_link *link = map_find_bytes(&subscribers->paths, path);
 
-    return link == NULL ? NULL : MAP_ENTRY(link, struct followed_path, link);
+    return link == NULL ? NULL : MAP_ENTRY(link, struct subscribed_path, link);
 }
 
-void followers_changed(void *arg, struct slice path, zxid_t zxid)
+void subscribers_record_change(void *arg, struct slice path, zxid_t zxid)
 {
-    struct followers *followers = arg;
+    struct subscribers *subscribers = arg;
 
     /* Treat a long path as a change to all paths, because looking up every
      * ancestor takes time quadratic in the length of the path. */
     path.len = path.len > MATCHED_PATH_MAX ? 0 : path.len;
-    if (path.len == 0 && zxid > followers->all_changed) {
-        followers->all_changed = zxid;
+    if (path.len == 0 && zxid > subscribers->all_changed) {
+        subscribers->all_changed = zxid;
     }
-    while (path.len > 0 && map_count(&followers->paths) > 0) {
-        struct followed_path *followed = find_path(followers, path);
+    while (path.len > 0 && map_count(&subscribers->paths) > 0) {
+        struct subscribed_path *subscribed = find_subscribed_path(subscribers, path);
 
-        if (followed != NULL && zxid > followed->changed) {
-            followed->changed = zxid;
+        if (subscribed != NULL && zxid > subscribed->changed) {
+            subscribed->changed = zxid;
         }
         path = path.len == 1 ? SLICE_LITERAL("") : path_parent(path);
     }
@@ -108,172 +108,172 @@ void followers_changed(void *arg, struct slice path, zxid_t zxid)
 
 /* Returns the subscriber with the query's connection, depth and path, or NULL.
  * Leaves the lookup key in the `key` buffer for reuse. */
-static struct follower *find(struct followers *followers,
-                             const struct asking *asking)
+static struct subscriber *find_subscriber(struct subscribers *subscribers,
+                             const struct query_context *query)
 {
     uint8_t *prefix;
 
-    buf_clear(&followers->key);
-    prefix = buf_extend(&followers->key, KEY_PREFIX);
-    bytes_store64(prefix, asking->question->conn_id);
-    prefix[KEY_PREFIX - 1] = asking->request.depth == 0;
-    buf_append(&followers->key, asking->request.path);
-    return follower_of(
-        map_find_bytes(&followers->by_key, buf_bytes(&followers->key)));
+    buf_clear(&subscribers->key);
+    prefix = buf_extend(&subscribers->key, KEY_PREFIX);
+    bytes_store64(prefix, query->question->conn_id);
+    prefix[KEY_PREFIX - 1] = query->request.depth == 0;
+    buf_append(&subscribers->key, query->request.path);
+    return subscriber_from_link(
+        map_find_bytes(&subscribers->by_key, buf_bytes(&subscribers->key)));
 }
 
 /* Detects a change of credentials by comparing the number of identities, which
  * is sufficient because a connection can only gain identities. */
-zxid_t followers_quiet(struct followers *followers, const struct asking *asking)
+zxid_t subscribers_unchanged_until(struct subscribers *subscribers, const struct query_context *query)
 {
-    const struct follower *follower = find(followers, asking);
+    const struct subscriber *subscriber = find_subscriber(subscribers, query);
 
-    return follower != NULL && follower->from == asking->request.zxid &&
-                   (asking->request.options & ZK_HISTORY_BY_TIME) == 0 &&
-                   follower->question.auth_count == asking->question->auth_count
-               ? follower->quiet
+    return subscriber != NULL && subscriber->from == query->request.zxid &&
+                   (query->request.options & ZK_HISTORY_BY_TIME) == 0 &&
+                   subscriber->question.auth_count == query->question->auth_count
+               ? subscriber->quiet
                : 0;
 }
 
-static void copy_question(struct follower *follower,
-                          const struct asking *asking)
+static void build_probe_query(struct subscriber *subscriber,
+                          const struct query_context *query)
 {
     struct client_request request = {.op = ZK_OP_HISTORY,
                                      .history = {.question = ZK_HISTORY_CHANGES,
-                                                 .path = asking->request.path,
-                                                 .depth = asking->request.depth,
-                                                 .zxid = follower->from,
+                                                 .path = query->request.path,
+                                                 .depth = query->request.depth,
+                                                 .zxid = subscriber->from,
                                                  .limit = 1}};
-    struct history_question question = *asking->question;
+    struct history_client_query question = *query->question;
     struct buf frame = {0};
 
     client_request_encode(&request, &frame);
     question.frame = slice_after(buf_bytes(&frame), sizeof(int32_t));
     /* The authors of changes are not needed here. */
     question.administers = false;
-    follower->question = history_question_copy(&question, follower->arena);
+    subscriber->question = history_client_query_copy(&question, subscriber->arena);
     buf_finish(&frame);
 }
 
 /* Merges two subscriptions that have the same connection and path but different
  * zxids. The client is then notified of changes after the earlier zxid. */
-bool followers_add(struct followers *followers, const struct asking *asking)
+bool subscribers_add(struct subscribers *subscribers, const struct query_context *query)
 {
-    struct follower *follower = find(followers, asking);
-    struct slice path = asking->request.path;
-    zxid_t from = asking->response.zxid;
-    struct followed_path *followed;
+    struct subscriber *subscriber = find_subscriber(subscribers, query);
+    struct slice path = query->request.path;
+    zxid_t from = query->response.zxid;
+    struct subscribed_path *subscribed;
     struct arena *arena;
 
-    if (follower != NULL) {
-        from = !follower->rung && follower->quiet < from &&
-                       follower->from != asking->request.zxid
-                   ? follower->quiet
+    if (subscriber != NULL) {
+        from = !subscriber->notified && subscriber->quiet < from &&
+                       subscriber->from != query->request.zxid
+                   ? subscriber->quiet
                    : from;
-        drop(followers, follower);
+        remove_subscriber(subscribers, subscriber);
     }
-    if (followers->bytes > BYTES_MAX) {
+    if (subscribers->bytes > BYTES_MAX) {
         return false;
     }
-    followed = find_path(followers, path);
-    if (followed == NULL) {
-        followed = mem_zalloc(sizeof(*followed) + path.len);
-        followed->changed = asking->live->indexed;
-        memcpy(followed->path, path.ptr, path.len);
-        map_add_bytes(&followers->paths, &followed->link,
-                      slice_make(followed->path, path.len));
+    subscribed = find_subscribed_path(subscribers, path);
+    if (subscribed == NULL) {
+        subscribed = mem_zalloc(sizeof(*subscribed) + path.len);
+        subscribed->changed = query->live->indexed;
+        memcpy(subscribed->path, path.ptr, path.len);
+        map_add_bytes(&subscribers->paths, &subscribed->link,
+                      slice_make(subscribed->path, path.len));
     }
-    followed->followers++;
+    subscribed->subscribers++;
     arena = arena_create(ARENA_SIZE);
-    follower = ARENA_NEW(arena, struct follower, 1);
-    *follower = (struct follower){.arena = arena,
-                                  .path = followed,
+    subscriber = ARENA_NEW(arena, struct subscriber, 1);
+    *subscriber = (struct subscriber){.arena = arena,
+                                  .path = subscribed,
                                   .from = from,
                                   .quiet = from,
                                   .expires_ms =
-                                      asking->sources->shelf.now.monotonic_ms +
+                                      query->sources->retention.now.monotonic_ms +
                                       ZK_HISTORY_WATCH_MS};
-    copy_question(follower, asking);
-    map_add_bytes(&followers->by_key, &follower->link,
-                  arena_copy(arena, buf_bytes(&followers->key)));
-    followers->bytes += bytes_of(follower);
+    build_probe_query(subscriber, query);
+    map_add_bytes(&subscribers->by_key, &subscriber->link,
+                  arena_copy(arena, buf_bytes(&subscribers->key)));
+    subscribers->bytes += subscriber_memory_size(subscriber);
     return true;
 }
 
 /* Returns true if the subscriber may have unread changes. Errors also return
  * true, so that the client's next query reports them. */
-static bool has_news(const struct followers *followers,
-                     struct follower *follower, struct sources *sources,
+static bool has_unread_changes(const struct subscribers *subscribers,
+                     struct subscriber *subscriber, struct query_sources *sources,
                      const struct chapter *live, size_t *steps)
 {
-    struct asking asking;
-    bool news;
+    struct query_context query;
+    bool has_changes;
 
-    if (follower->quiet >= live->head.base &&
-        follower->quiet >= follower->path->changed &&
-        follower->quiet >= followers->all_changed) {
-        if (sources->shelf.now.zxid > follower->quiet) {
-            follower->quiet = sources->shelf.now.zxid;
+    if (subscriber->quiet >= live->head.base &&
+        subscriber->quiet >= subscriber->path->changed &&
+        subscriber->quiet >= subscribers->all_changed) {
+        if (sources->retention.now.zxid > subscriber->quiet) {
+            subscriber->quiet = sources->retention.now.zxid;
         }
         return false;
     }
-    asking_init(&asking, sources, &follower->question);
-    if (asking_find_live(&asking)) {
-        answer_changes(&asking, follower->quiet);
+    query_context_init(&query, sources, &subscriber->question);
+    if (query_find_current_chapter(&query)) {
+        query_answer_changes(&query, subscriber->quiet);
     }
-    asking_check(&asking);
-    news = asking.err != 0 || asking.response.entries_count > 0 ||
-           asking.response.outcome != ZK_HISTORY_ANSWERED ||
+    query_check_indexes(&query);
+    has_changes = query.err != 0 || query.response.entries_count > 0 ||
+           query.response.outcome != ZK_HISTORY_ANSWERED ||
            /* Notify the client if the page stopped in the middle of a
             * transaction, because only the client can resume from there. */
-           (!slice_is_absent(asking.response.next) &&
-            asking.response.zxid <= follower->quiet);
-    follower->quiet = news ? follower->quiet : asking.response.zxid;
-    *steps += STEPS_OF_A_FEED +
-              max_size(asking.steps, (size_t)(asking.work / WORK_PER_STEP));
-    asking_finish(&asking);
-    return news;
+           (!slice_is_absent(query.response.next) &&
+            query.response.zxid <= subscriber->quiet);
+    subscriber->quiet = has_changes ? subscriber->quiet : query.response.zxid;
+    *steps += STEPS_PER_FEED +
+              max_size(query.steps, (size_t)(query.work / WORK_PER_STEP));
+    query_context_finish(&query);
+    return has_changes;
 }
 
-bool followers_ring(struct followers *followers, struct sources *sources,
-                    history_ring_fn *ring, void *arg)
+bool subscribers_notify(struct subscribers *subscribers, struct query_sources *sources,
+                    history_notify_fn *notify, void *arg)
 {
-    struct shelf *shelf = &sources->shelf;
-    struct map_link *link = map_first(&followers->by_key);
-    struct chapter *live = shelf_live(shelf);
+    struct retention *retention = &sources->retention;
+    struct map_link *link = map_first(&subscribers->by_key);
+    struct chapter *live = retention_current_chapter(retention);
     size_t steps = 0;
     bool waits = false;
 
     while (link != NULL) {
-        struct follower *follower = follower_of(link);
+        struct subscriber *subscriber = subscriber_from_link(link);
 
-        link = map_next(&followers->by_key, link);
-        if (shelf->now.monotonic_ms >= follower->expires_ms) {
-            drop(followers, follower);
+        link = map_next(&subscribers->by_key, link);
+        if (retention->now.monotonic_ms >= subscriber->expires_ms) {
+            remove_subscriber(subscribers, subscriber);
             continue;
         }
-        if (follower->rung || follower->round == followers->round ||
+        if (subscriber->notified || subscriber->round == subscribers->round ||
             steps > STEPS_MAX) {
-            waits = waits || !follower->rung;
+            waits = waits || !subscriber->notified;
             continue;
         }
-        follower->round = followers->round;
-        if (live != NULL && !chapter_is_indexed(live, shelf->now.zxid)) {
-            shelf->changed = true;
+        subscriber->round = subscribers->round;
+        if (live != NULL && !chapter_is_indexed(live, retention->now.zxid)) {
+            retention->changed = true;
         }
         if (live != NULL) {
-            int err = chapter_index(live, shelf->now.zxid, &sources->indexing);
+            int err = chapter_update_index(live, retention->now.zxid, &sources->indexing);
 
-            live = err == 0 ? shelf_live(shelf) : NULL;
+            live = err == 0 ? retention_current_chapter(retention) : NULL;
         }
-        follower->rung = live == NULL ||
-                         has_news(followers, follower, sources, live, &steps);
-        if (follower->rung) {
-            ring(arg, follower->question.conn_id,
-                 follower->path->link.key.bytes);
+        subscriber->notified = live == NULL ||
+                         has_unread_changes(subscribers, subscriber, sources, live, &steps);
+        if (subscriber->notified) {
+            notify(arg, subscriber->question.conn_id,
+                 subscriber->path->link.key.bytes);
         }
-        waits = waits || !follower->rung;
+        waits = waits || !subscriber->notified;
     }
-    followers->round += steps <= STEPS_MAX;
+    subscribers->round += steps <= STEPS_MAX;
     return waits;
 }

@@ -9,7 +9,7 @@
 #include "base/map.h"
 #include "server/history/query.h"
 
-struct followers {
+struct subscribers {
     /* The subscribers, keyed by connection, depth and path. */
     struct map by_key;
     struct map paths;
@@ -22,21 +22,21 @@ struct followers {
     uint64_t round;
 };
 
-void followers_init(struct followers *followers, uint64_t hash_seed);
-void followers_finish(struct followers *followers);
+void subscribers_init(struct subscribers *subscribers, uint64_t hash_seed);
+void subscribers_finish(struct subscribers *subscribers);
 /* Records a change to path. This is a change_listener callback, and arg points
  * to the set of subscribers. */
-void followers_changed(void *arg, struct slice path, zxid_t zxid);
+void subscribers_record_change(void *arg, struct slice path, zxid_t zxid);
 
 /* If the query repeats the query of a waiting subscriber, returns the zxid up
  * to which there is known to be nothing to report. Otherwise returns 0. */
-zxid_t followers_quiet(struct followers *followers,
-                       const struct asking *asking);
+zxid_t subscribers_unchanged_until(struct subscribers *subscribers,
+                       const struct query_context *query);
 /* Subscribes the client of a query that has reached the last page of the feed.
  * Returns false if there are too many subscribers. */
-bool followers_add(struct followers *followers, const struct asking *asking);
-/* Implements history_ring(). */
-bool followers_ring(struct followers *followers, struct sources *sources,
-                    history_ring_fn *ring, void *arg);
+bool subscribers_add(struct subscribers *subscribers, const struct query_context *query);
+/* Implements history_notify_subscribers(). */
+bool subscribers_notify(struct subscribers *subscribers, struct query_sources *sources,
+                    history_notify_fn *notify, void *arg);
 
 #endif

@@ -13,9 +13,9 @@ enum { READ_SIZE = 1024 * 1024, ARENA_CHUNK = 65536, BUCKET_MS = 2000 };
 #define UNUSED_MAX \
     (UINT64_C(1) << 20) /* a larger store is assumed to contain znodes */
 
-struct reading {
+struct store_reader {
     struct store *store;
-    struct loaded *loaded;
+    struct loaded_data *loaded;
     struct arena *arena;
     struct marker_record marker;
     struct progress progress;
@@ -23,58 +23,58 @@ struct reading {
     char *text;
 };
 
-static int fail(const struct reading *reading, const char *what)
+static int report_corruption(const struct store_reader *reader, const char *what)
 {
-    const char *why = store_failure(reading->store);
+    const char *why = store_failure(reader->store);
 
-    (void)snprintf(reading->text, APACHE_TEXT_SIZE, "%s: %s%s%s",
-                   reading->data_dir, what, *why != '\0' ? ": " : "", why);
+    (void)snprintf(reader->text, APACHE_TEXT_SIZE, "%s: %s%s%s",
+                   reader->data_dir, what, *why != '\0' ? ": " : "", why);
     return ERR_CORRUPT;
 }
 
-static int load_entry(struct reading *reading, const struct record_entry *entry)
+static int load_entry(struct store_reader *reader, const struct record_entry *entry)
 {
     struct session_record session;
     struct znode_record znode;
     int err = 0;
 
     if (entry->key.len > 0 && entry->key.ptr[0] == 'n') {
-        err = record_get_znode(entry, reading->arena, &znode);
-        return err != 0 ? err : tree_load(reading->loaded->tree, &znode);
+        err = record_get_znode(entry, reader->arena, &znode);
+        return err != 0 ? err : tree_load(reader->loaded->tree, &znode);
     }
     if (entry->key.len > 0 && entry->key.ptr[0] == 's') {
         err = record_get_session(entry, &session);
         return err != 0 ? err
-                        : session_load(reading->loaded->sessions, &session);
+                        : session_load(reader->loaded->sessions, &session);
     }
     if (entry->key.len > 0 && entry->key.ptr[0] == 'm') {
-        return record_get_marker(entry, &reading->marker);
+        return record_get_marker(entry, &reader->marker);
     }
     return 0; /* ZooKeeper has no equivalent of the other records */
 }
 
-static int load_records(struct reading *reading, struct slice list)
+static int load_records(struct store_reader *reader, struct slice list)
 {
     struct record_entry entry;
     int err;
 
-    arena_reset(reading->arena);
+    arena_reset(reader->arena);
     while ((err = record_next(&list, &entry)) == 0) {
-        err = load_entry(reading, &entry);
+        err = load_entry(reader, &entry);
         if (err != 0) {
             break;
         }
     }
-    progress_show(&reading->progress, reading->data_dir, 0,
-                  tree_count(reading->loaded->tree), "znodes");
+    progress_show(&reader->progress, reader->data_dir, 0,
+                  tree_count(reader->loaded->tree), "znodes");
     return err == ERR_NOT_FOUND
                ? 0
-               : fail(reading, "the checkpoint has a damaged record");
+               : report_corruption(reader, "the checkpoint has a damaged record");
 }
 
-static int read_checkpoint(struct reading *reading)
+static int read_checkpoint(struct store_reader *reader)
 {
-    struct loaded *loaded = reading->loaded;
+    struct loaded_data *loaded = reader->loaded;
     const struct store_op read = {.type = STORE_READ_SNAP,
                                   .size_max = READ_SIZE};
     struct store_result result = {0};
@@ -82,39 +82,39 @@ static int read_checkpoint(struct reading *reading)
 
     tree_load_begin(loaded->tree);
     session_load_begin(loaded->sessions);
-    loaded->zxid = store_durable(reading->store)->zxid_checkpoint;
+    loaded->zxid = store_durable_state(reader->store)->zxid_checkpoint;
     while (err == 0 && !result.last && loaded->zxid != 0) {
-        store_run(reading->store, &read, 1, &result);
+        store_run(reader->store, &read, 1, &result);
         if (result.err != 0) {
-            err = fail(reading, "the checkpoint cannot be read");
+            err = report_corruption(reader, "the checkpoint cannot be read");
         } else if (result.payload != NULL) {
-            err = load_records(reading, blob_bytes(result.payload));
+            err = load_records(reader, blob_bytes(result.payload));
             blob_unref(result.payload);
         }
     }
     tree_load_end(loaded->tree);
     if (err == 0 && loaded->zxid != 0 &&
-        (reading->marker.tree_digest != tree_digest(loaded->tree) ||
-         reading->marker.session_digest != session_digest(loaded->sessions))) {
-        err = fail(reading, "the checkpoint is damaged: its digests differ");
+        (reader->marker.tree_digest != tree_digest(loaded->tree) ||
+         reader->marker.session_digest != session_digest(loaded->sessions))) {
+        err = report_corruption(reader, "the checkpoint is damaged: its digests differ");
     }
     return err;
 }
 
-static int apply(struct reading *reading, zxid_t zxid, struct slice payload)
+static int apply_txn(struct store_reader *reader, zxid_t zxid, struct slice payload)
 {
-    struct loaded *loaded = reading->loaded;
+    struct loaded_data *loaded = reader->loaded;
     struct apply_result result;
     struct session *session;
     struct txn txn;
     int err;
 
-    arena_reset(reading->arena);
-    err = txn_decode(payload, reading->arena, &txn);
+    arena_reset(reader->arena);
+    err = txn_decode(payload, reader->arena, &txn);
     if (err != 0) {
         return err;
     }
-    while (!tree_apply(loaded->tree, zxid, &txn, reading->arena, &result)) {
+    while (!tree_apply(loaded->tree, zxid, &txn, reader->arena, &result)) {
     }
     session = session_find(loaded->sessions, txn.session_id);
     if (txn.op == ZK_OP_CREATE_SESSION && session == NULL) {
@@ -130,29 +130,29 @@ static int apply(struct reading *reading, zxid_t zxid, struct slice payload)
     return 0;
 }
 
-static int apply_records(struct reading *reading, struct slice list)
+static int apply_records(struct store_reader *reader, struct slice list)
 {
     struct slice payload;
     zxid_t zxid;
     int err;
 
     while ((err = record_next_log(&list, &zxid, &payload)) == 0) {
-        err = apply(reading, zxid, payload);
+        err = apply_txn(reader, zxid, payload);
         if (err != 0) {
             break;
         }
     }
     return err == ERR_NOT_FOUND ? 0
-                                : fail(reading, "the log has a damaged record");
+                                : report_corruption(reader, "the log has a damaged record");
 }
 
-static int read_log(struct reading *reading)
+static int read_log(struct store_reader *reader)
 {
-    struct loaded *loaded = reading->loaded;
+    struct loaded_data *loaded = reader->loaded;
     struct store_result result = {0};
     int err = 0;
 
-    if (store_durable(reading->store)->zxid_last <= loaded->zxid) {
+    if (store_durable_state(reader->store)->zxid_last <= loaded->zxid) {
         return 0;
     }
     while (err == 0 && !result.last) {
@@ -160,73 +160,73 @@ static int read_log(struct reading *reading)
                                       .zxid = loaded->zxid,
                                       .size_max = READ_SIZE};
 
-        store_run(reading->store, &read, 1, &result);
+        store_run(reader->store, &read, 1, &result);
         if (result.err != 0) {
-            err = fail(reading, "the log cannot be read");
+            err = report_corruption(reader, "the log cannot be read");
         } else if (result.payload != NULL) {
-            err = apply_records(reading, blob_bytes(result.payload));
+            err = apply_records(reader, blob_bytes(result.payload));
             blob_unref(result.payload);
         }
     }
     return err;
 }
 
-static int load_store(struct reading *reading)
+static int load_store(struct store_reader *reader)
 {
     int err;
 
-    *reading->loaded = (struct loaded){
+    *reader->loaded = (struct loaded_data){
         .tree = tree_create(0), .sessions = session_table_create(0, BUCKET_MS)};
-    reading->arena = arena_create(ARENA_CHUNK);
-    err = read_checkpoint(reading);
+    reader->arena = arena_create(ARENA_CHUNK);
+    err = read_checkpoint(reader);
     if (err == 0) {
-        err = read_log(reading);
+        err = read_log(reader);
     }
-    arena_destroy(reading->arena);
+    arena_destroy(reader->arena);
     return err;
 }
 
-int load_corral_data(const struct import_place *place, struct loaded *loaded,
+int load_corral_data(const struct import_location *location, struct loaded_data *loaded,
                      char text[APACHE_TEXT_SIZE])
 {
     const struct store_options options = {
-        .data_dir = place->data_dir,
-        .log_dir = place->log_dir,
+        .data_dir = location->data_dir,
+        .log_dir = location->log_dir,
         .segment_size = (uint64_t)1024 * 1024,
         .sync = true,
-        .server_id = place->server_id,
+        .server_id = location->server_id,
     };
-    struct reading reading = {
-        .loaded = loaded, .data_dir = place->data_dir, .text = text};
+    struct store_reader reader = {
+        .loaded = loaded, .data_dir = location->data_dir, .text = text};
     int err;
 
-    *loaded = (struct loaded){0};
-    if (!store_is_in(place->data_dir)) {
+    *loaded = (struct loaded_data){0};
+    if (!store_exists_in_dir(location->data_dir)) {
         (void)snprintf(text, APACHE_TEXT_SIZE, "%s has no data of Corral's",
-                       place->data_dir);
+                       location->data_dir);
         return ERR_NOT_FOUND;
     }
-    err = store_open(&options, &reading.store, text, APACHE_TEXT_SIZE);
+    err = store_open(&options, &reader.store, text, APACHE_TEXT_SIZE);
     if (err == 0) {
-        err = load_store(&reading);
+        err = load_store(&reader);
     }
-    store_close(reading.store);
+    store_close(reader.store);
     return err;
 }
 
-bool corral_data_is_used(struct store *store, const char *data_dir)
+bool corral_data_has_znodes(struct store *store, const char *data_dir)
 {
     struct tree *unused = tree_create(0);
     char text[APACHE_TEXT_SIZE];
     struct store_stats stats;
-    struct loaded loaded;
-    struct reading reading = {
+    struct loaded_data loaded;
+    struct store_reader reader = {
         .store = store, .loaded = &loaded, .data_dir = data_dir, .text = text};
     bool is = true;
 
     store_stats(store, &stats);
     if (stats.data_bytes <= UNUSED_MAX) {
-        is = load_store(&reading) != 0 ||
+        is = load_store(&reader) != 0 ||
              tree_count(loaded.tree) > tree_count(unused);
         load_finish(&loaded);
     }

@@ -25,37 +25,37 @@
 /* The largest znode that ZooKeeper accepts with the default jute.maxbuffer. */
 #define DATA_MAX 1048575
 
-struct exporting {
+struct export_state {
     const struct export_options *options;
-    struct loaded loaded;
+    struct loaded_data loaded;
     struct apache_writer *writer;
     struct buf out;
     struct progress progress;
-    struct buf made; /* the paths created so far, each NUL-terminated */
+    struct buf created; /* the paths created so far, each NUL-terminated */
     /* number of TTL znodes, and size of the largest znode */
     size_t ttls, largest;
     char text[APACHE_TEXT_SIZE];
 };
 
-static int fail(struct exporting *exporting, const char *path)
+static int report_io_error(struct export_state *state, const char *path)
 {
-    (void)snprintf(exporting->text, sizeof(exporting->text), "%s: %s", path,
+    (void)snprintf(state->text, sizeof(state->text), "%s: %s", path,
                    errno_text(errno));
     return ERR_IO;
 }
 
 /* Records a newly created file or directory, so that it can be removed if the
  * export fails. */
-static void note_made(struct exporting *exporting, const char *path)
+static void record_created_path(struct export_state *state, const char *path)
 {
-    buf_append(&exporting->made, slice_make(path, strlen(path) + 1));
+    buf_append(&state->created, slice_make(path, strlen(path) + 1));
 }
 
 /* Encodes the start of the snapshot, because all ACLs and sessions must precede
  * the znodes. */
-static void put_head(struct exporting *exporting)
+static void encode_snapshot_head(struct export_state *state)
 {
-    const struct loaded *loaded = &exporting->loaded;
+    const struct loaded_data *loaded = &state->loaded;
     const struct znode *root = tree_find(loaded->tree, SLICE_LITERAL("/"));
     size_t count = session_count(loaded->sessions);
     struct session_record *records = MEM_ARRAY(struct session_record, count);
@@ -67,7 +67,7 @@ static void put_head(struct exporting *exporting)
         const struct zk_acl *acl =
             tree_acl(loaded->tree, znode_acl_id(node), &acl_count);
 
-        apache_writer_acl(exporting->writer, acl, acl_count);
+        apache_writer_add_acl(state->writer, acl, acl_count);
     }
     for (const struct session *session = session_next(loaded->sessions, NULL);
          session != NULL; session = session_next(loaded->sessions, session)) {
@@ -75,36 +75,36 @@ static void put_head(struct exporting *exporting)
             (struct session_record){.id = session_id(session),
                                     .timeout_ms = session_timeout_ms(session)};
     }
-    apache_writer_begin(exporting->writer, records, count, &exporting->out);
+    apache_writer_begin(state->writer, records, count, &state->out);
     mem_free(records);
 }
 
-static int write_nodes(struct exporting *exporting, FILE *file)
+static int write_znodes(struct export_state *state, FILE *file)
 {
-    const struct tree *tree = exporting->loaded.tree;
+    const struct tree *tree = state->loaded.tree;
     const struct znode *root = tree_find(tree, SLICE_LITERAL("/"));
-    struct buf *out = &exporting->out;
+    struct buf *out = &state->out;
     struct buf path = {0};
     size_t count = 0;
     int err = 0;
 
-    exporting->ttls = 0;
+    state->ttls = 0;
     for (const struct znode *node = root; node != NULL && err == 0;
          node = znode_walk_next(root, node)) {
         struct znode_record record;
 
         tree_record(tree, node, &path, &record);
-        apache_writer_node(exporting->writer, &record, out);
+        apache_writer_add_znode(state->writer, &record, out);
         if (zk_owner_kind(record.ephemeral_owner) == ZK_NODE_TTL) {
-            exporting->ttls++;
+            state->ttls++;
         }
-        if (record.data.len > exporting->largest) {
-            exporting->largest = record.data.len;
+        if (record.data.len > state->largest) {
+            state->largest = record.data.len;
         }
         if (out->len >= WRITE_SIZE) {
             err = fwrite(out->data, 1, out->len, file) == out->len ? 0 : -1;
             buf_clear(out);
-            progress_show(&exporting->progress, exporting->options->to,
+            progress_show(&state->progress, state->options->to,
                           (unsigned)(count * 1000 / tree_count(tree)), count,
                           "znodes");
         }
@@ -115,17 +115,17 @@ static int write_nodes(struct exporting *exporting, FILE *file)
 }
 
 /* Writes and syncs the entire snapshot. Returns 0, or -1 with errno set. */
-static int write_file(struct exporting *exporting, FILE *file)
+static int write_snapshot(struct export_state *state, FILE *file)
 {
     int err;
 
-    buf_clear(&exporting->out);
-    put_head(exporting);
-    err = write_nodes(exporting, file);
+    buf_clear(&state->out);
+    encode_snapshot_head(state);
+    err = write_znodes(state, file);
     if (err == 0) {
-        apache_writer_end(exporting->writer, &exporting->out);
-        if (fwrite(exporting->out.data, 1, exporting->out.len, file) !=
-                exporting->out.len ||
+        apache_writer_end(state->writer, &state->out);
+        if (fwrite(state->out.data, 1, state->out.len, file) !=
+                state->out.len ||
             fflush(file) != 0 || fsync(fileno(file)) != 0) {
             err = -1;
         }
@@ -135,43 +135,43 @@ static int write_file(struct exporting *exporting, FILE *file)
 
 /* Creates a snapshot at path. If a complete snapshot has been written already,
  * tries a hard link to it first. */
-static int make_snapshot(struct exporting *exporting, const char *path,
-                         const char *whole)
+static int make_snapshot(struct export_state *state, const char *path,
+                         const char *complete_path)
 {
     FILE *file;
     int err;
     int fd;
 
-    note_made(exporting, path);
-    if (whole != NULL && (remove(path) == 0 || errno == ENOENT) &&
-        link(whole, path) == 0) {
+    record_created_path(state, path);
+    if (complete_path != NULL && (remove(path) == 0 || errno == ENOENT) &&
+        link(complete_path, path) == 0) {
         return 0;
     }
     fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     file = fd < 0 ? NULL : fdopen(fd, "w");
-    err = file == NULL ? -1 : write_file(exporting, file);
+    err = file == NULL ? -1 : write_snapshot(state, file);
     if (file != NULL && fclose(file) != 0) {
         err = -1;
     }
-    return err != 0 ? fail(exporting, path) : 0;
+    return err != 0 ? report_io_error(state, path) : 0;
 }
 
 /* Returns true if the myid file is not empty and contains anything other than
  * this server's ID. */
-static bool has_other_id(const char *path, uint32_t server)
+static bool has_other_myid(const char *path, uint32_t server)
 {
     struct buf bytes = {0};
     char id[16];
     bool other;
 
     (void)snprintf(id, sizeof(id), "%" PRIu32, server);
-    other = text_file_bytes(path, 1024, &bytes) == 0 && bytes.len > 0 &&
+    other = text_file_read_raw(path, 1024, &bytes) == 0 && bytes.len > 0 &&
             !slice_equal_text(slice_trim(buf_bytes(&bytes)), id);
     buf_finish(&bytes);
     return other;
 }
 
-static int write_id(struct exporting *exporting, const char *dir,
+static int write_myid(struct export_state *state, const char *dir,
                     uint32_t server)
 {
     char *path;
@@ -183,9 +183,9 @@ static int write_id(struct exporting *exporting, const char *dir,
     }
     path = text_printf("%s/myid", dir);
     if (access(path, F_OK) != 0) {
-        note_made(exporting, path);
-    } else if (has_other_id(path, server)) {
-        (void)snprintf(exporting->text, sizeof(exporting->text),
+        record_created_path(state, path);
+    } else if (has_other_myid(path, server)) {
+        (void)snprintf(state->text, sizeof(state->text),
                        "cannot write %s: it identifies another server (remove "
                        "it, or export to a new directory)",
                        path);
@@ -195,7 +195,7 @@ static int write_id(struct exporting *exporting, const char *dir,
     file = fopen(path, "we");
     if (file == NULL || fprintf(file, "%" PRIu32 "\n", server) < 0 ||
         fflush(file) != 0 || fsync(fileno(file)) != 0) {
-        err = fail(exporting, path);
+        err = report_io_error(state, path);
     }
     if (file != NULL) {
         (void)fclose(file); /* the file is synced, or an error was reported */
@@ -204,19 +204,19 @@ static int write_id(struct exporting *exporting, const char *dir,
     return err;
 }
 
-static int make_dir(struct exporting *exporting, const char *dir)
+static int make_dir(struct export_state *state, const char *dir)
 {
     if (mkdir(dir, 0700) == 0) {
-        note_made(exporting, dir);
+        record_created_path(state, dir);
         return 0;
     }
-    return errno == EEXIST ? 0 : fail(exporting, dir);
+    return errno == EEXIST ? 0 : report_io_error(state, dir);
 }
 
-static int sync_dir(struct exporting *exporting, const char *dir)
+static int sync_dir(struct export_state *state, const char *dir)
 {
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int err = fd < 0 || fsync(fd) != 0 ? fail(exporting, dir) : 0;
+    int err = fd < 0 || fsync(fd) != 0 ? report_io_error(state, dir) : 0;
 
     if (fd >= 0) {
         (void)close(fd); /* it is synced, or an error was reported */
@@ -228,7 +228,7 @@ static int sync_dir(struct exporting *exporting, const char *dir)
  * directory, because ZooKeeper could continue from the different history in it.
  * Creates version-2 only after the snapshot is complete, so that a killed
  * export can be repeated. */
-static int write_place(struct exporting *exporting, const char *dir,
+static int write_zookeeper_data_dir(struct export_state *state, const char *dir,
                        uint32_t server, char **snapshot)
 {
     char *unfinished = text_printf("%s/snapshot.unfinished", dir);
@@ -238,32 +238,32 @@ static int write_place(struct exporting *exporting, const char *dir,
     int err = 0;
 
     (void)snprintf(name, sizeof(name), "snapshot.%" PRIx64,
-                   exporting->loaded.zxid);
+                   state->loaded.zxid);
     path = text_printf("%s/%s", below, name);
     if (access(below, F_OK) == 0) {
-        (void)snprintf(exporting->text, sizeof(exporting->text),
+        (void)snprintf(state->text, sizeof(state->text),
                        "%s is there already: an export replaces no data",
                        below);
         err = ERR_IO;
     }
     if (err == 0) {
-        err = make_snapshot(exporting, unfinished, *snapshot);
+        err = make_snapshot(state, unfinished, *snapshot);
     }
     if (err == 0) {
-        err = make_dir(exporting, below);
+        err = make_dir(state, below);
     }
     if (err == 0) {
-        note_made(exporting, path);
-        err = rename(unfinished, path) != 0 ? fail(exporting, path) : 0;
+        record_created_path(state, path);
+        err = rename(unfinished, path) != 0 ? report_io_error(state, path) : 0;
     }
     if (err == 0) {
-        err = write_id(exporting, dir, server);
+        err = write_myid(state, dir, server);
     }
     if (err == 0) {
-        err = sync_dir(exporting, below);
+        err = sync_dir(state, below);
     }
     if (err == 0) {
-        err = sync_dir(exporting, dir);
+        err = sync_dir(state, dir);
     }
     if (err == 0 && *snapshot == NULL) {
         *snapshot = path;
@@ -275,15 +275,15 @@ static int write_place(struct exporting *exporting, const char *dir,
     return err;
 }
 
-static int write_all(struct exporting *exporting)
+static int write_all_data_dirs(struct export_state *state)
 {
-    const struct export_options *options = exporting->options;
+    const struct export_options *options = state->options;
     /* the first snapshot, to which the later ones link */
     char *snapshot = NULL;
-    int err = make_dir(exporting, options->to);
+    int err = make_dir(state, options->to);
 
     if (err == 0 && options->voters_count == 0) {
-        err = write_place(exporting, options->to, 0, &snapshot);
+        err = write_zookeeper_data_dir(state, options->to, 0, &snapshot);
     }
     for (size_t i = 0; i < options->voters_count && err == 0; i++) {
         char number[16];
@@ -291,30 +291,30 @@ static int write_all(struct exporting *exporting)
 
         (void)snprintf(number, sizeof(number), "%" PRIu32, options->voters[i]);
         dir = text_printf("%s/%s", options->to, number);
-        err = make_dir(exporting, dir);
+        err = make_dir(state, dir);
         if (err == 0) {
-            err = write_place(exporting, dir, options->voters[i], &snapshot);
+            err = write_zookeeper_data_dir(state, dir, options->voters[i], &snapshot);
         }
         mem_free(dir);
     }
     mem_free(snapshot);
-    return err != 0 ? err : sync_dir(exporting, options->to);
+    return err != 0 ? err : sync_dir(state, options->to);
 }
 
 /* Removes everything that the export created. Works in reverse order, so that
  * each directory is empty when it is removed. */
-static void remove_made(struct exporting *exporting)
+static void remove_created_paths(struct export_state *state)
 {
-    struct buf *made = &exporting->made;
+    struct buf *created = &state->created;
 
-    while (made->len > 0) {
+    while (created->len > 0) {
         const char *path;
 
-        made->len--; /* skip the path's terminating NUL */
-        while (made->len > 0 && made->data[made->len - 1] != '\0') {
-            made->len--;
+        created->len--; /* skip the path's terminating NUL */
+        while (created->len > 0 && created->data[created->len - 1] != '\0') {
+            created->len--;
         }
-        path = (const char *)made->data + made->len;
+        path = (const char *)created->data + created->len;
         if (remove(path) != 0 && errno != ENOENT) {
             (void)fprintf(stderr, "corrald: %s stays: %s\n", path,
                           errno_text(errno));
@@ -324,7 +324,7 @@ static void remove_made(struct exporting *exporting)
 
 /* Counts the sessions that ZooKeeper cannot resume. ZooKeeper derives a
  * session's password from its id, so it rejects any other password. */
-static size_t foreign_sessions(const struct loaded *loaded)
+static size_t count_unresumable_sessions(const struct loaded_data *loaded)
 {
     size_t count = 0;
 
@@ -338,24 +338,24 @@ static size_t foreign_sessions(const struct loaded *loaded)
     return count;
 }
 
-static void print_exported(const struct exporting *exporting)
+static void print_export_summary(const struct export_state *state)
 {
-    const struct loaded *loaded = &exporting->loaded;
-    size_t foreign = foreign_sessions(loaded);
+    const struct loaded_data *loaded = &state->loaded;
+    size_t foreign = count_unresumable_sessions(loaded);
 
     (void)printf("Exported %zu znodes and %zu sessions, up to zxid 0x%" PRIx64
                  ", to %s.\n",
                  tree_count(loaded->tree) - 1, session_count(loaded->sessions),
-                 loaded->zxid, exporting->options->to);
-    if (exporting->options->voters_count > 0) {
+                 loaded->zxid, state->options->to);
+    if (state->options->voters_count > 0) {
         (void)puts("Each voter needs its own directory of it as dataDir before "
                    "any of them starts.");
     }
-    if (exporting->ttls > 0) {
+    if (state->ttls > 0) {
         (void)printf("%zu znodes have a time to live: without "
                      "-Dzookeeper.extendedTypesEnabled=true\nZooKeeper deletes "
                      "them when it starts.\n",
-                     exporting->ttls);
+                     state->ttls);
     }
     if (foreign > 0) {
         (void)printf(
@@ -364,35 +364,35 @@ static void print_exported(const struct exporting *exporting)
             "their ephemeral znodes.\n",
             foreign);
     }
-    if (exporting->largest > DATA_MAX) {
+    if (state->largest > DATA_MAX) {
         (void)printf("The largest znode has %zu bytes: ZooKeeper needs "
                      "-Djute.maxbuffer of more.\n",
-                     exporting->largest);
+                     state->largest);
     }
     import_print_fences(loaded->tree, "ZooKeeper");
 }
 
 int export_run(const struct export_options *options)
 {
-    struct exporting exporting = {.options = options};
+    struct export_state state = {.options = options};
     int err;
 
     as_owner_begin(options->from.data_dir);
-    err = load_corral_data(&options->from, &exporting.loaded, exporting.text);
+    err = load_corral_data(&options->from, &state.loaded, state.text);
     as_owner_end();
     if (err == 0) {
-        exporting.writer = apache_writer_create();
-        err = write_all(&exporting);
-        apache_writer_destroy(exporting.writer);
+        state.writer = apache_writer_create();
+        err = write_all_data_dirs(&state);
+        apache_writer_destroy(state.writer);
     }
     if (err == 0) {
-        print_exported(&exporting);
+        print_export_summary(&state);
     } else {
-        remove_made(&exporting);
-        (void)fprintf(stderr, "corrald: %s\n", exporting.text);
+        remove_created_paths(&state);
+        (void)fprintf(stderr, "corrald: %s\n", state.text);
     }
-    buf_finish(&exporting.made);
-    buf_finish(&exporting.out);
-    load_finish(&exporting.loaded);
+    buf_finish(&state.created);
+    buf_finish(&state.out);
+    load_finish(&state.loaded);
     return err == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -36,13 +36,13 @@ void import_print_fences(const struct tree *tree, const char *server)
                ", and count again in this release.");
 }
 
-void import_print_fences_of(const struct import_place *place,
+void import_print_stored_fences(const struct import_location *location,
                             const char *server)
 {
     char why[APACHE_TEXT_SIZE];
-    struct loaded loaded = {0};
+    struct loaded_data loaded = {0};
 
-    if (load_corral_data(place, &loaded, why) == 0) {
+    if (load_corral_data(location, &loaded, why) == 0) {
         import_print_fences(loaded.tree, server);
     }
     load_finish(&loaded);

@@ -16,11 +16,11 @@
 #include "server/import/save.h"
 #include "store/store.h"
 
-struct counts {
+struct znode_counts {
     size_t containers, ttls, quotas;
 };
 
-static int fail(const char *text)
+static int report_failure(const char *text)
 {
     (void)fprintf(stderr, "corrald: %s\n", text);
     return EXIT_FAILURE;
@@ -52,7 +52,7 @@ static bool same_file(const char *left, const char *right)
 /* Looks for ZooKeeper's transaction logs in the configured dataLogDir, because
  * Corral often reuses ZooKeeper's zoo.cfg. Fails if both directories contain
  * different logs. */
-static int find_log_dir_data(const struct import_options *options,
+static int find_logs_in_log_dir(const struct import_options *options,
                              struct apache_directory *directory,
                              char text[APACHE_TEXT_SIZE])
 {
@@ -83,7 +83,7 @@ static int find_log_dir_data(const struct import_options *options,
 
 /* Lists ZooKeeper's snapshots and logs. The caller must release directory only
  * if this function succeeds. */
-static int read_directory(const struct import_options *options,
+static int list_zookeeper_files(const struct import_options *options,
                           struct apache_directory *directory,
                           char text[APACHE_TEXT_SIZE])
 {
@@ -93,7 +93,7 @@ static int read_directory(const struct import_options *options,
         options->from, none ? NULL : options->from_log, directory, text);
 
     if (err == 0 && options->from_log == NULL) {
-        err = find_log_dir_data(options, directory, text);
+        err = find_logs_in_log_dir(options, directory, text);
     } else if (err != 0) {
         return err;
     }
@@ -118,8 +118,8 @@ static int read_directory(const struct import_options *options,
 
 /* Fails if any znode is larger than data_max, because no client could read it
  * or back it up. */
-static int check_sizes(const struct import_options *options,
-                       const struct loaded *loaded, char text[APACHE_TEXT_SIZE])
+static int check_znode_sizes(const struct import_options *options,
+                       const struct loaded_data *loaded, char text[APACHE_TEXT_SIZE])
 {
     const struct znode *root = tree_find(loaded->tree, SLICE_LITERAL("/"));
 
@@ -156,10 +156,10 @@ void import_print_time(const char *before, int64_t time_ms)
     }
 }
 
-static struct counts count(const struct loaded *loaded)
+static struct znode_counts count_special_znodes(const struct loaded_data *loaded)
 {
     const struct znode *root = tree_find(loaded->tree, SLICE_LITERAL("/"));
-    struct counts counts = {0};
+    struct znode_counts counts = {0};
 
     for (const struct znode *node = root; node != NULL;
          node = znode_walk_next(root, node)) {
@@ -172,9 +172,9 @@ static struct counts count(const struct loaded *loaded)
     return counts;
 }
 
-static void print_loaded(const struct loaded *loaded)
+static void print_import_summary(const struct loaded_data *loaded)
 {
-    struct counts counts = count(loaded);
+    struct znode_counts counts = count_special_znodes(loaded);
 
     (void)printf("%s%s, %" PRIu64 " transactions of the logs: up to zxid "
                  "0x%" PRIx64,
@@ -209,7 +209,7 @@ static void print_loaded(const struct loaded *loaded)
  * server uses epoch 0, which Corral does not have, so its last zxid is mapped
  * to the same counter in epoch 1. The znodes keep their zxids. */
 static struct save_options
-save_options_of(const struct import_options *options,
+make_save_options(const struct import_options *options,
                 const struct apache_directory *directory, zxid_t zxid)
 {
     struct save_options how = {
@@ -230,18 +230,18 @@ save_options_of(const struct import_options *options,
     return how;
 }
 
-static int import_all(const struct import_options *options,
+static int load_and_save(const struct import_options *options,
                       const struct apache_directory *directory,
-                      struct loaded *loaded, char text[APACHE_TEXT_SIZE])
+                      struct loaded_data *loaded, char text[APACHE_TEXT_SIZE])
 {
     struct save_options how;
-    int err = load_directory(directory, loaded, text);
+    int err = load_zookeeper_data(directory, loaded, text);
 
     if (err != 0) {
         return err;
     }
-    print_loaded(loaded);
-    err = check_sizes(options, loaded, text);
+    print_import_summary(loaded);
+    err = check_znode_sizes(options, loaded, text);
     if (err != 0) {
         return err;
     }
@@ -249,9 +249,9 @@ static int import_all(const struct import_options *options,
         (void)puts("Nothing was written (--check).");
         return 0;
     }
-    how = save_options_of(options, directory, loaded->zxid);
+    how = make_save_options(options, directory, loaded->zxid);
     as_owner_begin(how.data_dir);
-    err = save(loaded, &how, text);
+    err = save_data_dir(loaded, &how, text);
     as_owner_end();
     if (err == 0) {
         (void)printf("Imported into %s. ZooKeeper's files are unchanged.\n",
@@ -264,22 +264,22 @@ int import_run(const struct import_options *options)
 {
     char text[APACHE_TEXT_SIZE] = "";
     struct apache_directory directory;
-    struct loaded loaded = {0};
-    const struct import_place *to = &options->to;
+    struct loaded_data loaded = {0};
+    const struct import_location *to = &options->to;
     int err;
 
     if (!options->check && !import_was_interrupted(to->data_dir) &&
-        (store_is_in(to->data_dir) || store_is_in(to->log_dir))) {
+        (store_exists_in_dir(to->data_dir) || store_exists_in_dir(to->log_dir))) {
         (void)snprintf(text, sizeof(text),
                        "%s has data of Corral's, which an import never "
                        "replaces: give another dataDir, or move them away",
-                       store_is_in(to->data_dir) ? to->data_dir : to->log_dir);
-        return fail(text);
+                       store_exists_in_dir(to->data_dir) ? to->data_dir : to->log_dir);
+        return report_failure(text);
     }
-    if (read_directory(options, &directory, text) != 0) {
-        return fail(text);
+    if (list_zookeeper_files(options, &directory, text) != 0) {
+        return report_failure(text);
     }
-    err = import_all(options, &directory, &loaded, text);
+    err = load_and_save(options, &directory, &loaded, text);
     if (err != 0) { /* the notes about skipped data may explain the failure */
         (void)fprintf(stderr, "%.*s", (int)loaded.notes.len,
                       loaded.notes.len > 0 ? (const char *)loaded.notes.data
@@ -287,5 +287,5 @@ int import_run(const struct import_options *options)
     }
     load_finish(&loaded);
     apache_directory_finish(&directory);
-    return err == 0 ? EXIT_SUCCESS : fail(text);
+    return err == 0 ? EXIT_SUCCESS : report_failure(text);
 }

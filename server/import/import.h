@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 /* The location of a Corral server's data. */
-struct import_place {
+struct import_location {
     const char *data_dir, *log_dir;
     uint64_t server_id; /* the server's id, or 0 if it is standalone */
 };
@@ -19,7 +19,7 @@ struct import_options {
     /* ZooKeeper's dataLogDir. NULL searches for the logs, and "none" imports
      * only a snapshot. */
     const char *from_log;
-    struct import_place to;
+    struct import_location to;
     uint64_t data_max; /* size of the largest znode that clients can read */
     bool check;        /* only validate the data, and write nothing */
 };
@@ -32,7 +32,7 @@ struct import_options {
 int import_run(const struct import_options *options);
 
 struct export_options {
-    struct import_place from; /* the server must be stopped */
+    struct import_location from; /* the server must be stopped */
     /* The target directory. It is created if necessary and must not contain
      * ZooKeeper data. */
     const char *to;

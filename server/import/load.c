@@ -13,8 +13,8 @@
 
 enum { ARENA_CHUNK = 65536, BUCKET_MS = 2000 };
 
-struct loading {
-    struct loaded *loaded;
+struct load_state {
+    struct loaded_data *loaded;
     struct arena *arena;
     struct progress progress;
     /* ZooKeeper's digest of the tree as of digest_zxid. digest_version is 0 if
@@ -24,15 +24,15 @@ struct loading {
     uint64_t digest;
 };
 
-static void begin(struct loaded *loaded)
+static void reset_for_load(struct loaded_data *loaded)
 {
     tree_load_begin(loaded->tree);
     session_load_begin(loaded->sessions);
 }
 
-static int take_item(struct loading *loading, const struct apache_item *item)
+static int load_snapshot_item(struct load_state *state, const struct apache_item *item)
 {
-    struct loaded *loaded = loading->loaded;
+    struct loaded_data *loaded = state->loaded;
 
     switch (item->type) {
         case APACHE_ITEM_SESSION:
@@ -46,15 +46,15 @@ static int take_item(struct loading *loading, const struct apache_item *item)
             return tree_load(loaded->tree, &node);
         }
         case APACHE_ITEM_END:
-            loading->digest_version = item->end.digest_version;
-            loading->digest_zxid = item->end.digest_zxid;
-            loading->digest = item->end.digest;
+            state->digest_version = item->end.digest_version;
+            state->digest_zxid = item->end.digest_zxid;
+            state->digest = item->end.digest;
             return 0;
     }
     return 0;
 }
 
-static int load_snapshot(struct loading *loading,
+static int load_snapshot(struct load_state *state,
                          const struct apache_name *name,
                          char text[APACHE_TEXT_SIZE])
 {
@@ -76,13 +76,13 @@ static int load_snapshot(struct loading *loading,
             } else if (err == 0) {
                 apache_snapshot_feed_end(snapshot);
             }
-            progress_show(&loading->progress, name->path,
+            progress_show(&state->progress, name->path,
                           apache_file_progress(file),
-                          tree_count(loading->loaded->tree), "znodes");
+                          tree_count(state->loaded->tree), "znodes");
             continue;
         }
         if (err == 0) {
-            err = take_item(loading, &item);
+            err = load_snapshot_item(state, &item);
             if (err != 0) {
                 error = (struct apache_error){
                     .text = "a node has no parent, or is there twice"};
@@ -95,7 +95,7 @@ static int load_snapshot(struct loading *loading,
             break;
         }
     }
-    tree_load_end(loading->loaded->tree);
+    tree_load_end(state->loaded->tree);
     apache_file_close(file);
     apache_snapshot_destroy(snapshot);
     return err;
@@ -103,18 +103,18 @@ static int load_snapshot(struct loading *loading,
 
 /* Loads the newest valid snapshot. The very newest is often incomplete, because
  * ZooKeeper was still writing it when it stopped. */
-static int load_newest(struct loading *loading,
+static int load_newest_snapshot(struct load_state *state,
                        const struct apache_directory *directory,
                        char text[APACHE_TEXT_SIZE])
 {
-    struct loaded *loaded = loading->loaded;
+    struct loaded_data *loaded = state->loaded;
 
     for (size_t i = 0; i < directory->snapshots_count; i++) {
         const struct apache_name *name = &directory->snapshots[i];
         int err;
 
-        begin(loaded);
-        err = load_snapshot(loading, name, text);
+        reset_for_load(loaded);
+        err = load_snapshot(state, name, text);
         if (err == 0) {
             loaded->snapshot = name->path;
             loaded->zxid = name->zxid;
@@ -125,18 +125,18 @@ static int load_newest(struct loading *loading,
         }
         buf_printf(&loaded->notes, "left out a damaged snapshot: %s\n", text);
     }
-    begin(loaded);
-    loading->digest_version = 0;
+    reset_for_load(loaded);
+    state->digest_version = 0;
     tree_load_end(loaded->tree);
     return 0;
 }
 
 /* Replays one transaction. The snapshot is fuzzy, so it may already contain the
  * transaction's changes, including those to sessions. */
-static void replay(struct loading *loading, const struct apache_txn *txn)
+static void replay_txn(struct load_state *state, const struct apache_txn *txn)
 {
-    struct session_table *sessions = loading->loaded->sessions;
-    struct tree *tree = loading->loaded->tree;
+    struct session_table *sessions = state->loaded->sessions;
+    struct tree *tree = state->loaded->tree;
     const struct txn *ours = &txn->txn;
     struct session *session = session_find(sessions, ours->session_id);
 
@@ -154,16 +154,16 @@ static void replay(struct loading *loading, const struct apache_txn *txn)
         struct txn remove = {.op = ZK_OP_DELETE, .request_op = ZK_OP_DELETE};
 
         remove.remove.path = txn->paths[i];
-        tree_replay(tree, txn->zxid, &remove, loading->arena);
+        tree_replay(tree, txn->zxid, &remove, state->arena);
     }
-    tree_replay(tree, txn->zxid, ours, loading->arena);
+    tree_replay(tree, txn->zxid, ours, state->arena);
 }
 
-static int replay_logs(struct loading *loading,
+static int replay_logs(struct load_state *state,
                        const struct apache_directory *directory,
                        char text[APACHE_TEXT_SIZE])
 {
-    struct loaded *loaded = loading->loaded;
+    struct loaded_data *loaded = state->loaded;
     struct apache_history *history =
         apache_history_create(directory, loaded->zxid);
     struct apache_txn txn;
@@ -171,20 +171,20 @@ static int replay_logs(struct loading *loading,
     int err;
 
     while ((err = apache_history_next(history, &txn, text)) == 0) {
-        arena_reset(loading->arena);
-        replay(loading, &txn);
+        arena_reset(state->arena);
+        replay_txn(state, &txn);
         loaded->zxid = txn.zxid;
         loaded->time_ms = txn.txn.time_ms;
         loaded->txns++;
-        if (txn.digest_version != 0 || loading->digest_zxid < txn.zxid) {
-            loading->digest_version = txn.digest_version;
-            loading->digest_zxid = txn.zxid;
-            loading->digest = txn.digest;
+        if (txn.digest_version != 0 || state->digest_zxid < txn.zxid) {
+            state->digest_version = txn.digest_version;
+            state->digest_zxid = txn.zxid;
+            state->digest = txn.digest;
         }
-        progress_show(&loading->progress, "logs", 0, loaded->txns,
+        progress_show(&state->progress, "logs", 0, loaded->txns,
                       "transactions");
     }
-    torn = apache_history_torn(history);
+    torn = apache_history_torn_tails(history);
     if (*torn != '\0') {
         buf_printf(&loaded->notes,
                    "left out what was being written when a server ended:\n%s",
@@ -197,7 +197,7 @@ static int replay_logs(struct loading *loading,
 /* Checks that the logs reach the zxid of the newest snapshot, in case that
  * snapshot was skipped as corrupt. The exception is a new leader's snapshot,
  * which can be named after an epoch that has no transactions yet. */
-static int check_end(const struct loaded *loaded,
+static int check_logs_complete(const struct loaded_data *loaded,
                      const struct apache_directory *directory,
                      char text[APACHE_TEXT_SIZE])
 {
@@ -224,13 +224,13 @@ static int check_end(const struct loaded *loaded,
 /* Returns true if the znode was modified after zxid. A fuzzy snapshot includes
  * changes made while it was written, and without their transactions the tree
  * does not correspond to any single point in time. */
-static bool is_later(const struct znode_record *node, zxid_t zxid)
+static bool is_modified_after(const struct znode_record *node, zxid_t zxid)
 {
     return (node->mzxid > zxid || node->pzxid > zxid) &&
            !slice_starts_with(node->path, SLICE_LITERAL("/zookeeper"));
 }
 
-static bool is_missing(const struct znode_record *node)
+static bool has_missing_acl(const struct znode_record *node)
 {
     return node->acl_count == 1 && node->acl->perms == 0 &&
            slice_equal(node->acl->id.scheme, apache_missing_acl->id.scheme);
@@ -238,9 +238,9 @@ static bool is_missing(const struct znode_record *node)
 
 /* Checks every znode for signs of a missing log, and compares the tree's digest
  * with ZooKeeper's. */
-static int check_tree(struct loading *loading, char text[APACHE_TEXT_SIZE])
+static int check_tree(struct load_state *state, char text[APACHE_TEXT_SIZE])
 {
-    struct loaded *loaded = loading->loaded;
+    struct loaded_data *loaded = state->loaded;
     const struct znode *root = tree_find(loaded->tree, SLICE_LITERAL("/"));
     struct buf path = {0};
     uint64_t sum = 0;
@@ -251,8 +251,8 @@ static int check_tree(struct loading *loading, char text[APACHE_TEXT_SIZE])
         struct znode_record record;
 
         tree_record(loaded->tree, node, &path, &record);
-        sum += apache_digest_of(&record);
-        if (is_missing(&record) || is_later(&record, loaded->zxid)) {
+        sum += apache_znode_digest(&record);
+        if (has_missing_acl(&record) || is_modified_after(&record, loaded->zxid)) {
             (void)snprintf(text, APACHE_TEXT_SIZE,
                            "%s has changes behind 0x%" PRIx64
                            ", where the logs end: a log is missing",
@@ -261,17 +261,17 @@ static int check_tree(struct loading *loading, char text[APACHE_TEXT_SIZE])
         }
     }
     buf_finish(&path);
-    loaded->digest_known = loading->digest_version == APACHE_DIGEST_VERSION &&
-                           loading->digest_zxid == loaded->zxid;
-    loaded->digest_equal = loaded->digest_known && sum == loading->digest;
+    loaded->digest_known = state->digest_version == APACHE_DIGEST_VERSION &&
+                           state->digest_zxid == loaded->zxid;
+    loaded->digest_equal = loaded->digest_known && sum == state->digest;
     return err;
 }
 
 /* Deletes the ephemeral znodes of sessions that no longer exist, as ZooKeeper
  * does at startup. */
-static void close_dead_sessions(struct loading *loading)
+static void close_dead_sessions(struct load_state *state)
 {
-    struct loaded *loaded = loading->loaded;
+    struct loaded_data *loaded = state->loaded;
     uint64_t id = tree_ephemeral_session_next(loaded->tree, 0);
 
     while (id != 0) {
@@ -281,45 +281,45 @@ static void close_dead_sessions(struct loading *loading)
                             .request_op = ZK_OP_CLOSE_SESSION};
 
         if (session_find(loaded->sessions, id) == NULL) {
-            arena_reset(loading->arena);
-            tree_replay(loaded->tree, loaded->zxid, &close, loading->arena);
+            arena_reset(state->arena);
+            tree_replay(loaded->tree, loaded->zxid, &close, state->arena);
             loaded->dead_sessions++;
         }
         id = next;
     }
 }
 
-int load_directory(const struct apache_directory *directory,
-                   struct loaded *loaded, char text[APACHE_TEXT_SIZE])
+int load_zookeeper_data(const struct apache_directory *directory,
+                   struct loaded_data *loaded, char text[APACHE_TEXT_SIZE])
 {
-    struct loading loading = {.loaded = loaded};
+    struct load_state state = {.loaded = loaded};
     int err;
 
-    *loaded = (struct loaded){0};
+    *loaded = (struct loaded_data){0};
     loaded->tree = tree_create(0);
     loaded->sessions = session_table_create(0, BUCKET_MS);
-    loading.arena = arena_create(ARENA_CHUNK);
-    err = load_newest(&loading, directory, text);
+    state.arena = arena_create(ARENA_CHUNK);
+    err = load_newest_snapshot(&state, directory, text);
     if (err == 0) {
-        err = replay_logs(&loading, directory, text);
+        err = replay_logs(&state, directory, text);
     }
     if (err == 0) {
-        err = check_end(loaded, directory, text);
+        err = check_logs_complete(loaded, directory, text);
     }
     if (err == 0) {
-        err = check_tree(&loading, text);
+        err = check_tree(&state, text);
     }
     if (err == 0) {
-        close_dead_sessions(&loading);
+        close_dead_sessions(&state);
     }
-    arena_destroy(loading.arena);
+    arena_destroy(state.arena);
     return err;
 }
 
-void load_finish(struct loaded *loaded)
+void load_finish(struct loaded_data *loaded)
 {
     tree_destroy(loaded->tree);
     session_table_destroy(loaded->sessions);
     buf_finish(&loaded->notes);
-    *loaded = (struct loaded){0};
+    *loaded = (struct loaded_data){0};
 }

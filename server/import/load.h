@@ -6,7 +6,7 @@
 #include "session/session.h"
 #include "znode/tree.h"
 
-struct loaded {
+struct loaded_data {
     struct tree *tree;
     struct session_table *sessions;
     zxid_t zxid;     /* zxid of the last transaction */
@@ -25,8 +25,8 @@ struct loaded {
 /* Loads the newest valid snapshot and replays the transactions after it. On
  * failure, returns ERR_IO or ERR_MALFORMED and writes the reason to text. The
  * caller must always release loaded with load_finish(). */
-int load_directory(const struct apache_directory *directory,
-                   struct loaded *loaded, char text[APACHE_TEXT_SIZE]);
-void load_finish(struct loaded *loaded); /* accepts a zeroed structure */
+int load_zookeeper_data(const struct apache_directory *directory,
+                   struct loaded_data *loaded, char text[APACHE_TEXT_SIZE]);
+void load_finish(struct loaded_data *loaded); /* accepts a zeroed structure */
 
 #endif

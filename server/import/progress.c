@@ -6,7 +6,7 @@
 
 #include "base/clock.h"
 
-enum { EVERY_MS = 2000 };
+enum { INTERVAL_MS = 2000 };
 
 void progress_show(struct progress *progress, const char *what,
                    unsigned thousandths, uint64_t count, const char *unit)
@@ -16,7 +16,7 @@ void progress_show(struct progress *progress, const char *what,
     if (progress->shown_ms == 0) {
         progress->shown_ms = now_ms;
     }
-    if (now_ms - progress->shown_ms < EVERY_MS) {
+    if (now_ms - progress->shown_ms < INTERVAL_MS) {
         return;
     }
     progress->shown_ms = now_ms;

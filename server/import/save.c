@@ -21,8 +21,8 @@
 
 #define CHUNK_SIZE ((size_t)1024 * 1024)
 
-struct saving {
-    const struct loaded *loaded;
+struct save_state {
+    const struct loaded_data *loaded;
     const struct save_options *options;
     struct store *store;
     struct buf list;
@@ -31,35 +31,35 @@ struct saving {
     char *text;
 };
 
-static int fail(struct saving *saving, const char *path)
+static int report_io_error(struct save_state *state, const char *path)
 {
-    (void)snprintf(saving->text, APACHE_TEXT_SIZE, "%s: %s", path,
+    (void)snprintf(state->text, APACHE_TEXT_SIZE, "%s: %s", path,
                    errno_text(errno));
     return ERR_IO;
 }
 
-static int open_store(struct saving *saving)
+static int open_store(struct save_state *state)
 {
     const struct store_options options = {
-        .data_dir = saving->dir,
-        .log_dir = saving->dir,
+        .data_dir = state->dir,
+        .log_dir = state->dir,
         .segment_size = (uint64_t)1024 * 1024, /* no segment is written */
         .sync = true,
-        .server_id = saving->options->server_id,
+        .server_id = state->options->server_id,
     };
 
-    return store_open(&options, &saving->store, saving->text, APACHE_TEXT_SIZE);
+    return store_open(&options, &state->store, state->text, APACHE_TEXT_SIZE);
 }
 
-static int run(struct saving *saving, struct store_op *op)
+static int run_store_op(struct save_state *state, struct store_op *op)
 {
     struct store_result result;
 
-    store_run(saving->store, op, 1, &result);
+    store_run(state->store, op, 1, &result);
     if (result.err != 0) {
-        const char *why = store_failure(saving->store);
+        const char *why = store_failure(state->store);
 
-        (void)snprintf(saving->text, APACHE_TEXT_SIZE, "%s",
+        (void)snprintf(state->text, APACHE_TEXT_SIZE, "%s",
                        *why != '\0' ? why : err_text(result.err));
     }
     return result.err;
@@ -67,24 +67,24 @@ static int run(struct saving *saving, struct store_op *op)
 
 /* Writes the buffered records to the checkpoint if they amount to at least the
  * given number of bytes. */
-static int flush(struct saving *saving, size_t least)
+static int flush_records(struct save_state *state, size_t least)
 {
     struct store_op chunk = {.type = STORE_SNAP_CHUNK};
     int err;
 
-    if (saving->list.len < least) {
+    if (state->list.len < least) {
         return 0;
     }
-    chunk.payload = blob_copy(buf_bytes(&saving->list));
-    buf_clear(&saving->list);
-    err = run(saving, &chunk);
+    chunk.payload = blob_copy(buf_bytes(&state->list));
+    buf_clear(&state->list);
+    err = run_store_op(state, &chunk);
     blob_unref(chunk.payload);
     return err;
 }
 
-static int write_sessions(struct saving *saving)
+static int write_sessions(struct save_state *state)
 {
-    const struct session_table *sessions = saving->loaded->sessions;
+    const struct session_table *sessions = state->loaded->sessions;
     int err = 0;
 
     for (const struct session *session = session_next(sessions, NULL);
@@ -97,15 +97,15 @@ static int write_sessions(struct saving *saving)
         };
 
         session_password_copy(session, record.password);
-        record_put_session(&saving->list, &record);
-        err = flush(saving, CHUNK_SIZE);
+        record_put_session(&state->list, &record);
+        err = flush_records(state, CHUNK_SIZE);
     }
     return err;
 }
 
-static int write_nodes(struct saving *saving)
+static int write_znodes(struct save_state *state)
 {
-    const struct tree *tree = saving->loaded->tree;
+    const struct tree *tree = state->loaded->tree;
     const struct znode *root = tree_find(tree, SLICE_LITERAL("/"));
     struct buf path = {0};
     size_t count = 0;
@@ -116,9 +116,9 @@ static int write_nodes(struct saving *saving)
         struct znode_record record;
 
         tree_record(tree, node, &path, &record);
-        record_put_znode(&saving->list, &record);
-        err = flush(saving, CHUNK_SIZE);
-        progress_show(&saving->progress, saving->options->data_dir,
+        record_put_znode(&state->list, &record);
+        err = flush_records(state, CHUNK_SIZE);
+        progress_show(&state->progress, state->options->data_dir,
                       (unsigned)(count * 1000 / tree_count(tree)), count,
                       "znodes");
         count++;
@@ -127,11 +127,11 @@ static int write_nodes(struct saving *saving)
     return err;
 }
 
-static void put_marker(struct saving *saving)
+static void append_marker_record(struct save_state *state)
 {
-    const struct loaded *loaded = saving->loaded;
+    const struct loaded_data *loaded = state->loaded;
     const struct marker_record marker = {
-        .zxid = saving->options->zxid,
+        .zxid = state->options->zxid,
         .tree_digest = tree_digest(loaded->tree),
         .session_digest = session_digest(loaded->sessions),
         /* Subtract 1, because tree_count() counts the root twice. */
@@ -139,13 +139,13 @@ static void put_marker(struct saving *saving)
         .session_count = session_count(loaded->sessions),
     };
 
-    record_put_marker(&saving->list, &marker);
+    record_put_marker(&state->list, &marker);
 }
 
 /* Derives the cluster id from the oldest persistent znode. The servers of an
  * ensemble are imported separately and may differ by a few transactions, but
  * they must all compute the same id. */
-static void make_cluster_id(const struct loaded *loaded, uint8_t id[16])
+static void make_cluster_id(const struct loaded_data *loaded, uint8_t id[16])
 {
     const struct znode *root = tree_find(loaded->tree, SLICE_LITERAL("/"));
     const struct znode *oldest = NULL;
@@ -176,53 +176,53 @@ static void make_cluster_id(const struct loaded *loaded, uint8_t id[16])
     buf_finish(&text);
 }
 
-static int write_all(struct saving *saving)
+static int write_checkpoint_and_epochs(struct save_state *state)
 {
-    const struct loaded *loaded = saving->loaded;
+    const struct loaded_data *loaded = state->loaded;
     struct store_op begin = {.type = STORE_SNAP_BEGIN};
     struct store_op end = {.type = STORE_SNAP_END,
-                           .zxid = saving->options->zxid};
+                           .zxid = state->options->zxid};
     struct store_op epochs = {
         .type = STORE_EPOCHS,
-        .epoch_accepted = saving->options->epoch_accepted,
-        .epoch_current = saving->options->epoch_current,
+        .epoch_accepted = state->options->epoch_accepted,
+        .epoch_current = state->options->epoch_current,
     };
-    int err = run(saving, &begin);
+    int err = run_store_op(state, &begin);
 
     if (err == 0) {
-        err = write_sessions(saving);
+        err = write_sessions(state);
     }
     if (err == 0) {
-        err = write_nodes(saving);
+        err = write_znodes(state);
     }
     if (err == 0) {
-        put_marker(saving);
-        err = flush(saving, 0);
+        append_marker_record(state);
+        err = flush_records(state, 0);
     }
     if (err == 0) {
-        err = run(saving, &end);
+        err = run_store_op(state, &end);
     }
     make_cluster_id(loaded, epochs.cluster_id);
-    return err != 0 ? err : run(saving, &epochs);
+    return err != 0 ? err : run_store_op(state, &epochs);
 }
 
-static int move(struct saving *saving, const char *name)
+static int move_to_data_dir(struct save_state *state, const char *name)
 {
-    char *from = text_printf("%s/%s", saving->dir, name);
-    char *to = text_printf("%s/%s", saving->options->data_dir, name);
+    char *from = text_printf("%s/%s", state->dir, name);
+    char *to = text_printf("%s/%s", state->options->data_dir, name);
     int err;
 
     remove_tree(to); /* an interrupted import may have left one */
-    err = rename(from, to) == 0 ? 0 : fail(saving, to);
+    err = rename(from, to) == 0 ? 0 : report_io_error(state, to);
     mem_free(from);
     mem_free(to);
     return err;
 }
 
-static int sync_dir(struct saving *saving, const char *dir)
+static int sync_dir(struct save_state *state, const char *dir)
 {
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int err = fd < 0 || fsync(fd) != 0 ? fail(saving, dir) : 0;
+    int err = fd < 0 || fsync(fd) != 0 ? report_io_error(state, dir) : 0;
 
     if (fd >= 0) {
         (void)close(fd); /* it is synced, or an error was reported */
@@ -232,20 +232,20 @@ static int sync_dir(struct saving *saving, const char *dir)
 
 /* Moves the staged files into the data directory. The checkpoint moves first,
  * because it takes effect only once a state file refers to it. */
-static int go_live(struct saving *saving)
+static int install_staged_files(struct save_state *state)
 {
     static const char *const names[] = {"checkpoint.2", "state.0", "state.1"};
-    const char *data_dir = saving->options->data_dir;
-    int err = sync_dir(saving, saving->dir);
+    const char *data_dir = state->options->data_dir;
+    int err = sync_dir(state, state->dir);
 
-    if (err == 0 && mkdir(saving->options->log_dir, 0777) != 0 &&
+    if (err == 0 && mkdir(state->options->log_dir, 0777) != 0 &&
         errno != EEXIST) {
-        err = fail(saving, saving->options->log_dir);
+        err = report_io_error(state, state->options->log_dir);
     }
     for (size_t i = 0; i < 3 && err == 0; i++) {
-        err = move(saving, names[i]);
+        err = move_to_data_dir(state, names[i]);
         if (err == 0) {
-            err = sync_dir(saving, data_dir);
+            err = sync_dir(state, data_dir);
         }
     }
     /* After an error, remove the moved files, starting with the state files. */
@@ -260,21 +260,21 @@ static int go_live(struct saving *saving)
 
 /* Refuses the import if either the import or the server that starts afterward
  * would remove files that Corral did not create. */
-static int check_foreign(struct saving *saving)
+static int check_no_foreign_files(struct save_state *state)
 {
-    const struct save_options *options = saving->options;
+    const struct save_options *options = state->options;
     char path[PATH_MAX];
     bool found;
 
-    if (access(saving->dir, F_OK) == 0) { /* An import was interrupted. */
-        (void)snprintf(path, sizeof(path), "%s", saving->dir);
-        found = !store_owns_directory(saving->dir);
+    if (access(state->dir, F_OK) == 0) { /* An import was interrupted. */
+        (void)snprintf(path, sizeof(path), "%s", state->dir);
+        found = !store_owns_directory(state->dir);
     } else {
-        found = store_find_foreign(options->data_dir, path, sizeof(path)) ||
-                store_find_foreign(options->log_dir, path, sizeof(path));
+        found = store_find_foreign_file(options->data_dir, path, sizeof(path)) ||
+                store_find_foreign_file(options->log_dir, path, sizeof(path));
     }
     if (found) {
-        (void)snprintf(saving->text, APACHE_TEXT_SIZE,
+        (void)snprintf(state->text, APACHE_TEXT_SIZE,
                        "%.300s: " STORE_FOREIGN_TEXT, path);
     }
     return found ? ERR_IO : 0;
@@ -282,31 +282,31 @@ static int check_foreign(struct saving *saving)
 
 /* The parameter `text` cannot be const, because errors are written to it
  * through the saving state. */
-int save(const struct loaded *loaded, const struct save_options *options,
+int save_data_dir(const struct loaded_data *loaded, const struct save_options *options,
          /* NOLINTNEXTLINE(readability-non-const-parameter) */
          char text[APACHE_TEXT_SIZE])
 {
-    struct saving saving = {.loaded = loaded, .options = options, .text = text};
+    struct save_state state = {.loaded = loaded, .options = options, .text = text};
     int err;
 
     if (mkdir(options->data_dir, 0777) != 0 && errno != EEXIST) {
-        return fail(&saving, options->data_dir);
+        return report_io_error(&state, options->data_dir);
     }
-    saving.dir = text_printf("%s/" IMPORT_DIR, options->data_dir);
-    if (check_foreign(&saving) != 0) {
-        mem_free(saving.dir);
+    state.dir = text_printf("%s/" IMPORT_DIR, options->data_dir);
+    if (check_no_foreign_files(&state) != 0) {
+        mem_free(state.dir);
         return ERR_IO;
     }
     /* Opening an existing staging directory fails with ERR_BUSY if another
      * import holds its lock. */
-    err = access(saving.dir, F_OK) == 0 ? open_store(&saving) : 0;
-    store_close(saving.store);
+    err = access(state.dir, F_OK) == 0 ? open_store(&state) : 0;
+    store_close(state.store);
     if (err != ERR_BUSY) {
-        remove_tree(saving.dir);
-        err = open_store(&saving);
+        remove_tree(state.dir);
+        err = open_store(&state);
         if (err == 0) {
-            err = write_all(&saving);
-            store_close(saving.store);
+            err = write_checkpoint_and_epochs(&state);
+            store_close(state.store);
         }
         if (err == 0 && !import_was_interrupted(options->data_dir)) {
             (void)snprintf(text, APACHE_TEXT_SIZE,
@@ -316,11 +316,11 @@ int save(const struct loaded *loaded, const struct save_options *options,
             err = ERR_BUSY;
         }
         if (err == 0) {
-            err = go_live(&saving);
+            err = install_staged_files(&state);
         }
-        remove_tree(saving.dir);
+        remove_tree(state.dir);
     }
-    buf_finish(&saving.list);
-    mem_free(saving.dir);
+    buf_finish(&state.list);
+    mem_free(state.dir);
     return err;
 }

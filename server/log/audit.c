@@ -15,15 +15,15 @@
 
 #define USER_SIZE 64
 
-static size_t lost_line(char *text, uint64_t lines);
+static size_t format_lost_lines_record(char *text, uint64_t lines);
 
 static struct line_writer writer = {.fd = -1,
-                                    .lost_line = lost_line,
+                                    .lost_line = format_lost_lines_record,
                                     .what = "audit",
                                     .failed = "audit_not_reopened"};
 static char user[USER_SIZE]; /* empty if auditing is disabled */
 
-static void find_user(void)
+static void look_up_process_user(void)
 {
     struct passwd entry, *found = NULL;
     char strings[1024];
@@ -44,7 +44,7 @@ int audit_start(const char *file)
             return -1;
         }
     }
-    find_user();
+    look_up_process_user();
     return 0;
 }
 
@@ -67,7 +67,7 @@ static void append_time(struct buf *line)
     buf_printf(line, "ts=%s.%03ldZ", text, now.tv_nsec / 1000000);
 }
 
-void audit_put(struct slice fields)
+void audit_write_record(struct slice fields)
 {
     struct buf line = {0};
 
@@ -83,7 +83,7 @@ void audit_put(struct slice fields)
     buf_finish(&line);
 }
 
-void audit_server(const char *operation, const char *result)
+void audit_write_server_event(const char *operation, const char *result)
 {
     char fields[USER_SIZE + 64];
 
@@ -91,7 +91,7 @@ void audit_server(const char *operation, const char *result)
         (void)snprintf(fields, sizeof(fields),
                        "user=%s\toperation=%s\tresult=%s", user, operation,
                        result);
-        audit_put(slice_from_text(fields));
+        audit_write_record(slice_from_text(fields));
     }
 }
 
@@ -105,18 +105,18 @@ void audit_reopen(void)
 void audit_flush(void)
 {
     if (writer.file != NULL) {
-        line_writer_last(&writer, NULL, 0);
+        line_writer_flush(&writer, NULL, 0);
     }
 }
 
-uint64_t audit_lost(void)
+uint64_t audit_lost_count(void)
 {
-    return line_writer_lost(&writer);
+    return line_writer_lost_count(&writer);
 }
 
 /* Formats the audit record that reports lost lines. Also logs an error to the
  * server log, because an operator must free disk space. */
-static size_t lost_line(char *text, uint64_t lines)
+static size_t format_lost_lines_record(char *text, uint64_t lines)
 {
     struct buf line = {0};
     size_t len;

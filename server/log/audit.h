@@ -18,12 +18,12 @@ int audit_start(const char *file);
 struct slice audit_user(void);
 /* Writes an audit record. fields must already be escaped. The timestamp and the
  * newline are added here. */
-void audit_put(struct slice fields);
+void audit_write_record(struct slice fields);
 /* Writes a record for one of the server's own operations, such as
  * "serverStart". Does nothing if auditing is disabled. */
-void audit_server(const char *operation, const char *result);
+void audit_write_server_event(const char *operation, const char *result);
 void audit_reopen(void);
 void audit_flush(void);    /* call before the process exits */
-uint64_t audit_lost(void); /* counts the lines missing from the file */
+uint64_t audit_lost_count(void); /* counts the lines missing from the file */
 
 #endif

@@ -7,9 +7,9 @@
 
 #include "base/log.h"
 
-static void on_line(int severity, const char *text)
+static void on_libevent_message(int severity, const char *text)
 {
-    log_one(severity == EVENT_LOG_ERR    ? LOG_ERROR
+    log_single_field(severity == EVENT_LOG_ERR    ? LOG_ERROR
             : severity == EVENT_LOG_WARN ? LOG_WARN
                                          : LOG_DEBUG,
             "libevent", "text", text);
@@ -17,7 +17,7 @@ static void on_line(int severity, const char *text)
 
 /* Aborts on a fatal libevent error. By default libevent would call exit(),
  * which is unsafe while other threads run. */
-static void on_fatal(int err)
+static void on_libevent_fatal(int err)
 {
     (void)err; /* libevent has already logged the error */
     log_flush();
@@ -26,11 +26,11 @@ static void on_fatal(int err)
 
 void event_log_install(void)
 {
-    event_set_log_callback(on_line);
-    event_set_fatal_callback(on_fatal);
+    event_set_log_callback(on_libevent_message);
+    event_set_fatal_callback(on_libevent_fatal);
 }
 
-void event_log_effect(const struct replica_effect *e)
+void event_log_write_effect(const struct replica_effect *e)
 {
     static const enum log_level levels[] = {[REPLICA_ERROR] = LOG_ERROR,
                                             [REPLICA_WARN] = LOG_WARN,
@@ -62,7 +62,7 @@ const char *event_log_input_name(enum replica_input_type type)
         [REPLICA_RESET_CONN_STATS] = "reset_stats",
         [REPLICA_AUTHENTICATED] = "authenticated",
         [REPLICA_HISTORY_ANSWER] = "history",
-        [REPLICA_HISTORY_NEWS] = "history",
+        [REPLICA_HISTORY_CHANGES] = "history",
     };
 
     return names[type];

@@ -9,7 +9,7 @@
 
 #include "base/array_size.h"
 
-bool journal_reads(int fd)
+bool journal_is_connected(int fd)
 {
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): corrald never sets variables */
     const char *stream = getenv("JOURNAL_STREAM");
@@ -26,7 +26,7 @@ bool journal_reads(int fd)
 
 /* Looks only at the field after the timestamp, so that text from a client
  * cannot choose the priority. */
-static const char *prefix_of(struct slice line)
+static const char *priority_prefix(struct slice line)
 {
     static const struct {
         const char *field, *prefix;
@@ -54,7 +54,7 @@ void journal_append(struct slice lines, struct buf *out)
         struct slice line = slice_make(
             lines.ptr, end != NULL ? (size_t)(end - lines.ptr) + 1 : lines.len);
 
-        buf_append_text(out, prefix_of(line));
+        buf_append_text(out, priority_prefix(line));
         buf_append(out, line);
         lines = slice_after(lines, line.len);
     }

@@ -15,7 +15,7 @@
 
 /* Returns true if the descriptor is connected to the journal. It is not enough
  * that JOURNAL_STREAM is set, because redirected children inherit it too. */
-bool journal_reads(int fd);
+bool journal_is_connected(int fd);
 /* Appends whole lines to out, each with the prefix for its level. A line
  * without a level, such as an audit record, is informational. */
 void journal_append(struct slice lines, struct buf *out);

@@ -19,8 +19,8 @@
 #include "store/owner.h"
 
 #define QUEUE_SIZE ((size_t)1 << 20)
-#define LOOK_MS 1000 /* polling interval for reporting dropped lines */
-#define LAST_MS 2000 /* a flush fails after this long without progress */
+#define POLL_INTERVAL_MS 1000 /* polling interval for reporting dropped lines */
+#define FLUSH_TIMEOUT_MS 2000 /* a flush fails after this long without progress */
 #define FILE_MODE 0640
 
 /* Opens or reopens the file. The open is non-blocking, so that a named pipe
@@ -37,7 +37,7 @@ static int open_file(struct line_writer *writer)
     if (fd < 0) {
         return -1;
     }
-    owner_inherit(writer->file);
+    owner_inherit_from_parent(writer->file);
     if (writer->fd < 0) {
         writer->fd = fd;
         return 0;
@@ -77,7 +77,7 @@ static size_t write_all(struct line_writer *writer, const char *text,
 
 /* Reopens the file and logs the outcome. On failure, the old file stays in
  * use. */
-static void open_again(struct line_writer *writer)
+static void reopen_file(struct line_writer *writer)
 {
     struct log_line line;
 
@@ -103,7 +103,7 @@ static uint64_t count_lines(const char *text, size_t len)
 
 /* Returns the length of as many complete lines as fit into one atomic pipe
  * write, because other processes may write to the same pipe. */
-static size_t piece(const char *text, size_t len)
+static size_t atomic_write_size(const char *text, size_t len)
 {
     size_t end = min_size(len, PIPE_BUF);
 
@@ -121,7 +121,7 @@ static uint64_t write_lines(struct line_writer *writer, const char *text,
     uint64_t lost = 0;
 
     while (len > 0) {
-        size_t size = piece(text, len), done = 0;
+        size_t size = atomic_write_size(text, len), done = 0;
 
         if (!writer->torn || write_all(writer, "\n", 1) == 1) {
             writer->torn = false;
@@ -139,7 +139,7 @@ static uint64_t write_lines(struct line_writer *writer, const char *text,
 
 /* Writes a line that reports the number of lost lines. Returns the number that
  * remains unreported. */
-static uint64_t write_lost_line(struct line_writer *writer, uint64_t lost)
+static uint64_t report_lost_lines(struct line_writer *writer, uint64_t lost)
 {
     char line[LINE_WRITER_LINE_MAX];
     size_t len = lost == 0 ? 0 : writer->lost_line(line, lost);
@@ -165,38 +165,38 @@ static uint64_t write_queue(struct line_writer *writer, uint64_t lost)
     writer->dropped = 0;
     CHECK(pthread_mutex_unlock(&writer->mutex) == 0);
     if (len > 0) {
-        lost = write_lost_line(writer, lost);
+        lost = report_lost_lines(writer, lost);
     }
     failed = write_lines(writer, taken, len);
     atomic_fetch_add(&writer->lost, failed);
-    return write_lost_line(writer, lost + failed + dropped);
+    return report_lost_lines(writer, lost + failed + dropped);
 }
 
-static void *run(void *arg)
+static void *writer_thread_main(void *arg)
 {
     struct line_writer *writer = arg;
     uint64_t lost = 0;
 
     atomic_store(&writer->tid, portable_gettid());
     for (;;) {
-        struct timespec until = clock_after(LOOK_MS);
-        uint64_t asked;
+        struct timespec until = clock_deadline_after(POLL_INTERVAL_MS);
+        uint64_t requested;
 
         /* An early or late wake-up is harmless, so ignore the result. */
         (void)portable_sem_wait_until(&writer->wake, &until);
-        if (writer->turn != NULL) {
-            writer->turn();
+        if (writer->on_wakeup != NULL) {
+            writer->on_wakeup();
         }
-        asked = atomic_load(&writer->asked);
+        requested = atomic_load(&writer->flush_requested);
         if (atomic_exchange(&writer->reopen, false)) {
-            open_again(writer);
+            reopen_file(writer);
         }
         lost = write_queue(writer, lost);
         if (atomic_load(&writer->last_len) > 0) {
             (void)write_all(writer, writer->last,
                             atomic_exchange(&writer->last_len, 0));
         }
-        atomic_store(&writer->done, asked);
+        atomic_store(&writer->flush_completed, requested);
     }
     return NULL;
 }
@@ -214,7 +214,7 @@ int line_writer_start(struct line_writer *writer)
     writer->writing = mem_alloc(QUEUE_SIZE);
     CHECK(sem_init(&writer->wake, 0, 0) == 0);
     atomic_store(&writer->started, true);
-    thread_start(&thread, run, writer);
+    thread_start(&thread, writer_thread_main, writer);
     CHECK(pthread_detach(thread) == 0); /* it may block in write() forever */
     return 0;
 }
@@ -252,7 +252,7 @@ void line_writer_reopen(struct line_writer *writer)
     (void)sem_post(&writer->wake); /* cannot fail */
 }
 
-uint64_t line_writer_lost(const struct line_writer *writer)
+uint64_t line_writer_lost_count(const struct line_writer *writer)
 {
     return atomic_load(&writer->lost);
 }
@@ -266,11 +266,11 @@ static int64_t now_ms(void)
 }
 
 /* Uses only async-signal-safe functions, because signal handlers call it. */
-void line_writer_last(struct line_writer *writer, const char *text, size_t len)
+void line_writer_flush(struct line_writer *writer, const char *text, size_t len)
 {
     static const struct timespec some = {0, 1000000};
     uint64_t progress = atomic_load(&writer->progress);
-    int64_t until_ms = now_ms() + LAST_MS;
+    int64_t until_ms = now_ms() + FLUSH_TIMEOUT_MS;
     uint64_t round;
 
     if (!atomic_load(&writer->started) ||
@@ -282,13 +282,13 @@ void line_writer_last(struct line_writer *writer, const char *text, size_t len)
         writer->last = text;
         atomic_store(&writer->last_len, len);
     }
-    round = atomic_fetch_add(&writer->asked, 1) + 1;
+    round = atomic_fetch_add(&writer->flush_requested, 1) + 1;
     (void)sem_post(&writer->wake); /* cannot fail */
-    while (atomic_load(&writer->done) < round && now_ms() < until_ms) {
+    while (atomic_load(&writer->flush_completed) < round && now_ms() < until_ms) {
         (void)nanosleep(&some, NULL); /* a shorter sleep is harmless */
         if (atomic_load(&writer->progress) != progress) {
             progress = atomic_load(&writer->progress);
-            until_ms = now_ms() + LAST_MS;
+            until_ms = now_ms() + FLUSH_TIMEOUT_MS;
         }
     }
 }

@@ -26,7 +26,7 @@ struct line_writer {
      * 0 to omit the report. */
     size_t (*lost_line)(char *text, uint64_t lines);
     /* Optional callback that runs every second and before each write. */
-    void (*turn)(void);
+    void (*on_wakeup)(void);
     /* The name that is logged when the file is reopened, such as "log". */
     const char *what;
     const char *failed; /* The event that is logged if reopening fails. */
@@ -42,7 +42,7 @@ struct line_writer {
     atomic_bool started;
     atomic_int tid;
     atomic_bool reopen;
-    atomic_uint_fast64_t asked, done; /* sequence numbers of flush requests */
+    atomic_uint_fast64_t flush_requested, flush_completed; /* sequence numbers of flush requests */
     atomic_uint_fast64_t progress, lost;
     /* the thread that sets this flag owns last and last_len */
     atomic_flag has_last;
@@ -61,9 +61,9 @@ void line_writer_reopen(struct line_writer *writer);
 /* Waits until all queued lines and then text have been written, giving up after
  * two seconds without progress. Any thread or signal handler may call this
  * function. */
-void line_writer_last(struct line_writer *writer, const char *text, size_t len);
+void line_writer_flush(struct line_writer *writer, const char *text, size_t len);
 /* Returns the number of lines lost since the start. Any thread may call this
  * function. */
-uint64_t line_writer_lost(const struct line_writer *writer);
+uint64_t line_writer_lost_count(const struct line_writer *writer);
 
 #endif

@@ -16,7 +16,7 @@
 
 static bool to_journal; /* set before other threads start */
 
-static size_t lost_line(char *text, uint64_t lines)
+static size_t format_lost_lines_warning(char *text, uint64_t lines)
 {
     struct log_line line;
     size_t prefix = to_journal ? JOURNAL_PREFIX_LEN : 0;
@@ -34,8 +34,8 @@ static size_t lost_line(char *text, uint64_t lines)
 
 /* A single writer suffices, because base/log.h has only one sink. */
 static struct line_writer writer = {.fd = STDERR_FILENO,
-                                    .lost_line = lost_line,
-                                    .turn = log_sweep,
+                                    .lost_line = format_lost_lines_warning,
+                                    .on_wakeup = log_report_suppressed,
                                     .what = "log",
                                     .failed = "log_not_reopened"};
 
@@ -51,13 +51,13 @@ void log_writer_put(struct slice lines)
     buf_finish(&marked);
 }
 
-static void take_line(void *arg, struct slice line)
+static void on_log_line(void *arg, struct slice line)
 {
     (void)arg;
     log_writer_put(line);
 }
 
-void log_writer_last(const char *text, size_t len)
+void log_writer_flush(const char *text, size_t len)
 {
     static atomic_flag used = ATOMIC_FLAG_INIT;
     static char marked[LAST_TEXT_MAX] = JOURNAL_ERROR;
@@ -69,13 +69,13 @@ void log_writer_last(const char *text, size_t len)
         text = marked;
         len += JOURNAL_PREFIX_LEN;
     }
-    line_writer_last(&writer, text, len);
+    line_writer_flush(&writer, text, len);
 }
 
-static void flush(void *arg)
+static void on_log_flush(void *arg)
 {
     (void)arg;
-    log_writer_last(NULL, 0);
+    log_writer_flush(NULL, 0);
 }
 
 int log_writer_start(const char *file)
@@ -83,7 +83,7 @@ int log_writer_start(const char *file)
     char *copy = file != NULL ? mem_copy_text(file) : NULL;
 
     writer.file = copy;
-    to_journal = file == NULL && journal_reads(STDERR_FILENO);
+    to_journal = file == NULL && journal_is_connected(STDERR_FILENO);
     if (line_writer_start(&writer) != 0) {
         int err = errno;
 
@@ -92,10 +92,10 @@ int log_writer_start(const char *file)
         errno = err;
         return -1;
     }
-    log_limit_lines();
-    log_set_sink(take_line, NULL);
-    log_set_flush(flush);
-    check_set_writer(log_writer_last);
+    log_enable_rate_limit();
+    log_set_sink(on_log_line, NULL);
+    log_set_flush(on_log_flush);
+    check_set_writer(log_writer_flush);
     return 0;
 }
 

@@ -25,6 +25,6 @@ void log_writer_reopen(void);
 /* Waits until all queued lines and then text have been written, so that the
  * process can exit. Gives up after two seconds without progress. Any thread or
  * signal handler may call this function. */
-void log_writer_last(const char *text, size_t len);
+void log_writer_flush(const char *text, size_t len);
 
 #endif

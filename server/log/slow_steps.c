@@ -23,7 +23,7 @@
 #define CPU_BASE_WORK_US 1000
 #define CPU_BASE_MAX_US 100000
 
-void steps_begin(struct steps *steps, const char *what, int64_t now_us)
+void slow_steps_begin_section(struct step_timer *steps, const char *what, int64_t now_us)
 {
     steps->what = what;
     steps->began_us = now_us;
@@ -39,7 +39,7 @@ void steps_begin(struct steps *steps, const char *what, int64_t now_us)
  * CPU time cannot exceed wall time. The baseline predates the section, so the
  * wall time of the intervening sections is subtracted as an upper bound on
  * their CPU time. */
-int64_t steps_next(struct steps *steps)
+int64_t slow_steps_next_section(struct step_timer *steps)
 {
     int64_t now_us = clock_monotonic_us();
 
@@ -55,6 +55,6 @@ int64_t steps_next(struct steps *steps)
         }
     }
     steps->since_us += now_us - steps->began_us;
-    steps_begin(steps, steps->what, now_us);
+    slow_steps_begin_section(steps, steps->what, now_us);
     return now_us;
 }

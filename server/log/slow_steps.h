@@ -9,7 +9,7 @@
  * Wall time is read often, because the loop's limits need it. CPU time is read
  * only when a section was slow in wall time. Initialize the structure to
  * zero. */
-struct steps {
+struct step_timer {
     const char *what; /* name of the current section, for the log */
     uint32_t last_op; /* opcode of the last client frame, for the log */
     uint64_t slow;    /* number of slow steps so far */
@@ -21,9 +21,9 @@ struct steps {
     int64_t since_us;
 };
 
-void steps_begin(struct steps *steps, const char *what, int64_t now_us);
+void slow_steps_begin_section(struct step_timer *steps, const char *what, int64_t now_us);
 /* Ends the current section, logs it if it was slow, and starts the next one.
  * Returns the current monotonic time in microseconds. */
-int64_t steps_next(struct steps *steps);
+int64_t slow_steps_next_section(struct step_timer *steps);
 
 #endif

@@ -29,10 +29,10 @@ int downgrade_run(const struct config *config)
     int err = ERR_NOT_FOUND;
 
     as_owner_begin(config->data_dir);
-    if (store_is_in(config->data_dir)) {
+    if (store_exists_in_dir(config->data_dir)) {
         /* Print the warning about subtree ACLs first, because reading the data
          * after the downgrade would upgrade it again. */
-        import_print_fences_of(&(struct import_place){config->data_dir,
+        import_print_stored_fences(&(struct import_location){config->data_dir,
                                                       config->log_dir,
                                                       options.server_id},
                                "the older corrald");

@@ -35,20 +35,20 @@
 #include "server/stored_sessions.h"
 #include "store/store.h"
 
-enum { ANSWER_MS_MAX = 1000 };
+enum { CONNECT_TIMEOUT_MS = 1000 };
 
-struct making {
+struct recovery_run {
     const struct config *config;
     const struct new_ensemble_options *options;
     struct store *store;
     const struct durable_state *durable;
     struct arena *arena;
     struct member_list members; /* the members before the recovery */
-    size_t answering;
+    size_t running_count;
     zxid_t last; /* the last zxid, including appended transactions */
 };
 
-static int fail(const char *why)
+static int report_failure(const char *why)
 {
     (void)fflush(stdout);
     (void)fprintf(stderr, "corrald: no new ensemble: %s\n", why);
@@ -57,9 +57,9 @@ static int fail(const char *why)
 
 /* ---- reading the existing data ---- */
 
-static int open_data(struct making *making)
+static int open_data(struct recovery_run *recovery)
 {
-    const struct config *config = making->config;
+    const struct config *config = recovery->config;
     const struct store_options options = {.data_dir = config->data_dir,
                                           .log_dir = config->log_dir,
                                           .segment_size = config->segment_size,
@@ -69,14 +69,14 @@ static int open_data(struct making *making)
     char error[512] = "";
     int err;
 
-    if (!store_is_in(config->data_dir)) {
+    if (!store_exists_in_dir(config->data_dir)) {
         (void)snprintf(error, sizeof(error),
                        "dataDir %.300s has no data; pass the zoo.cfg of the "
                        "server that you want to recover",
                        config->data_dir);
-        return fail(error);
+        return report_failure(error);
     }
-    err = store_open(&options, &making->store, error, sizeof(error));
+    err = store_open(&options, &recovery->store, error, sizeof(error));
     if (err == ERR_BUSY) {
         size_t len = strlen(error);
 
@@ -84,114 +84,114 @@ static int open_data(struct making *making)
                        "; stop that server first");
     }
     if (err != 0) {
-        return fail(error[0] != '\0' ? error : err_text(err));
+        return report_failure(error[0] != '\0' ? error : err_text(err));
     }
-    making->durable = store_durable(making->store);
-    making->last = making->durable->zxid_last != 0
-                       ? making->durable->zxid_last
-                       : making->durable->zxid_checkpoint;
-    return making->durable->recovering || making->durable->epoch_current == 0
-               ? fail("this server has no whole copy of the data")
+    recovery->durable = store_durable_state(recovery->store);
+    recovery->last = recovery->durable->zxid_last != 0
+                       ? recovery->durable->zxid_last
+                       : recovery->durable->zxid_checkpoint;
+    return recovery->durable->recovering || recovery->durable->epoch_current == 0
+               ? report_failure("this server has no whole copy of the data")
                : 0;
 }
 
 /* Returns true if a membership record must be written. A standalone server does
  * not need one. */
-static bool has_members(const struct making *making)
+static bool needs_members_record(const struct recovery_run *recovery)
 {
-    return making->config->ensemble || making->durable->members_count > 0;
+    return recovery->config->ensemble || recovery->durable->members_count > 0;
 }
 
 /* Returns true if the data may lack acknowledged writes. Returns false if a
  * standalone server is merely being converted to an ensemble. */
-static bool may_have_lost_writes(const struct making *making)
+static bool may_have_lost_writes(const struct recovery_run *recovery)
 {
-    return !making->config->ensemble || !making->durable->alone ||
-           making->options->min_zxid != 0;
+    return !recovery->config->ensemble || !recovery->durable->alone ||
+           recovery->options->min_zxid != 0;
 }
 
-static bool closes_sessions(const struct making *making)
+static bool should_close_sessions(const struct recovery_run *recovery)
 {
-    return may_have_lost_writes(making) && !making->options->keep_sessions;
+    return may_have_lost_writes(recovery) && !recovery->options->keep_sessions;
 }
 
-static int read_configured_members(struct making *making,
+static int read_configured_members(struct recovery_run *recovery,
                                    struct member_list *members)
 {
     struct buf text = {0};
     const char *wrong;
 
-    config_members_text(making->config, &text);
-    wrong = members_text_read(arena_copy(making->arena, buf_bytes(&text)),
-                              making->arena, members);
+    config_format_members(recovery->config, &text);
+    wrong = members_text_parse(arena_copy(recovery->arena, buf_bytes(&text)),
+                              recovery->arena, members);
     buf_finish(&text);
-    return wrong == NULL ? 0 : fail(wrong);
+    return wrong == NULL ? 0 : report_failure(wrong);
 }
 
 /* Adds this server, which the last membership record no longer contains, with
  * the address from its own configuration. */
-static int add_removed_self(struct making *making)
+static int add_removed_self(struct recovery_run *recovery)
 {
     struct member_list configured;
     const struct member *self = NULL;
 
-    if (making->config->ensemble) {
-        int err = read_configured_members(making, &configured);
+    if (recovery->config->ensemble) {
+        int err = read_configured_members(recovery, &configured);
 
         if (err != 0) {
             return err;
         }
-        self = members_find(&configured, making->config->my_id);
+        self = members_find(&configured, recovery->config->my_id);
     }
     if (self == NULL) {
-        return fail("this server was removed from the ensemble and its address "
+        return report_failure("this server was removed from the ensemble and its address "
                     "is unknown; add the server.N lines to its configuration");
     }
-    if (making->members.count >= MEMBERS_RECORD_MAX) {
-        return fail("this server was removed, and the ensemble already has the "
+    if (recovery->members.count >= MEMBERS_RECORD_MAX) {
+        return report_failure("this server was removed, and the ensemble already has the "
                     "maximum number of members; use another server's data");
     }
-    making->members = members_with(&making->members, self, making->arena);
+    recovery->members = members_copy_with(&recovery->members, self, recovery->arena);
     return 0;
 }
 
 /* Reads the members from the last membership record, or from zoo.cfg if there
  * is no record. If a reconfiguration was in progress, both the old and the new
  * members are included. */
-static int find_members(struct making *making)
+static int find_members(struct recovery_run *recovery)
 {
-    const struct durable_state *durable = making->durable;
+    const struct durable_state *durable = recovery->durable;
     struct members found;
 
-    if (!has_members(making)) {
+    if (!needs_members_record(recovery)) {
         return 0;
     }
     if (durable->members_count == 0) {
-        return read_configured_members(making, &making->members);
+        return read_configured_members(recovery, &recovery->members);
     }
     if (members_decode(
             blob_bytes(durable->members[durable->members_count - 1].payload),
-            making->arena, &found) != 0) {
-        return fail("the record of members does not parse");
+            recovery->arena, &found) != 0) {
+        return report_failure("the record of members does not parse");
     }
-    making->members = found.now;
+    recovery->members = found.now;
     for (size_t i = 0; i < found.old.count; i++) {
         if (members_find(&found.now, found.old.items[i].id) == NULL) {
-            making->members = members_with(&making->members,
-                                           &found.old.items[i], making->arena);
+            recovery->members = members_copy_with(&recovery->members,
+                                           &found.old.items[i], recovery->arena);
         }
     }
-    return members_find(&making->members, making->config->my_id) != NULL
+    return members_find(&recovery->members, recovery->config->my_id) != NULL
                ? 0
-               : add_removed_self(making);
+               : add_removed_self(recovery);
 }
 
 /* Returns the time of the last transaction in the log, or 0 if it is
  * unknown. */
-static int64_t last_time_ms(const struct making *making)
+static int64_t last_txn_time_ms(const struct recovery_run *recovery)
 {
     struct store_op op = {.type = STORE_READ_LOG,
-                          .zxid = making->durable->zxid_last - 1,
+                          .zxid = recovery->durable->zxid_last - 1,
                           .size_max = 1};
     struct store_result result = {0};
     struct slice list, payload;
@@ -199,14 +199,14 @@ static int64_t last_time_ms(const struct making *making)
     struct txn txn;
     zxid_t zxid;
 
-    if (making->durable->zxid_last == 0) {
+    if (recovery->durable->zxid_last == 0) {
         return 0;
     }
-    store_run(making->store, &op, 1, &result);
+    store_run(recovery->store, &op, 1, &result);
     if (result.err == 0 && result.payload != NULL) {
         list = blob_bytes(result.payload);
         if (record_next_log(&list, &zxid, &payload) == 0 &&
-            txn_decode(payload, making->arena, &txn) == 0) {
+            txn_decode(payload, recovery->arena, &txn) == 0) {
             time_ms = txn.time_ms;
         }
     }
@@ -217,7 +217,7 @@ static int64_t last_time_ms(const struct making *making)
 /* ---- informing the operator ---- */
 
 /* Returns true if the server's election port accepts connections. */
-static bool answers(const struct server_line *line)
+static bool is_server_running(const struct server_line *line)
 {
     struct addrinfo *found;
     bool does = false;
@@ -226,19 +226,19 @@ static bool answers(const struct server_line *line)
         return false;
     }
     for (struct addrinfo *at = found; at != NULL && !does; at = at->ai_next) {
-        does = blocking_probe(at->ai_addr, at->ai_addrlen, ANSWER_MS_MAX) == 0;
+        does = blocking_probe(at->ai_addr, at->ai_addrlen, CONNECT_TIMEOUT_MS) == 0;
     }
     freeaddrinfo(found);
     return does;
 }
 
-static void print_member(struct making *making, const struct member *member)
+static void print_member(struct recovery_run *recovery, const struct member *member)
 {
     struct server_line line = {0};
     bool known = server_line_parse(member->address, &line) == NULL;
-    bool on = known && answers(&line);
+    bool on = known && is_server_running(&line);
 
-    making->answering += on ? 1 : 0;
+    recovery->running_count += on ? 1 : 0;
     (void)printf("    server %" PRIu64 " (%s%s%s)%s\n",
                  server_number(member->id), known ? line.host : "",
                  known ? ", " : "", member->weight > 0 ? "voter" : "observer",
@@ -246,52 +246,52 @@ static void print_member(struct making *making, const struct member *member)
     server_line_finish(&line);
 }
 
-static void print_losses(struct making *making)
+static void print_data_loss_warning(struct recovery_run *recovery)
 {
     (void)printf("Server %" PRIu64 " becomes an ensemble of its own.\n\n"
                  "Its last write is zxid 0x%" PRIx64,
-                 server_number(making->config->my_id), making->last);
-    import_print_time(", of ", last_time_ms(making));
+                 server_number(recovery->config->my_id), recovery->last);
+    import_print_time(", of ", last_txn_time_ms(recovery));
     (void)printf(".\nWhat the others acknowledged later is lost. If one of "
                  "them still has its data\nand a later zxid, do this there "
                  "instead.\n\nThese servers must be off:\n");
-    for (size_t i = 0; i < making->members.count; i++) {
-        if (making->members.items[i].id != making->config->my_id) {
-            print_member(making, &making->members.items[i]);
+    for (size_t i = 0; i < recovery->members.count; i++) {
+        if (recovery->members.items[i].id != recovery->config->my_id) {
+            print_member(recovery, &recovery->members.items[i]);
         }
     }
     (void)printf("One that is switched on later sets its data aside, and "
                  "takes a copy.\n\n");
 }
 
-static void print_plan(struct making *making)
+static void print_plan(struct recovery_run *recovery)
 {
-    if (has_members(making)) {
-        print_losses(making);
+    if (needs_members_record(recovery)) {
+        print_data_loss_warning(recovery);
     } else {
         (void)printf("This server will continue from its present data.\n\n"
                      "Its last write is zxid 0x%" PRIx64,
-                     making->last);
-        import_print_time(", of ", last_time_ms(making));
+                     recovery->last);
+        import_print_time(", of ", last_txn_time_ms(recovery));
         (void)printf(".\nAny later writes are lost.\n\n");
     }
-    if (closes_sessions(making)) {
+    if (should_close_sessions(recovery)) {
         (void)printf(
             "All sessions will be closed, which releases all locks.\n\n");
     }
 }
 
-static void print_promotions(const struct making *making, const char *head)
+static void print_promote_commands(const struct recovery_run *recovery, const char *head)
 {
     bool any = false;
 
-    for (size_t i = 0; i < making->members.count; i++) {
-        const struct member *member = &making->members.items[i];
+    for (size_t i = 0; i < recovery->members.count; i++) {
+        const struct member *member = &recovery->members.items[i];
 
-        if (member->id != making->config->my_id && member->weight > 0) {
+        if (member->id != recovery->config->my_id && member->weight > 0) {
             (void)printf("%s    corral --auth-file %s/operator.auth member "
                          "promote %" PRIu64 "\n",
-                         any ? "" : head, making->config->data_dir,
+                         any ? "" : head, recovery->config->data_dir,
                          server_number(member->id));
             any = true;
         }
@@ -300,54 +300,54 @@ static void print_promotions(const struct making *making, const char *head)
 
 /* Asks the operator for confirmation. With --yes, fails instead if any other
  * server is still running. */
-static int ask(const struct making *making)
+static int confirm_recovery(const struct recovery_run *recovery)
 {
     char answer[16] = "";
 
-    if (making->options->sure) {
-        return making->answering == 0
+    if (recovery->options->assume_yes) {
+        return recovery->running_count == 0
                    ? 0
-                   : fail("a server is on that must be off. If another "
+                   : report_failure("a server is on that must be off. If another "
                           "program has its port, go on without --yes");
     }
     (void)printf("Type yes to go on: ");
     (void)fflush(stdout);
     if (fgets(answer, sizeof(answer), stdin) == NULL ||
         strcmp(answer, "yes\n") != 0) {
-        return fail("not confirmed (type yes, or use --yes in a script)");
+        return report_failure("not confirmed (type yes, or use --yes in a script)");
     }
     return 0;
 }
 
 /* ---- writing the changes ---- */
 
-static int run(struct making *making, const struct store_op *op)
+static int run_store_op(struct recovery_run *recovery, const struct store_op *op)
 {
     struct store_result result = {0};
 
-    store_run(making->store, op, 1, &result);
-    return result.err == 0 ? 0 : fail(store_failure(making->store));
+    store_run(recovery->store, op, 1, &result);
+    return result.err == 0 ? 0 : report_failure(store_failure(recovery->store));
 }
 
 /* Returns the accepted epoch to store. The server's next epoch will be higher
  * than this one. */
-static uint32_t epoch_to_accept(const struct making *making)
+static uint32_t epoch_to_accept(const struct recovery_run *recovery)
 {
-    uint32_t accepted = making->durable->epoch_accepted;
-    uint32_t named = zxid_epoch(making->options->min_zxid);
+    uint32_t accepted = recovery->durable->epoch_accepted;
+    uint32_t named = zxid_epoch(recovery->options->min_zxid);
 
-    return may_have_lost_writes(making)
+    return may_have_lost_writes(recovery)
                ? recovery_epoch(named > accepted ? named : accepted)
                : accepted;
 }
 
 /* Writes the new cluster id and epochs. This must be the first change, because
  * with the old id the server could still follow one of the other servers. */
-static int write_id(struct making *making)
+static int write_cluster_id(struct recovery_run *recovery)
 {
-    const struct durable_state *durable = making->durable;
+    const struct durable_state *durable = recovery->durable;
     struct store_op op = {.type = STORE_EPOCHS,
-                          .epoch_accepted = epoch_to_accept(making),
+                          .epoch_accepted = epoch_to_accept(recovery),
                           .epoch_current = durable->epoch_current};
     uint32_t step;
 
@@ -355,24 +355,24 @@ static int write_id(struct making *making)
      * new epoch for the transactions of the recovery. */
     if (op.epoch_accepted > durable->epoch_accepted) {
         op.epoch_current = ++op.epoch_accepted;
-        making->last = zxid_make(op.epoch_current, 0);
+        recovery->last = zxid_make(op.epoch_current, 0);
     }
     CHECK(getrandom(&step, sizeof(step), 0) == sizeof(step));
     memcpy(op.cluster_id, durable->cluster_id, sizeof(op.cluster_id));
     cluster_id_advance(op.cluster_id, step);
-    return run(making, &op);
+    return run_store_op(recovery, &op);
 }
 
-static int close_sessions(struct making *making)
+static int close_sessions(struct recovery_run *recovery)
 {
     size_t count;
-    int err = stored_sessions_close(making->store, clock_wall_ms(),
-                                    &making->last, &count);
+    int err = stored_sessions_close(recovery->store, clock_wall_ms(),
+                                    &recovery->last, &count);
 
     if (err != 0) {
-        const char *failure = store_failure(making->store);
+        const char *failure = store_failure(recovery->store);
 
-        return fail(failure[0] != '\0' ? failure : err_text(err));
+        return report_failure(failure[0] != '\0' ? failure : err_text(err));
     }
     (void)printf("Sessions closed: %zu.\n", count);
     return 0;
@@ -382,23 +382,23 @@ static int close_sessions(struct making *making)
  * record describes a reconfiguration in progress, with identical old and new
  * members. The server completes it after becoming the leader, which publishes
  * the members in /zookeeper/config. */
-static int write_members(struct making *making)
+static int write_members(struct recovery_run *recovery)
 {
     struct member *all =
-        ARENA_NEW(making->arena, struct member, making->members.count);
-    struct members record = {.now = {all, making->members.count}};
+        ARENA_NEW(recovery->arena, struct member, recovery->members.count);
+    struct members record = {.now = {all, recovery->members.count}};
     struct txn txn = {.op = ZK_OP_MULTI, .request_op = ZK_OP_MULTI};
-    struct store_op op = {.type = STORE_APPEND, .zxid = making->last + 1};
+    struct store_op op = {.type = STORE_APPEND, .zxid = recovery->last + 1};
     struct buf bytes = {0};
     int err;
 
-    for (size_t i = 0; i < making->members.count; i++) {
-        bool self = making->members.items[i].id == making->config->my_id;
+    for (size_t i = 0; i < recovery->members.count; i++) {
+        bool self = recovery->members.items[i].id == recovery->config->my_id;
 
-        all[i] = making->members.items[i];
+        all[i] = recovery->members.items[i];
         all[i].group = 0;
-        all[i].data = self ? making->durable->data_id : 0;
-        members_text_set_role(&all[i], !self, making->arena);
+        all[i].data = self ? recovery->durable->data_id : 0;
+        members_text_set_role(&all[i], !self, recovery->arena);
     }
     record.old = record.now;
     txn.time_ms = clock_wall_ms();
@@ -406,7 +406,7 @@ static int write_members(struct making *making)
     txn_encode(&txn, &bytes);
     op.payload = blob_copy(buf_bytes(&bytes));
     buf_finish(&bytes);
-    err = run(making, &op);
+    err = run_store_op(recovery, &op);
     blob_unref(op.payload);
     return err;
 }
@@ -414,41 +414,41 @@ static int write_members(struct making *making)
 /* Writes all changes, with the membership record last. The server has no quorum
  * until that record is written, so an interrupted run cannot produce a
  * partially recovered ensemble. */
-static int write_all(struct making *making)
+static int write_all_changes(struct recovery_run *recovery)
 {
-    int err = write_id(making);
+    int err = write_cluster_id(recovery);
 
-    if (err == 0 && closes_sessions(making)) {
-        err = close_sessions(making);
+    if (err == 0 && should_close_sessions(recovery)) {
+        err = close_sessions(recovery);
     }
-    return err != 0 || !has_members(making) ? err : write_members(making);
+    return err != 0 || !needs_members_record(recovery) ? err : write_members(recovery);
 }
 
 int new_ensemble_run(const struct config *config,
                      const struct new_ensemble_options *options)
 {
-    struct making making = {
+    struct recovery_run recovery = {
         .config = config, .options = options, .arena = arena_create(4096)};
     int err;
 
     as_owner_begin(config->data_dir);
-    err = open_data(&making);
-    err = err != 0 ? err : find_members(&making);
-    if (err == 0 && may_have_lost_writes(&making)) {
-        print_plan(&making);
-        err = ask(&making);
+    err = open_data(&recovery);
+    err = err != 0 ? err : find_members(&recovery);
+    if (err == 0 && may_have_lost_writes(&recovery)) {
+        print_plan(&recovery);
+        err = confirm_recovery(&recovery);
     } else if (err == 0) {
         (void)printf("Server %" PRIu64 " begins the ensemble with its data.\n",
                      server_number(config->my_id));
     }
-    err = err != 0 ? err : write_all(&making);
-    store_close(making.store);
+    err = err != 0 ? err : write_all_changes(&recovery);
+    store_close(recovery.store);
     as_owner_end();
     if (err == 0) {
         (void)printf("Done. Start corrald as ever.\n");
-        print_promotions(&making, "When it serves and the others run, too, "
+        print_promote_commands(&recovery, "When it serves and the others run, too, "
                                   "give them their votes:\n");
     }
-    arena_destroy(making.arena);
+    arena_destroy(recovery.arena);
     return err == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -14,15 +14,15 @@
 #include "server/maintenance/zookeeper_data.h"
 #include "store/store.h"
 
-int own_data_leave(const struct store_options *options, struct store **store,
+int own_data_discard_if_empty(const struct store_options *options, struct store **store,
                    char *error, size_t error_size)
 {
     int err;
 
-    if (!store_durable(*store)->alone) {
+    if (!store_durable_state(*store)->alone) {
         return 0;
     }
-    if (corral_data_is_used(*store, options->data_dir)) {
+    if (corral_data_has_znodes(*store, options->data_dir)) {
         log_event(LOG_WARN, "own_data",
                   "reason=\"the data are of the time before this server had "
                   "others beside it: 'corrald --new-ensemble' begins the "
@@ -32,7 +32,7 @@ int own_data_leave(const struct store_options *options, struct store **store,
     }
     store_close(*store);
     *store = NULL;
-    err = store_move_away(options, NULL, error, error_size);
+    err = store_move_data_aside(options, NULL, error, error_size);
     if (err != 0) {
         return err;
     }
@@ -42,13 +42,13 @@ int own_data_leave(const struct store_options *options, struct store **store,
     return store_open(options, store, error, error_size);
 }
 
-static int fail(const char *why)
+static int report_failure(const char *why)
 {
     (void)fprintf(stderr, "corrald: nothing is set aside: %s\n", why);
     return EXIT_FAILURE;
 }
 
-int own_data_set_aside(const struct config *config)
+int own_data_quarantine(const struct config *config)
 {
     const struct store_options options = {
         .data_dir = config->data_dir, .log_dir = config->log_dir, .sync = true};
@@ -56,20 +56,20 @@ int own_data_set_aside(const struct config *config)
     uint64_t number;
     int err;
 
-    if (!config_has_others(config)) {
-        return fail("the zoo.cfg names no other servers to take a copy from");
+    if (!config_has_other_servers(config)) {
+        return report_failure("the zoo.cfg names no other servers to take a copy from");
     }
-    if (!store_is_in(config->data_dir) && !store_is_in(config->log_dir)) {
-        return fail("there are no data");
+    if (!store_exists_in_dir(config->data_dir) && !store_exists_in_dir(config->log_dir)) {
+        return report_failure("there are no data");
     }
     as_owner_begin(config->data_dir);
-    err = zookeeper_data_give_up(config->data_dir);
+    err = zookeeper_data_mark_obsolete(config->data_dir);
     if (err == 0) {
-        err = store_move_away(&options, &number, error, sizeof(error));
+        err = store_move_data_aside(&options, &number, error, sizeof(error));
     }
     as_owner_end();
     if (err != 0) {
-        return fail(error[0] != '\0' ? error : err_text(err));
+        return report_failure(error[0] != '\0' ? error : err_text(err));
     }
     (void)printf("The data are in %s/left.%" PRIu64 " now.\nStart corrald as "
                  "ever: it takes a copy from the other servers, which have to "

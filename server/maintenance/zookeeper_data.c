@@ -16,21 +16,21 @@
 #include "server/process/operator.h"
 #include "store/store.h"
 
-#define GIVEN_UP "zookeeper.old"
+#define OBSOLETE_MARKER "zookeeper.old"
 
-static bool begins(const char *name, const char *prefix)
+static bool has_prefix(const char *name, const char *prefix)
 {
     return strncmp(name, prefix, strlen(prefix)) == 0;
 }
 
 /* Returns true if text is a hexadecimal zxid followed by one of the given
  * suffixes. */
-static bool is_zxid(const char *text, const char *const *ends)
+static bool is_zxid_with_suffix(const char *text, const char *const *suffixes)
 {
     size_t digits = strspn(text, "0123456789abcdefABCDEF");
 
-    for (; digits > 0 && *ends != NULL; ends++) {
-        if (strcmp(text + digits, *ends) == 0) {
+    for (; digits > 0 && *suffixes != NULL; suffixes++) {
+        if (strcmp(text + digits, *suffixes) == 0) {
             return true;
         }
     }
@@ -57,23 +57,23 @@ static bool has_magic(const char *path, const char *magic)
 
 static const char *const plain[] = {"", NULL};
 
-static bool is_zookeepers(const char *path, const char *name)
+static bool is_zookeeper_file(const char *path, const char *name)
 {
     static const char *const compressed[] = {".gz", ".snappy", NULL};
 
-    if (begins(name, "log.")) {
-        return is_zxid(name + 4, plain) && has_magic(path, "ZKLG");
+    if (has_prefix(name, "log.")) {
+        return is_zxid_with_suffix(name + 4, plain) && has_magic(path, "ZKLG");
     }
-    return begins(name, "snapshot.") &&
-           (is_zxid(name + 9, compressed) ||
-            (is_zxid(name + 9, plain) && has_magic(path, "ZKSN")));
+    return has_prefix(name, "snapshot.") &&
+           (is_zxid_with_suffix(name + 9, compressed) ||
+            (is_zxid_with_suffix(name + 9, plain) && has_magic(path, "ZKSN")));
 }
 
 /* Returns the time at which ZooKeeper's files in data_dir were marked as
  * obsolete, or 0 if they never were. */
-static time_t given_up(const char *data_dir)
+static time_t obsolete_marker_time(const char *data_dir)
 {
-    char *path = text_printf("%s/" GIVEN_UP, data_dir);
+    char *path = text_printf("%s/" OBSOLETE_MARKER, data_dir);
     struct stat status;
     time_t when = stat(path, &status) == 0 ? status.st_mtime : 0;
 
@@ -81,21 +81,21 @@ static time_t given_up(const char *data_dir)
     return when;
 }
 
-static bool is_newer(const char *path, time_t when)
+static bool is_modified_after(const char *path, time_t when)
 {
     struct stat status;
 
     return stat(path, &status) != 0 || status.st_mtime > when;
 }
 
-struct search {
+struct file_filter {
     time_t newer_than;
     bool used; /* ignore snapshot.0, which exists before any client connects */
 };
 
 /* Searches one directory for a matching ZooKeeper file. Returns true and stores
  * the name in path if it finds one. */
-static bool find_in_directory(const char *directory, struct search search,
+static bool find_in_directory(const char *directory, struct file_filter search,
                               struct buf *path)
 {
     DIR *dir = opendir(directory);
@@ -109,15 +109,15 @@ static bool find_in_directory(const char *directory, struct search search,
     while (!found && (entry = readdir(dir)) != NULL) {
         buf_clear(path);
         buf_printf(path, "%s/%s", directory, entry->d_name);
-        found = is_zookeepers(buf_text(path), entry->d_name) &&
-                is_newer(buf_text(path), search.newer_than) &&
+        found = is_zookeeper_file(buf_text(path), entry->d_name) &&
+                is_modified_after(buf_text(path), search.newer_than) &&
                 !(search.used && strcmp(entry->d_name, "snapshot.0") == 0);
     }
     (void)closedir(dir);
     return found;
 }
 
-static bool find(const char *directory, struct search search, struct buf *path)
+static bool find_zookeeper_file(const char *directory, struct file_filter search, struct buf *path)
 {
     char *below = text_printf("%s/version-2", directory);
     bool found = find_in_directory(directory, search, path) ||
@@ -130,7 +130,7 @@ static bool find(const char *directory, struct search search, struct buf *path)
 bool zookeeper_data_find(const char *data_dir, const char *log_dir,
                          struct buf *what)
 {
-    const struct search search = {.newer_than = given_up(data_dir)};
+    const struct file_filter search = {.newer_than = obsolete_marker_time(data_dir)};
     struct buf path = {0};
     bool found = false;
 
@@ -141,9 +141,9 @@ bool zookeeper_data_find(const char *data_dir, const char *log_dir,
                    " to begin with an empty tree",
                    data_dir, data_dir);
         found = true;
-    } else if (!store_is_in(data_dir) && !store_is_in(log_dir) &&
-               (find(data_dir, search, &path) ||
-                find(log_dir, search, &path))) {
+    } else if (!store_exists_in_dir(data_dir) && !store_exists_in_dir(log_dir) &&
+               (find_zookeeper_file(data_dir, search, &path) ||
+                find_zookeeper_file(log_dir, search, &path))) {
         buf_printf(what,
                    "%.255s is ZooKeeper's, and there are no data of Corral's "
                    "own: clients would see an empty tree. To take ZooKeeper's "
@@ -157,9 +157,9 @@ bool zookeeper_data_find(const char *data_dir, const char *log_dir,
     return found;
 }
 
-int zookeeper_data_give_up(const char *data_dir)
+int zookeeper_data_mark_obsolete(const char *data_dir)
 {
-    char *path = text_printf("%s/" GIVEN_UP, data_dir);
+    char *path = text_printf("%s/" OBSOLETE_MARKER, data_dir);
     FILE *file;
     int err = 0;
 
@@ -172,7 +172,7 @@ int zookeeper_data_give_up(const char *data_dir)
     return err;
 }
 
-bool zookeeper_data_is_new(const char *data_dir, const char *log_dir)
+bool zookeeper_data_needs_import(const char *data_dir, const char *log_dir)
 {
     char *ours = text_printf("%s/" OPERATOR_FILE, data_dir);
     struct buf what = {0};
@@ -186,7 +186,7 @@ bool zookeeper_data_is_new(const char *data_dir, const char *log_dir)
 
 /* Returns the time at which Corral last wrote to the directories, or 0 if it
  * never did. */
-static time_t last_written(const char *data_dir, const char *log_dir)
+static time_t last_corral_write_time(const char *data_dir, const char *log_dir)
 {
     char *path = text_printf("%s/lock", data_dir);
     struct stat status;
@@ -198,8 +198,8 @@ static time_t last_written(const char *data_dir, const char *log_dir)
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread reads this dir */
     while (dir != NULL && (entry = readdir(dir)) != NULL) {
         path = text_printf("%s/%s", log_dir, entry->d_name);
-        if (begins(entry->d_name, "log.") &&
-            !is_zookeepers(path, entry->d_name) && is_newer(path, last) &&
+        if (has_prefix(entry->d_name, "log.") &&
+            !is_zookeeper_file(path, entry->d_name) && is_modified_after(path, last) &&
             stat(path, &status) == 0) {
             last = status.st_mtime;
         }
@@ -214,11 +214,11 @@ static time_t last_written(const char *data_dir, const char *log_dir)
 bool zookeeper_data_is_newer(const char *data_dir, const char *log_dir,
                              struct buf *what)
 {
-    const struct search search = {.newer_than =
-                                      last_written(data_dir, log_dir)};
+    const struct file_filter search = {.newer_than =
+                                      last_corral_write_time(data_dir, log_dir)};
     struct buf path = {0};
-    bool newer = search.newer_than != 0 && (find(data_dir, search, &path) ||
-                                            find(log_dir, search, &path));
+    bool newer = search.newer_than != 0 && (find_zookeeper_file(data_dir, search, &path) ||
+                                            find_zookeeper_file(log_dir, search, &path));
 
     if (newer) {
         buf_printf(
@@ -235,9 +235,9 @@ bool zookeeper_data_is_newer(const char *data_dir, const char *log_dir,
 
 bool zookeeper_data_is_used(const char *data_dir, const char *log_dir)
 {
-    const struct search search = {.used = true};
+    const struct file_filter search = {.used = true};
     struct buf path = {0};
-    bool used = find(data_dir, search, &path) || find(log_dir, search, &path);
+    bool used = find_zookeeper_file(data_dir, search, &path) || find_zookeeper_file(log_dir, search, &path);
 
     buf_finish(&path);
     return used;

@@ -19,12 +19,12 @@ bool zookeeper_data_find(const char *data_dir, const char *log_dir,
  * servers. If it imported the old files instead, it would vote as if it still
  * had the epochs and transactions that it acknowledged. Returns ERR_IO with
  * errno set on failure. */
-int zookeeper_data_give_up(const char *data_dir);
+int zookeeper_data_mark_obsolete(const char *data_dir);
 
 /* Works like zookeeper_data_find(), but returns true only if Corral has never
  * run in data_dir. After that, ZooKeeper's files are stale and lack the writes
  * that Corral acknowledged. */
-bool zookeeper_data_is_new(const char *data_dir, const char *log_dir);
+bool zookeeper_data_needs_import(const char *data_dir, const char *log_dir);
 /* Returns true if ZooKeeper has run in the directories more recently than
  * Corral, for example after a temporary rollback. Each then has changes that
  * the other lacks. Appends a message with the remedy to `what`. */

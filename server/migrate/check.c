@@ -10,23 +10,23 @@
 
 #define FIRST_MS 1000
 #define EVERY_MS 60000
-#define SHARE 100 /* Checks use at most 1/SHARE of the elapsed time. */
+#define PAUSE_FACTOR 100 /* Checks use at most 1/SHARE of the elapsed time. */
 #define NODES_PER_SLICE 1000
 #define KNOWN_MAX 100000
 
-void check_init(struct check *check)
+void digest_check_init(struct digest_check *check)
 {
     ring_init(&check->known, sizeof(struct known_digest));
     check->due_ms = clock_monotonic_ms() + FIRST_MS;
 }
 
-void check_finish(struct check *check)
+void digest_check_finish(struct digest_check *check)
 {
     ring_finish(&check->known);
     buf_finish(&check->path);
 }
 
-void check_note(struct check *check, zxid_t zxid, uint64_t digest)
+void digest_check_record(struct digest_check *check, zxid_t zxid, uint64_t digest)
 {
     if (check->known.count == KNOWN_MAX) {
         ring_pop(&check->known);
@@ -35,7 +35,7 @@ void check_note(struct check *check, zxid_t zxid, uint64_t digest)
         (struct known_digest){zxid, digest};
 }
 
-static struct replica *replica_of(const struct migrate *migrate)
+static struct replica *get_replica(const struct migrate *migrate)
 {
     struct loop_view view;
 
@@ -45,7 +45,7 @@ static struct replica *replica_of(const struct migrate *migrate)
 
 /* Looks up ZooKeeper's digest for zxid, and discards all earlier digests.
  * Returns false if it is not known. */
-static bool find(struct check *check, zxid_t zxid, uint64_t *digest)
+static bool find_digest(struct digest_check *check, zxid_t zxid, uint64_t *digest)
 {
     const struct known_digest *first = NULL;
 
@@ -63,35 +63,35 @@ static bool find(struct check *check, zxid_t zxid, uint64_t *digest)
     return true;
 }
 
-void check_tick(struct migrate *migrate)
+void digest_check_tick(struct migrate *migrate)
 {
-    struct check *check = &migrate->check;
-    struct replica *replica = replica_of(migrate);
+    struct digest_check *check = &migrate->check;
+    struct replica *replica = get_replica(migrate);
     struct inspect_point point;
     int64_t now_ms = clock_monotonic_ms();
 
     inspect_point(replica, &point);
     if (check->walking || migrate->stage != MIGRATE_FOLLOWING || !point.whole ||
-        !find(check, point.zxid, &check->expected) || now_ms < check->due_ms ||
+        !find_digest(check, point.zxid, &check->expected) || now_ms < check->due_ms ||
         point.zxid == check->zxid) {
         return;
     }
     /* Freeze the tree until the traversal is complete. */
     inspect_hold(replica);
     check->walking = true;
-    check->place = NULL;
+    check->cursor = NULL;
     check->sum = 0;
     check->zxid = point.zxid;
     check->began_ms = now_ms;
 }
 
-static void end(struct migrate *migrate)
+static void finish_check(struct migrate *migrate)
 {
-    struct check *check = &migrate->check;
+    struct digest_check *check = &migrate->check;
     int64_t now_ms = clock_monotonic_ms();
-    int64_t pause_ms = (now_ms - check->began_ms) * SHARE;
+    int64_t pause_ms = (now_ms - check->began_ms) * PAUSE_FACTOR;
 
-    inspect_release(replica_of(migrate));
+    inspect_release(get_replica(migrate));
     check->walking = false;
     check->due_ms = now_ms + (pause_ms > EVERY_MS ? pause_ms : EVERY_MS);
     check->differs = check->sum != check->expected;
@@ -102,22 +102,22 @@ static void end(struct migrate *migrate)
               (unsigned long long)check->zxid, (unsigned long long)check->sum,
               (unsigned long long)check->expected);
     if (check->differs) {
-        migrate_copy_anew(migrate);
+        migrate_force_resync(migrate);
     }
 }
 
-void check_work(struct migrate *migrate)
+void digest_check_work(struct migrate *migrate)
 {
-    struct check *check = &migrate->check;
-    struct replica *replica = replica_of(migrate);
+    struct digest_check *check = &migrate->check;
+    struct replica *replica = get_replica(migrate);
     struct znode_record record;
 
     for (int i = 0; i < NODES_PER_SLICE; i++) {
-        if (!inspect_record_next(replica, &check->place, &check->path,
+        if (!inspect_record_next(replica, &check->cursor, &check->path,
                                  &record)) {
-            end(migrate);
+            finish_check(migrate);
             return;
         }
-        check->sum += apache_digest_of(&record);
+        check->sum += apache_znode_digest(&record);
     }
 }

@@ -9,7 +9,7 @@
 
 /* length of the prefix that marks a joined ensemble's id */
 #define MARK_SIZE ((size_t)4)
-#define ATTEMPT_AT CLUSTER_ID_KIN
+#define ATTEMPT_AT CLUSTER_ID_PREFIX_SIZE
 
 /* Each state has two patterns: one for attempt 0, which earlier releases
  * recognize, and one for later attempts. The attempt number is stored in the
@@ -24,7 +24,7 @@ static const uint8_t follows[PEER_CLUSTER_ID_SIZE] = {
 static const uint8_t joined_first[MARK_SIZE] = {'m', 'o', 'v', 'e'};
 static const uint8_t joined[MARK_SIZE] = {'M', 'o', 'v', 'e'};
 
-static bool follows_again(const uint8_t id[PEER_CLUSTER_ID_SIZE])
+static bool is_following_after_abort(const uint8_t id[PEER_CLUSTER_ID_SIZE])
 {
     size_t rest = ATTEMPT_AT + 4;
 
@@ -39,10 +39,10 @@ bool cluster_is_none(const uint8_t id[PEER_CLUSTER_ID_SIZE])
     return memcmp(id, none, sizeof(none)) == 0;
 }
 
-bool cluster_follows(const uint8_t id[PEER_CLUSTER_ID_SIZE])
+bool cluster_is_following(const uint8_t id[PEER_CLUSTER_ID_SIZE])
 {
     return memcmp(id, follows_first, sizeof(follows_first)) == 0 ||
-           follows_again(id);
+           is_following_after_abort(id);
 }
 
 bool cluster_has_joined(const uint8_t id[PEER_CLUSTER_ID_SIZE])
@@ -53,12 +53,12 @@ bool cluster_has_joined(const uint8_t id[PEER_CLUSTER_ID_SIZE])
 
 uint32_t cluster_attempt(const uint8_t id[PEER_CLUSTER_ID_SIZE])
 {
-    return follows_again(id) || memcmp(id, joined, sizeof(joined)) == 0
+    return is_following_after_abort(id) || memcmp(id, joined, sizeof(joined)) == 0
                ? bytes_load32(id + ATTEMPT_AT)
                : 0;
 }
 
-void cluster_put_follower(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE])
+void cluster_make_following_id(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE])
 {
     memcpy(id, follows_first, sizeof(follows_first));
     if (attempt != 0) {
@@ -67,7 +67,7 @@ void cluster_put_follower(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE])
     }
 }
 
-void cluster_mark(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE])
+void cluster_make_joined_id(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE])
 {
     if (cluster_has_joined(id)) {
         return;
@@ -81,6 +81,6 @@ void cluster_mark(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE])
 bool cluster_may_join(const uint8_t own[PEER_CLUSTER_ID_SIZE],
                       const uint8_t id[PEER_CLUSTER_ID_SIZE], bool most)
 {
-    return (cluster_follows(own) || cluster_is_none(own)) &&
+    return (cluster_is_following(own) || cluster_is_none(own)) &&
            (most || cluster_attempt(own) == cluster_attempt(id));
 }

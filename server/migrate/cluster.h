@@ -22,7 +22,7 @@
 #include "proto/peer.h"
 
 bool cluster_is_none(const uint8_t id[PEER_CLUSTER_ID_SIZE]);
-bool cluster_follows(const uint8_t id[PEER_CLUSTER_ID_SIZE]);
+bool cluster_is_following(const uint8_t id[PEER_CLUSTER_ID_SIZE]);
 bool cluster_has_joined(const uint8_t id[PEER_CLUSTER_ID_SIZE]);
 /* Returns the attempt number in id. It is 0 before the first abort, and for ids
  * unrelated to a migration. */
@@ -30,10 +30,10 @@ uint32_t cluster_attempt(const uint8_t id[PEER_CLUSTER_ID_SIZE]);
 
 /* Writes the cluster id of a server that follows ZooKeeper in the given
  * attempt. */
-void cluster_put_follower(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE]);
+void cluster_make_following_id(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE]);
 /* Turns a random id into the id of a joined ensemble of the given attempt,
  * unless it already is a joined id. */
-void cluster_mark(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE]);
+void cluster_make_joined_id(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE]);
 /* Returns true if a server whose cluster id is `own` may join the ensemble
  * whose cluster id is `id`. `most` is true if a majority has already joined
  * that ensemble. */

@@ -18,7 +18,7 @@
  * already knows its epoch. */
 #define GREET_MS 3000
 #define ARENA_SIZE ((size_t)64 * 1024)
-#define COPY_LOOK_MS 10
+#define CHUNK_POLL_MS 10
 
 struct follow {
     struct source *source;
@@ -33,7 +33,7 @@ struct follow {
     struct ring held; /* struct source_events held back until UP_TO_DATE */
     bool up_to_date;
     zxid_t copy_zxid;
-    struct copy *copy; /* snapshot not yet passed to the loop, or NULL */
+    struct snapshot_builder *copy; /* snapshot not yet passed to the loop, or NULL */
     struct arena *arena;
     struct buf bytes;
 };
@@ -54,16 +54,16 @@ struct follow *follow_create(struct source *source, struct link *link,
     return follow;
 }
 
-static struct blob *first_proposed(const struct follow *follow)
+static struct blob *oldest_proposal(const struct follow *follow)
 {
     struct blob **first = ring_first(&follow->proposed);
 
     return first == NULL ? NULL : *first;
 }
 
-static void drop_proposed(struct follow *follow)
+static void drop_oldest_proposal(struct follow *follow)
 {
-    blob_unref(first_proposed(follow));
+    blob_unref(oldest_proposal(follow));
     ring_pop(&follow->proposed);
 }
 
@@ -73,12 +73,12 @@ void follow_destroy(struct follow *follow)
         return;
     }
     while (follow->proposed.count > 0) {
-        drop_proposed(follow);
+        drop_oldest_proposal(follow);
     }
     for (; follow->held.count > 0; ring_pop(&follow->held)) {
         blob_unref(((struct source_event *)ring_at(&follow->held, 0))->payload);
     }
-    copy_destroy(follow->copy);
+    snapshot_builder_destroy(follow->copy);
     ring_finish(&follow->proposed);
     ring_finish(&follow->held);
     arena_destroy(follow->arena);
@@ -86,7 +86,7 @@ void follow_destroy(struct follow *follow)
     mem_free(follow);
 }
 
-static int fail(struct follow *follow, const char *why)
+static int protocol_error(struct follow *follow, const char *why)
 {
     (void)snprintf(follow->link->why, sizeof(follow->link->why), "%s", why);
     return ERR_MALFORMED;
@@ -94,13 +94,13 @@ static int fail(struct follow *follow, const char *why)
 
 /* ---- Leader discovery ---- */
 
-int follow_greet(struct follow *follow, uint32_t *epoch)
+int follow_register_observer(struct follow *follow, uint32_t *epoch)
 {
     struct quorum_packet packet = {.type = QUORUM_OBSERVER_INFO};
     int err;
 
     buf_clear(&follow->bytes);
-    quorum_learner_info(follow->server_id, &follow->bytes);
+    quorum_learner_info_encode(follow->server_id, &follow->bytes);
     packet.data = buf_bytes(&follow->bytes);
     err = link_send(follow->link, &packet);
     if (err == 0) {
@@ -108,15 +108,15 @@ int follow_greet(struct follow *follow, uint32_t *epoch)
     }
     /* A server that is still electing a leader also closes the connection. */
     if (err == ERR_IO) {
-        return fail(follow, "it closed the connection unanswered (with "
+        return protocol_error(follow, "it closed the connection unanswered (with "
                             "quorum.auth.serverRequireSasl it wants "
                             "migrateFrom.passwordFile)");
     }
     if (err != 0) {
-        return err == ERR_BUSY ? fail(follow, "it does not lead") : err;
+        return err == ERR_BUSY ? protocol_error(follow, "it does not lead") : err;
     }
     if (packet.type != QUORUM_LEADER_INFO || zxid_epoch(packet.zxid) == 0) {
-        return fail(follow, "it does not answer as a leader");
+        return protocol_error(follow, "it does not answer as a leader");
     }
     follow->epoch_zxid = packet.zxid;
     *epoch = zxid_epoch(packet.zxid);
@@ -127,7 +127,7 @@ int follow_greet(struct follow *follow, uint32_t *epoch)
 
 /* Sends an event to the loop. The event is held back until the leader has a
  * quorum and any snapshot has been delivered. */
-static void post(struct follow *follow, const struct source_event *event)
+static void post_or_hold_event(struct follow *follow, const struct source_event *event)
 {
     if (follow->up_to_date && follow->copy == NULL) {
         source_post(follow->source, event);
@@ -136,7 +136,7 @@ static void post(struct follow *follow, const struct source_event *event)
     }
 }
 
-static void post_held(struct follow *follow)
+static void post_held_events(struct follow *follow)
 {
     for (; follow->held.count > 0; ring_pop(&follow->held)) {
         source_post(follow->source, ring_at(&follow->held, 0));
@@ -144,7 +144,7 @@ static void post_held(struct follow *follow)
 }
 
 /* Handles a committed transaction. */
-static int take_txn(struct follow *follow, struct slice bytes)
+static int handle_committed_txn(struct follow *follow, struct slice bytes)
 {
     struct apache_txn txn;
     struct apache_error error;
@@ -152,21 +152,21 @@ static int take_txn(struct follow *follow, struct slice bytes)
 
     arena_reset(follow->arena);
     if (translate_txn(bytes, follow->arena, &txn, &error) != 0) {
-        return fail(follow, error.text);
+        return protocol_error(follow, error.text);
     }
     if (txn.zxid <= follow->last) {
         return 0; /* The snapshot already includes this transaction. */
     }
-    if (!translate_follows(follow->last, txn.zxid)) {
-        return fail(follow, "transactions are missing in what it sends");
+    if (!translate_is_next_zxid(follow->last, txn.zxid)) {
+        return protocol_error(follow, "transactions are missing in what it sends");
     }
     follow->last = txn.zxid;
     if (follow->copy != NULL && !follow->up_to_date) {
-        copy_txn(follow->copy, txn.zxid, &txn.txn);
+        snapshot_builder_apply_txn(follow->copy, txn.zxid, &txn.txn);
         return 0;
     }
     translate_event(&txn, &event);
-    post(follow, &event);
+    post_or_hold_event(follow, &event);
     return 0;
 }
 
@@ -179,30 +179,30 @@ static zxid_t txn_zxid(struct slice bytes)
 
 /* Handles the pending proposals up to zxid as committed. Even an observer can
  * receive proposals, whose commit arrives later and may be an INFORM. */
-static int commit(struct follow *follow, zxid_t zxid)
+static int commit_proposals(struct follow *follow, zxid_t zxid)
 {
     int err = 0;
 
     while (err == 0 && follow->proposed.count > 0 &&
-           txn_zxid(blob_bytes(first_proposed(follow))) <= zxid) {
-        err = take_txn(follow, blob_bytes(first_proposed(follow)));
-        drop_proposed(follow);
+           txn_zxid(blob_bytes(oldest_proposal(follow))) <= zxid) {
+        err = handle_committed_txn(follow, blob_bytes(oldest_proposal(follow)));
+        drop_oldest_proposal(follow);
     }
     return err;
 }
 
-static int inform(struct follow *follow, struct slice bytes)
+static int handle_inform(struct follow *follow, struct slice bytes)
 {
     while (follow->proposed.count > 0 &&
-           txn_zxid(blob_bytes(first_proposed(follow))) <= txn_zxid(bytes)) {
-        drop_proposed(follow);
+           txn_zxid(blob_bytes(oldest_proposal(follow))) <= txn_zxid(bytes)) {
+        drop_oldest_proposal(follow);
     }
-    return take_txn(follow, bytes);
+    return handle_committed_txn(follow, bytes);
 }
 
 /* ---- Packets ---- */
 
-static int answer(struct follow *follow, int32_t type, zxid_t zxid)
+static int send_reply(struct follow *follow, int32_t type, zxid_t zxid)
 {
     return link_send(follow->link,
                      &(struct quorum_packet){.type = type,
@@ -212,10 +212,10 @@ static int answer(struct follow *follow, int32_t type, zxid_t zxid)
 
 /* Handles UPTODATE. The leader now has a quorum, so the data that was held back
  * is committed. */
-static int up_to_date(struct follow *follow)
+static int handle_up_to_date(struct follow *follow)
 {
     if (follow->up_to_date) {
-        return fail(follow, "it is up to date twice");
+        return protocol_error(follow, "it is up to date twice");
     }
     follow->up_to_date = true;
     if (follow->copy != NULL) {
@@ -225,14 +225,14 @@ static int up_to_date(struct follow *follow)
                     &(struct source_event){.type = SOURCE_COPY,
                                            .zxid = follow->copy_zxid});
     } else {
-        post_held(follow);
+        post_held_events(follow);
         source_post(follow->source,
                     &(struct source_event){.type = SOURCE_UP_TO_DATE});
     }
-    return answer(follow, QUORUM_ACK, follow->epoch_zxid);
+    return send_reply(follow, QUORUM_ACK, follow->epoch_zxid);
 }
 
-static int take(struct follow *follow, const struct quorum_packet *packet)
+static int handle_packet(struct follow *follow, const struct quorum_packet *packet)
 {
     switch (packet->type) {
         case QUORUM_PROPOSAL:
@@ -241,23 +241,23 @@ static int take(struct follow *follow, const struct quorum_packet *packet)
             return 0;
         case QUORUM_COMMIT:
         case QUORUM_COMMIT_AND_ACTIVATE:
-            return commit(follow, packet->zxid);
+            return commit_proposals(follow, packet->zxid);
         case QUORUM_INFORM:
-            return inform(follow, packet->data);
+            return handle_inform(follow, packet->data);
         /* The data starts with the 8-byte id of the next leader. */
         case QUORUM_INFORM_AND_ACTIVATE:
             return packet->data.len < 8
-                       ? fail(follow, "a packet is too short")
-                       : inform(follow, slice_after(packet->data, 8));
+                       ? protocol_error(follow, "a packet is too short")
+                       : handle_inform(follow, slice_after(packet->data, 8));
         case QUORUM_PING:
-            return answer(follow, QUORUM_PING, packet->zxid);
+            return send_reply(follow, QUORUM_PING, packet->zxid);
         /* The leader does not count an observer's ACK towards its quorum. */
         case QUORUM_NEW_LEADER:
-            return answer(follow, QUORUM_ACK, packet->zxid);
+            return send_reply(follow, QUORUM_ACK, packet->zxid);
         case QUORUM_UP_TO_DATE:
-            return up_to_date(follow);
+            return handle_up_to_date(follow);
         default:
-            return fail(follow, "it sends a packet that no observer gets");
+            return protocol_error(follow, "it sends a packet that no observer gets");
     }
 }
 
@@ -265,7 +265,7 @@ static int take(struct follow *follow, const struct quorum_packet *packet)
 
 /* Adds the sessions and znodes received so far to the snapshot copy. Returns
  * ERR_NOT_FOUND if more input is needed. */
-static int take_items(struct follow *follow, struct apache_snapshot *snapshot)
+static int load_snapshot_items(struct follow *follow, struct apache_snapshot *snapshot)
 {
     struct apache_item item;
     struct apache_error error;
@@ -276,16 +276,16 @@ static int take_items(struct follow *follow, struct apache_snapshot *snapshot)
             return 0;
         }
         if (item.type == APACHE_ITEM_SESSION) {
-            err = copy_session(follow->copy, &item.session);
+            err = snapshot_builder_add_session(follow->copy, &item.session);
         } else {
             translate_node(&item.node);
-            err = copy_znode(follow->copy, &item.node);
+            err = snapshot_builder_add_znode(follow->copy, &item.node);
         }
         if (err != 0) {
-            return fail(follow, "its snapshot has a record that does not fit");
+            return protocol_error(follow, "its snapshot has a record that does not fit");
         }
     }
-    return err == ERR_NOT_FOUND ? err : fail(follow, error.text);
+    return err == ERR_NOT_FOUND ? err : protocol_error(follow, error.text);
 }
 
 static int receive_snapshot(struct follow *follow)
@@ -298,11 +298,11 @@ static int receive_snapshot(struct follow *follow)
         struct slice bytes = link_bytes(follow->link);
 
         apache_snapshot_feed(snapshot, bytes);
-        err = take_items(follow, snapshot);
+        err = load_snapshot_items(follow, snapshot);
         if (err == 0) { /* The bytes after the snapshot are ordinary packets. */
-            bytes.len -= apache_snapshot_left(snapshot).len;
+            bytes.len -= apache_snapshot_unconsumed(snapshot).len;
         }
-        link_take(follow->link, bytes.len);
+        link_consume(follow->link, bytes.len);
         if (err == ERR_NOT_FOUND) {
             int filled = link_fill(follow->link, follow->init_ms);
 
@@ -318,7 +318,7 @@ static int receive_snapshot(struct follow *follow)
  * stopped ZooKeeper ensemble that was later restarted (see order.c). An empty
  * synchronization is sent first, because the replica discards its history only
  * while it has a leader. */
-static int give_up_history(struct follow *follow)
+static int handle_trunc(struct follow *follow)
 {
     static const enum source_event_type events[] = {
         SOURCE_DIFF, SOURCE_UP_TO_DATE, SOURCE_BEHIND};
@@ -326,7 +326,7 @@ static int give_up_history(struct follow *follow)
     for (size_t i = 0; i < ARRAY_SIZE(events); i++) {
         source_post(follow->source, &(struct source_event){.type = events[i]});
     }
-    return fail(follow, "it lacks transactions that we have");
+    return protocol_error(follow, "it lacks transactions that we have");
 }
 
 static int synchronize(struct follow *follow)
@@ -338,27 +338,27 @@ static int synchronize(struct follow *follow)
         return err;
     }
     if (packet.type == QUORUM_TRUNC) {
-        return give_up_history(follow);
+        return handle_trunc(follow);
     }
     if (packet.type != QUORUM_DIFF && packet.type != QUORUM_SNAP) {
-        return fail(follow, "it does not synchronize us");
+        return protocol_error(follow, "it does not synchronize us");
     }
     if (packet.type == QUORUM_DIFF && follow->last != 0) {
-        post(follow, &(struct source_event){.type = SOURCE_DIFF});
+        post_or_hold_event(follow, &(struct source_event){.type = SOURCE_DIFF});
         return 0;
     }
-    follow->copy = copy_create(follow->epoch_zxid);
+    follow->copy = snapshot_builder_create(follow->epoch_zxid);
     if (packet.type == QUORUM_SNAP) {
         follow->last = packet.zxid;
         err = receive_snapshot(follow);
     }
-    copy_loaded(follow->copy);
+    snapshot_builder_end_records(follow->copy);
     return err;
 }
 
 /* Sends the next snapshot chunk if the loop has requested one. Flow control is
  * needed because the disk is slower than this thread. */
-static void hand_over(struct follow *follow)
+static void send_snapshot_chunk(struct follow *follow)
 {
     struct source_event event = {.type = SOURCE_CHUNK};
 
@@ -366,36 +366,36 @@ static void hand_over(struct follow *follow)
         return;
     }
     buf_clear(&follow->bytes);
-    event.last = copy_take(follow->copy, follow->copy_zxid, &follow->bytes);
+    event.last = snapshot_builder_next_chunk(follow->copy, follow->copy_zxid, &follow->bytes);
     event.payload = blob_copy(buf_bytes(&follow->bytes));
     source_post(follow->source, &event);
     if (event.last) {
-        copy_destroy(follow->copy);
+        snapshot_builder_destroy(follow->copy);
         follow->copy = NULL;
         source_post(follow->source,
                     &(struct source_event){.type = SOURCE_UP_TO_DATE});
-        post_held(follow);
+        post_held_events(follow);
     }
 }
 
 /* Sends a snapshot chunk if one is due, and then receives and handles at most
  * one packet. */
-static int step(struct follow *follow)
+static int follow_step(struct follow *follow)
 {
     bool copies = follow->up_to_date && follow->copy != NULL;
-    int patience_ms = follow->up_to_date ? follow->sync_ms : follow->init_ms;
+    int timeout_ms = follow->up_to_date ? follow->sync_ms : follow->init_ms;
     struct quorum_packet packet;
     int err;
 
     if (copies) {
-        hand_over(follow);
-        patience_ms = COPY_LOOK_MS;
+        send_snapshot_chunk(follow);
+        timeout_ms = CHUNK_POLL_MS;
     }
-    err = link_receive(follow->link, &packet, patience_ms);
+    err = link_receive(follow->link, &packet, timeout_ms);
     if (err == ERR_BUSY) {
-        return copies ? 0 : fail(follow, "it is silent");
+        return copies ? 0 : protocol_error(follow, "it is silent");
     }
-    return err != 0 ? err : take(follow, &packet);
+    return err != 0 ? err : handle_packet(follow, &packet);
 }
 
 void follow_run(struct follow *follow)
@@ -414,6 +414,6 @@ void follow_run(struct follow *follow)
         err = synchronize(follow);
     }
     while (err == 0) {
-        err = step(follow);
+        err = follow_step(follow);
     }
 }

@@ -24,14 +24,14 @@
 /* Large enough for a multi at the highest jute.maxbuffer known to be in use. */
 #define PACKET_MAX ((size_t)1024 * 1024 * 1024)
 
-static int fail(struct link *link, const char *why)
+static int set_link_error(struct link *link, const char *why)
 {
     (void)snprintf(link->why, sizeof(link->why), "%s", why);
     return ERR_IO;
 }
 
 /* Returns a wait limit that combines the timeout with the link's stop_fd. */
-static struct wait_limit limit_of(const struct link *link, int timeout_ms)
+static struct wait_limit make_wait_limit(const struct link *link, int timeout_ms)
 {
     return (struct wait_limit){.timeout_ms = timeout_ms,
                                .stop_fd = link->stop_fd};
@@ -42,9 +42,9 @@ static struct wait_limit limit_of(const struct link *link, int timeout_ms)
 static int check_result(struct link *link, int err, const char *timeout_text)
 {
     if (err == ERR_CLOSED) {
-        (void)fail(link, "stopped");
+        (void)set_link_error(link, "stopped");
     } else if (err != 0) {
-        return fail(link, err == ERR_BUSY ? timeout_text
+        return set_link_error(link, err == ERR_BUSY ? timeout_text
                                           : stream_error_text(&link->stream));
     }
     return err;
@@ -63,7 +63,7 @@ void link_close(struct link *link)
 int link_open(struct link *link, const struct server_line *server,
               const struct tls_context *tls, bool check_name)
 {
-    struct wait_limit limit = limit_of(link, CONNECT_MS);
+    struct wait_limit limit = make_wait_limit(link, CONNECT_MS);
     struct addrinfo *found = NULL;
     int err;
 
@@ -71,7 +71,7 @@ int link_open(struct link *link, const struct server_line *server,
     err = resolve(server->host, server->quorum_port, LOOKUP_MS, link->stop_fd,
                   &found);
     if (err != 0) {
-        (void)fail(link, err == EAI_INTR ? "stopped" : gai_strerror(err));
+        (void)set_link_error(link, err == EAI_INTR ? "stopped" : gai_strerror(err));
         return err == EAI_INTR ? ERR_CLOSED : ERR_IO;
     }
     err = ERR_IO;
@@ -105,10 +105,10 @@ int link_fill(struct link *link, int timeout_ms)
         link->taken = 0;
     }
     got = blocking_recv(&link->stream, buf_extend(&link->input, READ_SIZE),
-                        READ_SIZE, limit_of(link, timeout_ms));
+                        READ_SIZE, make_wait_limit(link, timeout_ms));
     link->input.len = left + (got > 0 ? (size_t)got : 0);
     if (got >= 0) {
-        return got > 0 ? 0 : fail(link, "it closed the connection");
+        return got > 0 ? 0 : set_link_error(link, "it closed the connection");
     }
     return got == ERR_BUSY ? ERR_BUSY : check_result(link, (int)got, NULL);
 }
@@ -118,7 +118,7 @@ struct slice link_bytes(const struct link *link)
     return slice_after(buf_bytes(&link->input), link->taken);
 }
 
-void link_take(struct link *link, size_t n)
+void link_consume(struct link *link, size_t n)
 {
     CHECK(n <= link->input.len - link->taken);
     link->taken += n;
@@ -135,11 +135,11 @@ int link_receive(struct link *link, struct quorum_packet *packet,
         int err = quorum_packet_decode(&bytes, PACKET_MAX, packet);
 
         if (err == 0) {
-            link_take(link, before - bytes.len);
+            link_consume(link, before - bytes.len);
             return 0;
         }
         if (err != ERR_NOT_FOUND) {
-            return fail(link, "it sends what is no packet of ZooKeeper's "
+            return set_link_error(link, "it sends what is no packet of ZooKeeper's "
                               "servers");
         }
         err = link_fill(link, timeout_ms);
@@ -151,9 +151,9 @@ int link_receive(struct link *link, struct quorum_packet *packet,
 
 int link_write(struct link *link, struct slice left)
 {
-    int err = blocking_send(&link->stream, left, limit_of(link, SEND_MS));
+    int err = blocking_send(&link->stream, left, make_wait_limit(link, SEND_MS));
 
-    return err == ERR_IO ? fail(link, errno_text(errno))
+    return err == ERR_IO ? set_link_error(link, errno_text(errno))
                          : check_result(link, err, "it takes no bytes");
 }
 

@@ -33,7 +33,7 @@ void link_close(struct link *link);
 int link_fill(struct link *link, int timeout_ms);
 /* Returns the unconsumed input, which is valid until the next link_fill(). */
 struct slice link_bytes(const struct link *link);
-void link_take(struct link *link, size_t n);
+void link_consume(struct link *link, size_t n);
 
 /* Receives the next packet, whose data is valid until the next call. Returns
  * the same errors as link_fill(). */

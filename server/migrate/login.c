@@ -16,7 +16,7 @@
 #define SERVICE "zookeeper-quorum"
 #define HOST "zk-quorum-sasl-md5"
 
-static int fail(struct link *link, const char *what, const char *why)
+static int set_sasl_error(struct link *link, const char *what, const char *why)
 {
     (void)snprintf(link->why, sizeof(link->why), "SASL: %s%s", what, why);
     return ERR_IO;
@@ -24,17 +24,17 @@ static int fail(struct link *link, const char *what, const char *why)
 
 /* Reads "NAME:PASSWORD" from file and splits it in place. Afterwards, line
  * holds the name and *password points to the password. */
-static int read_file(struct link *link, const char *file, struct buf *line,
+static int read_credentials(struct link *link, const char *file, struct buf *line,
                      char **password)
 {
     const char *wrong;
 
-    if (text_file_line(file, line, &wrong) != 0) {
-        return fail(link, "migrateFrom.passwordFile: ", wrong);
+    if (text_file_read_first_line(file, line, &wrong) != 0) {
+        return set_sasl_error(link, "migrateFrom.passwordFile: ", wrong);
     }
     *password = strchr((char *)line->data, ':');
     if (*password == NULL) {
-        return fail(link, "migrateFrom.passwordFile: ",
+        return set_sasl_error(link, "migrateFrom.passwordFile: ",
                     "its first line is not NAME:PASSWORD");
     }
     *(*password)++ = '\0';
@@ -46,7 +46,7 @@ static int send_token(struct link *link, struct slice token)
     struct buf packet = {0};
     int err;
 
-    quorum_auth_encode(QUORUM_AUTH_GOES_ON, token, &packet);
+    quorum_auth_encode(QUORUM_AUTH_IN_PROGRESS, token, &packet);
     err = link_write(link, buf_bytes(&packet));
     buf_finish(&packet);
     return err;
@@ -63,24 +63,24 @@ static int receive_token(struct link *link, int32_t *status,
         int err = quorum_auth_decode(&bytes, status, token);
 
         if (err == 0) {
-            link_take(link, before - bytes.len);
+            link_consume(link, before - bytes.len);
             return *status == QUORUM_AUTH_FAILED
-                       ? fail(link, "it does not accept us", "")
+                       ? set_sasl_error(link, "it does not accept us", "")
                        : 0;
         }
         if (err != ERR_NOT_FOUND) {
-            return fail(link, "it does not ask for it", "");
+            return set_sasl_error(link, "it does not ask for it", "");
         }
         err = link_fill(link, ANSWER_MS);
         if (err != 0) {
-            return err == ERR_BUSY ? fail(link, "it does not answer", "") : err;
+            return err == ERR_BUSY ? set_sasl_error(link, "it does not answer", "") : err;
         }
     }
 }
 
-static int exchange(struct link *link, Gsasl_session *session, const char *name)
+static int run_sasl_exchange(struct link *link, Gsasl_session *session, const char *name)
 {
-    int32_t status = QUORUM_AUTH_GOES_ON;
+    int32_t status = QUORUM_AUTH_IN_PROGRESS;
     struct slice token = SLICE_LITERAL("");
     int err = 0;
 
@@ -92,11 +92,11 @@ static int exchange(struct link *link, Gsasl_session *session, const char *name)
                               &ours, &len);
 
         if (code != GSASL_OK && code != GSASL_NEEDS_MORE) {
-            return fail(link, gsasl_strerror(code), "");
+            return set_sasl_error(link, gsasl_strerror(code), "");
         }
         if (status == QUORUM_AUTH_DONE) {
             gsasl_free(ours);
-            return code == GSASL_OK ? 0 : fail(link, "it ends too early", "");
+            return code == GSASL_OK ? 0 : set_sasl_error(link, "it ends too early", "");
         }
         digest_md5_set_name(slice_make(ours, len), name, &sent);
         gsasl_free(ours);
@@ -105,8 +105,8 @@ static int exchange(struct link *link, Gsasl_session *session, const char *name)
         if (err == 0) {
             err = receive_token(link, &status, &token);
         }
-        if (err == 0 && !digest_md5_is_token(token)) {
-            return fail(link, "its answer is malformed", "");
+        if (err == 0 && !digest_md5_token_is_valid(token)) {
+            return set_sasl_error(link, "its answer is malformed", "");
         }
     }
     return err;
@@ -118,7 +118,7 @@ int link_login(struct link *link, const char *file)
     char *password = NULL;
     Gsasl *gsasl = NULL;
     Gsasl_session *session = NULL;
-    int err = read_file(link, file, &line, &password);
+    int err = read_credentials(link, file, &line, &password);
     int code = GSASL_OK;
 
     if (err == 0) {
@@ -128,16 +128,16 @@ int link_login(struct link *link, const char *file)
         code = gsasl_client_start(gsasl, "DIGEST-MD5", &session);
     }
     if (code != GSASL_OK) {
-        err = fail(link, gsasl_strerror(code), "");
+        err = set_sasl_error(link, gsasl_strerror(code), "");
     }
     if (err == 0) {
-        digest_md5_to_hash((const char *)line.data, &name);
+        digest_md5_encode_for_hash((const char *)line.data, &name);
         (void)gsasl_property_set(session, GSASL_AUTHID,
                                  (const char *)name.data);
         (void)gsasl_property_set(session, GSASL_PASSWORD, password);
         (void)gsasl_property_set(session, GSASL_SERVICE, SERVICE);
         (void)gsasl_property_set(session, GSASL_HOSTNAME, HOST);
-        err = exchange(link, session, (const char *)line.data);
+        err = run_sasl_exchange(link, session, (const char *)line.data);
     }
     if (session != NULL) {
         gsasl_finish(session);

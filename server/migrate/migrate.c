@@ -33,7 +33,7 @@ static void send_to_replica(struct migrate *migrate, enum peer_link link,
 /* Sends the replica a message from the simulated leader. The cluster id in
  * NEW_EPOCH marks this server as following ZooKeeper, so that no ensemble
  * accepts it as a member. */
-static void tell_leader(struct migrate *migrate, enum peer_msg_type type,
+static void send_as_leader(struct migrate *migrate, enum peer_msg_type type,
                         zxid_t zxid)
 {
     struct peer_msg msg = {.type = type, .zxid = zxid};
@@ -43,14 +43,14 @@ static void tell_leader(struct migrate *migrate, enum peer_msg_type type,
 
         /* This fills in the id even if the server has no data. */
         (void)loop_cluster_id(migrate->loop, own);
-        cluster_put_follower(cluster_attempt(own), msg.new_epoch.cluster_id);
+        cluster_make_following_id(cluster_attempt(own), msg.new_epoch.cluster_id);
     }
     send_to_replica(migrate, PEER_LINK_LEADER, &msg);
 }
 
 /* Requests the transactions that we are missing, once a leader has been found
  * and our own data has been loaded. */
-static void begin(struct migrate *migrate)
+static void request_sync(struct migrate *migrate)
 {
     struct loop_view view;
     struct inspect_server server;
@@ -63,7 +63,7 @@ static void begin(struct migrate *migrate)
     migrate->found = false;
     /* A recovering server cannot use its history, so it requests a snapshot. */
     migrate->from = server.epoch == 0 ? 0 : server.zxid_logged;
-    source_begin(migrate->source, migrate->turn, migrate->from);
+    source_begin(migrate->source, migrate->generation, migrate->from);
     log_event(LOG_INFO, "migrate_leader", "server=%llu epoch=%u from=0x%llx",
               (unsigned long long)server_number(migrate->server_id),
               migrate->epoch, (unsigned long long)migrate->from);
@@ -75,10 +75,10 @@ static void on_heartbeat(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    begin(migrate);
-    check_tick(migrate);
+    request_sync(migrate);
+    digest_check_tick(migrate);
     if (migrate->linked) {
-        tell_leader(migrate, PEER_PING, 0);
+        send_as_leader(migrate, PEER_PING, 0);
     }
 }
 
@@ -103,7 +103,7 @@ static void report_link(struct migrate *migrate, enum peer_link link, bool up)
 
 /* Sends the replica a vote that announces whether there is a leader to
  * follow. */
-static void vote(struct migrate *migrate, bool leads)
+static void send_vote(struct migrate *migrate, bool leads)
 {
     struct peer_msg msg = {.type = PEER_VOTE, .zxid = migrate->last};
 
@@ -113,7 +113,7 @@ static void vote(struct migrate *migrate, bool leads)
     send_to_replica(migrate, PEER_LINK_ELECTION, &msg);
 }
 
-static void forget_link(struct migrate *migrate)
+static void reset_link_state(struct migrate *migrate)
 {
     migrate->linked = false;
     migrate->asked = false;
@@ -121,29 +121,29 @@ static void forget_link(struct migrate *migrate)
     migrate->durable = false;
 }
 
-static void lost(struct migrate *migrate)
+static void handle_leader_lost(struct migrate *migrate)
 {
     migrate->stage = MIGRATE_NO_LEADER;
     migrate->server_id = 0;
     migrate->found = false;
-    vote(migrate, false);
+    send_vote(migrate, false);
     if (migrate->linked) {
         report_link(migrate, PEER_LINK_LEADER, false);
     }
-    forget_link(migrate);
+    reset_link_state(migrate);
 }
 
-static void found(struct migrate *migrate, const struct source_event *event)
+static void handle_leader_found(struct migrate *migrate, const struct source_event *event)
 {
-    /* ZooKeeper was restarted after migrate_take_rest(). */
+    /* ZooKeeper was restarted after migrate_append_final_txns(). */
     if (migrate->stage != MIGRATE_NO_LEADER) {
-        lost(migrate);
+        handle_leader_lost(migrate);
     }
-    migrate->turn = event->turn;
+    migrate->generation = event->generation;
     migrate->server_id = event->server_id;
     migrate->epoch = event->epoch;
     migrate->found = true;
-    begin(migrate);
+    request_sync(migrate);
 }
 
 static void send_txn(struct migrate *migrate, const struct source_event *event)
@@ -158,7 +158,7 @@ static void send_txn(struct migrate *migrate, const struct source_event *event)
 
     migrate->last = event->zxid;
     if (event->has_digest) {
-        check_note(&migrate->check, event->zxid, event->digest);
+        digest_check_record(&migrate->check, event->zxid, event->digest);
     }
     send_to_replica(migrate, PEER_LINK_LEADER, &msg);
 }
@@ -177,60 +177,60 @@ static void send_chunk(struct migrate *migrate,
 
 /* Disconnects from ZooKeeper's leader after the replica has dropped its leader
  * link, so that synchronization starts again. */
-static void leave(struct migrate *migrate)
+static void leave_leader(struct migrate *migrate)
 {
-    forget_link(migrate);
-    migrate->news = true;
+    reset_link_state(migrate);
+    migrate->events_ready = true;
     if (migrate->stage != MIGRATE_NO_LEADER) {
         migrate->stage = MIGRATE_LEAVING;
-        source_leave(migrate->source, migrate->turn);
+        source_leave(migrate->source, migrate->generation);
     }
 }
 
 /* Starts synchronizing the replica. The leader is announced only now that data
  * is available, because the replica would otherwise time out. Returns false if
  * the replica has not accepted the epoch yet. */
-static bool synchronize(struct migrate *migrate,
+static bool begin_replica_sync(struct migrate *migrate,
                         const struct source_event *event)
 {
     bool copy = event->type == SOURCE_COPY;
 
     if (migrate->stage == MIGRATE_NO_LEADER) {
         migrate->stage = MIGRATE_ELECTION;
-        vote(migrate, true);
+        send_vote(migrate, true);
     }
     if (!migrate->promised) {
         return false;
     }
     if (!copy && migrate->last != migrate->from) {
         /* The replica's history has changed since we requested the diff. */
-        leave(migrate);
+        leave_leader(migrate);
         return true;
     }
     migrate->stage = MIGRATE_SYNC;
     migrate->chunks = 0;
     migrate->last = copy ? event->zxid : migrate->from;
-    tell_leader(migrate, copy ? PEER_SYNC_SNAP : PEER_SYNC_DIFF, migrate->last);
+    send_as_leader(migrate, copy ? PEER_SYNC_SNAP : PEER_SYNC_DIFF, migrate->last);
     return true;
 }
 
 /* Completes synchronization. Returns false while the replica is still making
  * the history durable. */
-static bool end_history(struct migrate *migrate)
+static bool finish_replica_sync(struct migrate *migrate)
 {
     if (migrate->stage == MIGRATE_SYNC) {
         migrate->stage = MIGRATE_SYNCED;
-        tell_leader(migrate, PEER_NEW_LEADER, migrate->last);
+        send_as_leader(migrate, PEER_NEW_LEADER, migrate->last);
     }
     if (!migrate->durable) {
         return false;
     }
     migrate->stage = MIGRATE_FOLLOWING;
-    tell_leader(migrate, PEER_UP_TO_DATE, migrate->last);
+    send_as_leader(migrate, PEER_UP_TO_DATE, migrate->last);
     return true;
 }
 
-void migrate_copy_anew(struct migrate *migrate)
+void migrate_force_resync(struct migrate *migrate)
 {
     struct replica_input input = {.type = REPLICA_DIVERGED};
 
@@ -239,20 +239,20 @@ void migrate_copy_anew(struct migrate *migrate)
 
 /* Passes one source event to the replica. Returns false if the event must be
  * retried when the replica is ready. */
-static bool take(struct migrate *migrate, const struct source_event *event)
+static bool handle_source_event(struct migrate *migrate, const struct source_event *event)
 {
     if (migrate->stage == MIGRATE_LEAVING && event->type != SOURCE_LOST) {
         /* Discard events from the abandoned leader. If there was no real
-         * leader, leave the event queued for drop_rest() to discard. */
+         * leader, leave the event queued for drop_final_txns() to discard. */
         return migrate->server_id != 0;
     }
     switch (event->type) {
         case SOURCE_FOUND:
-            found(migrate, event);
+            handle_leader_found(migrate, event);
             return true;
         case SOURCE_DIFF:
         case SOURCE_COPY:
-            return synchronize(migrate, event);
+            return begin_replica_sync(migrate, event);
         case SOURCE_CHUNK:
             send_chunk(migrate, event);
             return true;
@@ -260,16 +260,16 @@ static bool take(struct migrate *migrate, const struct source_event *event)
             send_txn(migrate, event);
             return true;
         case SOURCE_UP_TO_DATE:
-            return end_history(migrate);
+            return finish_replica_sync(migrate);
         case SOURCE_BEHIND:
             log_event(LOG_WARN, "migrate_behind",
                       "zxid=0x%llx reason=\"ZooKeeper's ensemble lacks "
                       "transactions that we have: we take a copy\"",
                       (unsigned long long)migrate->last);
-            migrate_copy_anew(migrate);
+            migrate_force_resync(migrate);
             return true;
         case SOURCE_LOST:
-            lost(migrate);
+            handle_leader_lost(migrate);
             return true;
     }
     return true;
@@ -283,12 +283,12 @@ static void handle_events(struct migrate *migrate)
         struct source_event event =
             *(struct source_event *)ring_at(&migrate->events, 0);
 
-        if (!take(migrate, &event)) {
+        if (!handle_source_event(migrate, &event)) {
             return;
         }
         drop_event(migrate);
     }
-    migrate->news |= migrate->events.count > 0;
+    migrate->events_ready |= migrate->events.count > 0;
 }
 
 static void on_event(void *arg, struct source_event *event)
@@ -316,7 +316,7 @@ struct migrate *migrate_open(struct event_base *base,
     every.tv_sec = every.tv_usec / 1000000;
     every.tv_usec %= 1000000;
     CHECK(event_add(&migrate->heartbeat, &every) == 0);
-    check_init(&migrate->check);
+    digest_check_init(&migrate->check);
     migrate->source = source_start(base, config, on_event, migrate);
     return migrate;
 }
@@ -332,7 +332,7 @@ void migrate_close(struct migrate *migrate)
         drop_event(migrate);
     }
     ring_finish(&migrate->events);
-    check_finish(&migrate->check);
+    digest_check_finish(&migrate->check);
     mem_free(migrate);
 }
 
@@ -348,15 +348,15 @@ void migrate_send(struct migrate *migrate, enum peer_link link,
                 break;
             case PEER_ACK_EPOCH:
                 migrate->promised = true;
-                migrate->news = true;
+                migrate->events_ready = true;
                 migrate->last = msg->zxid;
                 break;
             case PEER_ACK_NEW_LEADER:
                 migrate->durable = true;
-                migrate->news = true;
+                migrate->events_ready = true;
                 break;
             case PEER_SNAP_ACK:
-                source_want_chunk(migrate->source, migrate->turn);
+                source_want_chunk(migrate->source, migrate->generation);
                 break;
             /* ZooKeeper needs no ACKs from us, and it manages the sessions
              * itself. */
@@ -367,22 +367,22 @@ void migrate_send(struct migrate *migrate, enum peer_link link,
     peer_msg_finish(msg);
 }
 
-/* Discards the events queued by migrate_take_rest() and reports the leader as
+/* Discards the events queued by migrate_append_final_txns() and reports the leader as
  * lost. These events have no real leader, so no SOURCE_LOST will arrive. */
-static void drop_rest(struct migrate *migrate)
+static void drop_final_txns(struct migrate *migrate)
 {
     while (migrate->events.count > 0 &&
            ((struct source_event *)ring_at(&migrate->events, 0))->type !=
                SOURCE_FOUND) {
         drop_event(migrate);
     }
-    lost(migrate);
+    handle_leader_lost(migrate);
 }
 
 void migrate_connect(struct migrate *migrate, bool wanted)
 {
     if (migrate->linked || !wanted) {
-        leave(migrate);
+        leave_leader(migrate);
     }
     migrate->connecting = wanted;
 }
@@ -390,23 +390,23 @@ void migrate_connect(struct migrate *migrate, bool wanted)
 void migrate_drop(struct migrate *migrate, enum peer_link link)
 {
     if (link == PEER_LINK_LEADER) {
-        leave(migrate);
+        leave_leader(migrate);
     }
 }
 
 /* ---- Final transactions, status and pending work ---- */
 
-void migrate_take_rest(struct migrate *migrate, uint32_t epoch, zxid_t from,
+void migrate_append_final_txns(struct migrate *migrate, uint32_t epoch, zxid_t from,
                        struct ring *events)
 {
     const struct source_event diff = {.type = SOURCE_DIFF};
     const struct source_event end = {.type = SOURCE_UP_TO_DATE};
-    bool anew = migrate->stage == MIGRATE_NO_LEADER || epoch != migrate->epoch;
+    bool restart = migrate->stage == MIGRATE_NO_LEADER || epoch != migrate->epoch;
 
-    if (anew && migrate->stage != MIGRATE_NO_LEADER) {
-        drop_rest(migrate);
+    if (restart && migrate->stage != MIGRATE_NO_LEADER) {
+        drop_final_txns(migrate);
     }
-    if (anew) {
+    if (restart) {
         migrate->epoch = epoch;
         migrate->from = from;
         migrate->rest_last = from;
@@ -418,12 +418,12 @@ void migrate_take_rest(struct migrate *migrate, uint32_t epoch, zxid_t from,
         migrate->rest_last = event->zxid;
         *(struct source_event *)ring_push(&migrate->events) = *event;
     }
-    if (anew) {
+    if (restart) {
         *(struct source_event *)ring_push(&migrate->events) = end;
     }
     /* Defer the events, because the replica may have to drop its leader
      * first. */
-    migrate->news = true;
+    migrate->events_ready = true;
 }
 
 static const char *stage_name(const struct migrate *migrate)
@@ -443,14 +443,14 @@ static const char *stage_name(const struct migrate *migrate)
     return "";
 }
 
-bool migrate_look(const struct migrate *migrate, struct migrate_view *view)
+bool migrate_get_status(const struct migrate *migrate, struct migrate_view *view)
 {
     struct source_state state;
 
     if (migrate == NULL) {
         return false;
     }
-    source_look(migrate->source, &state);
+    source_get_state(migrate->source, &state);
     *view = (struct migrate_view){
         .stage = stage_name(migrate),
         .follows =
@@ -469,7 +469,7 @@ bool migrate_has_work(const struct migrate *migrate)
 {
     return migrate != NULL &&
            (!migrate->started || migrate->connecting || migrate->asked ||
-            migrate->news || migrate->check.walking);
+            migrate->events_ready || migrate->check.walking);
 }
 
 void migrate_work(struct migrate *migrate)
@@ -488,14 +488,14 @@ void migrate_work(struct migrate *migrate)
     }
     if (migrate->asked) {
         migrate->asked = false;
-        tell_leader(migrate, PEER_NEW_EPOCH, 0);
+        send_as_leader(migrate, PEER_NEW_EPOCH, 0);
     }
     if (migrate->check.walking) {
-        check_work(migrate);
+        digest_check_work(migrate);
     }
     if (migrate->stage == MIGRATE_LEAVING && migrate->server_id == 0) {
-        drop_rest(migrate);
+        drop_final_txns(migrate);
     }
-    migrate->news = false;
+    migrate->events_ready = false;
     handle_events(migrate);
 }

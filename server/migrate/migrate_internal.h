@@ -30,7 +30,7 @@ struct known_digest {
     uint64_t digest;
 };
 
-struct check {
+struct digest_check {
     /* Recent digests (struct known_digest), in zxid order. */
     struct ring known;
     struct buf path;
@@ -39,7 +39,7 @@ struct check {
     bool differs; /* the last check found a mismatch */
     zxid_t zxid;  /* zxid of the current or most recent check */
     zxid_t done;  /* zxid of the last completed check, or 0 */
-    const void *place;
+    const void *cursor;
     uint64_t sum, expected;
 };
 
@@ -50,13 +50,13 @@ struct migrate {
     struct event heartbeat;
     enum migrate_stage stage;
     struct ring events; /* struct source_events not yet passed to the replica */
-    uint64_t turn;      /* the source's current generation */
+    uint64_t generation;      /* the source's current generation */
     uint64_t server_id; /* id of ZooKeeper's leader */
     uint32_t epoch;
     /* The zxid after which synchronization starts, and the last zxid passed to
      * the replica. */
     zxid_t from, last;
-    zxid_t rest_last; /* last zxid given to migrate_take_rest() */
+    zxid_t rest_last; /* last zxid given to migrate_append_final_txns() */
     uint32_t chunks;
     bool found;      /* the source is waiting for source_begin() */
     bool started;    /* the election link has been reported as up */
@@ -65,8 +65,8 @@ struct migrate {
     bool asked;      /* FOLLOWER_INFO was received and needs a reply */
     bool promised;   /* ACK_EPOCH was received */
     bool durable;    /* ACK_NEW_LEADER was received */
-    bool news;       /* queued events may now be able to proceed */
-    struct check check;
+    bool events_ready;       /* queued events may now be able to proceed */
+    struct digest_check check;
 };
 
 /* ---- migrate.c */
@@ -74,19 +74,19 @@ struct migrate {
 /* Passes the final transactions to the replica after ZooKeeper has stopped.
  * `from` is the zxid that precedes the first transaction. Takes ownership of
  * the events. */
-void migrate_take_rest(struct migrate *migrate, uint32_t epoch, zxid_t from,
+void migrate_append_final_txns(struct migrate *migrate, uint32_t epoch, zxid_t from,
                        struct ring *events);
 /* Makes the replica discard its data and resynchronize from a snapshot. */
-void migrate_copy_anew(struct migrate *migrate);
+void migrate_force_resync(struct migrate *migrate);
 
 /* ---- check.c */
 
-void check_init(struct check *check);
-void check_finish(struct check *check);
-void check_note(struct check *check, zxid_t zxid, uint64_t digest);
+void digest_check_init(struct digest_check *check);
+void digest_check_finish(struct digest_check *check);
+void digest_check_record(struct digest_check *check, zxid_t zxid, uint64_t digest);
 /* Starts a digest check if one is due. */
-void check_tick(struct migrate *migrate);
+void digest_check_tick(struct migrate *migrate);
 /* Runs one slice of the digest check. Call this while check.walking is true. */
-void check_work(struct migrate *migrate);
+void digest_check_work(struct migrate *migrate);
 
 #endif

@@ -31,13 +31,13 @@
 #define LINE_MAX 128
 #define ARENA_SIZE ((size_t)64 * 1024)
 
-static int refuse(char why[LOOP_WHY_SIZE], const char *text)
+static int reject_command(char why[LOOP_WHY_SIZE], const char *text)
 {
     (void)snprintf(why, LOOP_WHY_SIZE, "%s", text);
     return ERR_INVALID;
 }
 
-static void read_server(const struct migrate *migrate,
+static void inspect_own_server(const struct migrate *migrate,
                         struct inspect_server *server)
 {
     struct loop_view view;
@@ -60,7 +60,7 @@ static int read_txns(struct slice bytes, zxid_t last, struct ring *events,
         size_t len = bytes.len < 4 ? SIZE_MAX : bytes_load32(bytes.ptr);
 
         if (bytes.len < 4 || len > bytes.len - 4) {
-            err = refuse(why, "a transaction is not whole");
+            err = reject_command(why, "a transaction is not whole");
             break;
         }
         arena_reset(arena);
@@ -68,8 +68,8 @@ static int read_txns(struct slice bytes, zxid_t last, struct ring *events,
             translate_txn(slice_make(bytes.ptr + 4, len), arena, &txn, &error);
         bytes = slice_after(bytes, 4 + len);
         if (err != 0) {
-            (void)refuse(why, error.text);
-        } else if (txn.zxid > last && !translate_follows(last, txn.zxid)) {
+            (void)reject_command(why, error.text);
+        } else if (txn.zxid > last && !translate_is_next_zxid(last, txn.zxid)) {
             (void)snprintf(why, LOOP_WHY_SIZE,
                            "transactions are missing: we have 0x%" PRIx64
                            ", and 0x%" PRIx64 " comes next",
@@ -84,7 +84,7 @@ static int read_txns(struct slice bytes, zxid_t last, struct ring *events,
     return err;
 }
 
-static int append(struct migrate *migrate, uint32_t epoch, struct slice bytes,
+static int handle_append_command(struct migrate *migrate, uint32_t epoch, struct slice bytes,
                   char why[LOOP_WHY_SIZE])
 {
     struct inspect_server server;
@@ -92,18 +92,18 @@ static int append(struct migrate *migrate, uint32_t epoch, struct slice bytes,
     zxid_t last;
     int err;
 
-    read_server(migrate, &server);
+    inspect_own_server(migrate, &server);
     if (migrate->stage != MIGRATE_NO_LEADER && migrate->server_id != 0) {
-        return refuse(why, "ZooKeeper's ensemble still has a leader");
+        return reject_command(why, "ZooKeeper's ensemble still has a leader");
     }
     if (migrate->stage == MIGRATE_LEAVING) {
-        return refuse(why, "this server begins anew: try it again");
+        return reject_command(why, "this server begins anew: try it again");
     }
     if (server.epoch == 0) {
-        return refuse(why, "this server has no whole copy yet");
+        return reject_command(why, "this server has no whole copy yet");
     }
     if (epoch < server.epoch_accepted) {
-        return refuse(why, "we have seen a later epoch");
+        return reject_command(why, "we have seen a later epoch");
     }
     /* The transactions of the previous append command may not all be logged
      * yet. */
@@ -112,7 +112,7 @@ static int append(struct migrate *migrate, uint32_t epoch, struct slice bytes,
     ring_init(&events, sizeof(struct source_event));
     err = read_txns(bytes, last, &events, why);
     if (err == 0) {
-        migrate_take_rest(migrate, epoch, last, &events);
+        migrate_append_final_txns(migrate, epoch, last, &events);
     }
     /* Events remain here only after an error. */
     for (; events.count > 0; ring_pop(&events)) {
@@ -124,7 +124,7 @@ static int append(struct migrate *migrate, uint32_t epoch, struct slice bytes,
 
 static const char no_id[] = "the cluster's id is not 32 hexadecimal digits";
 
-static bool read_id(const char *text, uint8_t id[PEER_CLUSTER_ID_SIZE])
+static bool parse_cluster_id(const char *text, uint8_t id[PEER_CLUSTER_ID_SIZE])
 {
     if (strlen(text) != (size_t)2 * PEER_CLUSTER_ID_SIZE) {
         return false;
@@ -140,24 +140,24 @@ static bool read_id(const char *text, uint8_t id[PEER_CLUSTER_ID_SIZE])
     return true;
 }
 
-static int join(struct migrate *migrate, zxid_t zxid, const char *cluster,
+static int handle_join_command(struct migrate *migrate, zxid_t zxid, const char *cluster,
                 uint32_t attempt, bool most, char why[LOOP_WHY_SIZE])
 {
     uint8_t id[PEER_CLUSTER_ID_SIZE], own[PEER_CLUSTER_ID_SIZE];
     struct inspect_server server;
 
-    read_server(migrate, &server);
-    if (!read_id(cluster, id)) {
-        return refuse(why, no_id);
+    inspect_own_server(migrate, &server);
+    if (!parse_cluster_id(cluster, id)) {
+        return reject_command(why, no_id);
     }
-    cluster_mark(attempt, id);
+    cluster_make_joined_id(attempt, id);
     (void)loop_cluster_id(migrate->loop, own);
     if (!cluster_may_join(own, id, most)) {
-        return refuse(why, "'corral migrate abort' has ended this attempt: "
+        return reject_command(why, "'corral migrate abort' has ended this attempt: "
                            "'corral migrate finish' begins another one");
     }
     if (migrate->stage != MIGRATE_NO_LEADER && migrate->server_id != 0) {
-        return refuse(why, "ZooKeeper's ensemble still has a leader");
+        return reject_command(why, "ZooKeeper's ensemble still has a leader");
     }
     if (zxid != 0 && (zxid != server.zxid || zxid != server.zxid_logged)) {
         (void)snprintf(why, LOOP_WHY_SIZE,
@@ -181,42 +181,42 @@ static int begin_attempt(struct loop *loop, uint32_t attempt,
     loop_view(loop, &view);
     inspect_server(view.replica, &server);
     (void)loop_cluster_id(loop, own);
-    if (cluster != NULL && !read_id(cluster, id)) {
-        return refuse(why, no_id);
+    if (cluster != NULL && !parse_cluster_id(cluster, id)) {
+        return reject_command(why, no_id);
     }
     if (view.config->sources_count == 0) {
-        return refuse(why, "its zoo.cfg has no lines migrateFrom.server.N");
+        return reject_command(why, "its zoo.cfg has no lines migrateFrom.server.N");
     }
     if (cluster == NULL ? !view.config->follows_sources
                         : memcmp(own, id, sizeof(id)) != 0 ||
                               !cluster_has_joined(own) || server.serving) {
-        return refuse(why, cluster == NULL
+        return reject_command(why, cluster == NULL
                                ? "this server does not follow ZooKeeper's "
                                  "ensemble"
                                : "this server belongs to an ensemble that "
                                  "serves, or to another one");
     }
-    cluster_put_follower(attempt, id);
+    cluster_make_following_id(attempt, id);
     loop_join_cluster(loop, id);
     return 0;
 }
 
 int migrate_order(struct loop *loop, struct migrate *migrate,
-                  struct slice order, char why[LOOP_WHY_SIZE])
+                  struct slice command, char why[LOOP_WHY_SIZE])
 {
     const uint8_t *end =
-        order.len == 0 ? NULL : memchr(order.ptr, '\n', order.len);
+        command.len == 0 ? NULL : memchr(command.ptr, '\n', command.len);
     char line[LINE_MAX], cluster[LINE_MAX], most[LINE_MAX] = "";
-    size_t len = end == NULL ? order.len : (size_t)(end - order.ptr);
+    size_t len = end == NULL ? command.len : (size_t)(end - command.ptr);
     uint32_t epoch, attempt = 0;
     zxid_t zxid;
     int words;
 
     if (len >= sizeof(line)) {
-        return refuse(why, "no such order");
+        return reject_command(why, "no such order");
     }
     if (len > 0) {
-        memcpy(line, order.ptr, len);
+        memcpy(line, command.ptr, len);
     }
     line[len] = '\0';
     if (sscanf(line, "abort %" SCNx32, &attempt) == 1) {
@@ -226,11 +226,11 @@ int migrate_order(struct loop *loop, struct migrate *migrate,
         return begin_attempt(loop, attempt, cluster, why);
     }
     if (migrate == NULL) {
-        return refuse(why, "this server does not follow ZooKeeper's ensemble");
+        return reject_command(why, "this server does not follow ZooKeeper's ensemble");
     }
     if (sscanf(line, "append %" SCNu32, &epoch) == 1) {
-        return append(migrate, epoch,
-                      slice_after(order, end == NULL ? len : len + 1), why);
+        return handle_append_command(migrate, epoch,
+                      slice_after(command, end == NULL ? len : len + 1), why);
     }
     words = sscanf(line, "join %" SCNx64 " %127s %" SCNx32 " %127s", &zxid,
                    cluster, &attempt, most);
@@ -241,8 +241,8 @@ int migrate_order(struct loop *loop, struct migrate *migrate,
             (void)loop_cluster_id(loop, own);
             attempt = cluster_attempt(own);
         }
-        return join(migrate, zxid, cluster, attempt, strcmp(most, "most") == 0,
+        return handle_join_command(migrate, zxid, cluster, attempt, strcmp(most, "most") == 0,
                     why);
     }
-    return refuse(why, "no such order");
+    return reject_command(why, "no such order");
 }

@@ -24,7 +24,7 @@
 #include "server/migrate/login.h"
 
 #define PAUSE_MS 100 /* pause after every server has been tried */
-#define NOTE_EVERY_MS 30000
+#define LOG_INTERVAL_MS 30000
 #define CHUNKS_AHEAD 2
 #define EVENTS_AT_ONCE 1000
 /* The id that we present to ZooKeeper. It cannot collide with a configured
@@ -53,16 +53,16 @@ struct source {
     unsigned chunks; /* number of chunks that the loop has requested */
     struct source_state state;
 
-    uint64_t turn; /* incremented only by the source thread, under the mutex */
+    uint64_t generation; /* incremented only by the source thread, under the mutex */
     int64_t noted_ms;
 };
 
-static void lock(struct source *source)
+static void lock_source(struct source *source)
 {
     CHECK(pthread_mutex_lock(&source->mutex) == 0);
 }
 
-static void unlock(struct source *source)
+static void unlock_source(struct source *source)
 {
     CHECK(pthread_mutex_unlock(&source->mutex) == 0);
 }
@@ -98,12 +98,12 @@ void source_post(struct source *source, const struct source_event *event)
     struct posted *posted = MEM_NEW(struct posted);
 
     posted->event = *event;
-    posted->event.turn = source->turn;
+    posted->event.generation = source->generation;
     if (event->type == SOURCE_TXN) {
-        lock(source);
+        lock_source(source);
         source->state.received++;
         source->state.zxid = event->zxid;
-        unlock(source);
+        unlock_source(source);
     }
     mailbox_put(&source->events, &posted->link);
 }
@@ -116,13 +116,13 @@ static void log_no_leader(struct source *source,
     int64_t now_ms = clock_monotonic_ms();
     struct log_line line;
 
-    lock(source);
+    lock_source(source);
     source->state.leader_id = 0;
     (void)snprintf(source->state.address, sizeof(source->state.address),
                    "%s:%u", server->host, server->quorum_port);
     (void)snprintf(source->state.why, sizeof(source->state.why), "%s", why);
-    unlock(source);
-    if (now_ms - source->noted_ms < NOTE_EVERY_MS) {
+    unlock_source(source);
+    if (now_ms - source->noted_ms < LOG_INTERVAL_MS) {
         return;
     }
     source->noted_ms = now_ms;
@@ -134,31 +134,31 @@ static void log_no_leader(struct source *source,
 }
 
 /* Starts a new generation and reports its leader to the loop. */
-static void found(struct source *source, const struct server_line *server,
+static void report_leader_found(struct source *source, const struct server_line *server,
                   uint32_t epoch)
 {
     struct source_event event = {
         .type = SOURCE_FOUND, .epoch = epoch, .server_id = server->id};
 
-    lock(source);
-    source->turn++;
+    lock_source(source);
+    source->generation++;
     source->begun = false;
     source->state.leader_id = server->id;
     source->state.why[0] = '\0';
     (void)snprintf(source->state.address, sizeof(source->state.address),
                    "%s:%u", server->host, server->quorum_port);
-    unlock(source);
+    unlock_source(source);
     source->noted_ms = INT64_MIN / 2;
     source_post(source, &event);
 }
 
-static struct tls_context *make_tls(const struct config *config,
+static struct tls_context *create_tls_context(const struct config *config,
                                     struct buf *why)
 {
     struct tls_context *tls = NULL;
 
     if (config->peers_use_tls) {
-        (void)config_tls_context(&config->peer_tls, false, &tls, why);
+        (void)config_tls_create_context(&config->peer_tls, false, &tls, why);
     }
     return tls;
 }
@@ -170,7 +170,7 @@ static bool try_server(struct source *source, const struct server_line *server)
     const struct config *config = source->config;
     struct link link = {.stream.fd = -1, .stop_fd = source->stop_fd};
     struct buf why = {0};
-    struct tls_context *tls = make_tls(config, &why);
+    struct tls_context *tls = create_tls_context(config, &why);
     struct follow *follow = NULL;
     uint32_t epoch;
     int err = 0;
@@ -190,10 +190,10 @@ static bool try_server(struct source *source, const struct server_line *server)
         follow = follow_create(source, &link, OBSERVER_ID(config->my_id),
                                config->sync_limit * config->tick_ms,
                                config->init_limit * config->tick_ms);
-        err = follow_greet(follow, &epoch);
+        err = follow_register_observer(follow, &epoch);
     }
     if (err == 0) {
-        found(source, server, epoch);
+        report_leader_found(source, server, epoch);
         follow_run(follow);
         source_post(source, &(struct source_event){.type = SOURCE_LOST});
     }
@@ -207,27 +207,27 @@ static bool try_server(struct source *source, const struct server_line *server)
 
 /* Clears a pending request to disconnect. Returns false if the thread must
  * exit. */
-static bool keeps_running(struct source *source)
+static bool should_keep_running(struct source *source)
 {
     uint64_t ignored;
     bool stopping;
 
-    lock(source);
+    lock_source(source);
     stopping = source->stopping;
     if (source->leaving && !stopping) {
         (void)!read(source->stop_fd, &ignored, sizeof(ignored));
         source->leaving = false;
     }
-    unlock(source);
+    unlock_source(source);
     return !stopping;
 }
 
-static void *run(void *arg)
+static void *source_thread_main(void *arg)
 {
     struct source *source = arg;
     const struct config *config = source->config;
 
-    for (size_t i = 0; keeps_running(source); i++) {
+    for (size_t i = 0; should_keep_running(source); i++) {
         const struct server_line *server =
             &config->sources[i % config->sources_count];
 
@@ -259,7 +259,7 @@ struct source *source_start(struct event_base *base,
     CHECK(event_add(&source->event, NULL) == 0);
     CHECK(pthread_mutex_init(&source->mutex, NULL) == 0);
     CHECK(portable_cond_init_monotonic(&source->begun_cond) == 0);
-    thread_start(&source->thread, run, source);
+    thread_start(&source->thread, source_thread_main, source);
     return source;
 }
 
@@ -270,11 +270,11 @@ void source_stop(struct source *source)
     if (source == NULL) {
         return;
     }
-    lock(source);
+    lock_source(source);
     source->stopping = true;
     source->leaving = true;
     CHECK(pthread_cond_signal(&source->begun_cond) == 0);
-    unlock(source);
+    unlock_source(source);
     signal_stop(source);
     CHECK(pthread_join(source->thread, NULL) == 0);
     (void)event_del(&source->event);
@@ -293,41 +293,41 @@ void source_stop(struct source *source)
 
 /* ---- Functions called on the loop thread ---- */
 
-void source_begin(struct source *source, uint64_t turn, zxid_t zxid)
+void source_begin(struct source *source, uint64_t generation, zxid_t zxid)
 {
-    lock(source);
-    if (turn == source->turn) {
+    lock_source(source);
+    if (generation == source->generation) {
         source->begun = true;
         source->from = zxid;
         source->chunks = CHUNKS_AHEAD;
         CHECK(pthread_cond_signal(&source->begun_cond) == 0);
     }
-    unlock(source);
+    unlock_source(source);
 }
 
-void source_want_chunk(struct source *source, uint64_t turn)
+void source_want_chunk(struct source *source, uint64_t generation)
 {
-    lock(source);
-    source->chunks += turn == source->turn ? 1 : 0;
-    unlock(source);
+    lock_source(source);
+    source->chunks += generation == source->generation ? 1 : 0;
+    unlock_source(source);
 }
 
-void source_leave(struct source *source, uint64_t turn)
+void source_leave(struct source *source, uint64_t generation)
 {
-    lock(source);
-    if (turn == source->turn && !source->leaving) {
+    lock_source(source);
+    if (generation == source->generation && !source->leaving) {
         source->leaving = true;
         CHECK(pthread_cond_signal(&source->begun_cond) == 0);
         signal_stop(source);
     }
-    unlock(source);
+    unlock_source(source);
 }
 
-void source_look(struct source *source, struct source_state *state)
+void source_get_state(struct source *source, struct source_state *state)
 {
-    lock(source);
+    lock_source(source);
     *state = source->state;
-    unlock(source);
+    unlock_source(source);
 }
 
 /* ---- Functions called on the source thread ---- */
@@ -336,13 +336,13 @@ int source_wait(struct source *source, zxid_t *zxid)
 {
     int err;
 
-    lock(source);
+    lock_source(source);
     while (!source->begun && !source->leaving) {
         CHECK(pthread_cond_wait(&source->begun_cond, &source->mutex) == 0);
     }
     *zxid = source->from;
     err = source->leaving ? ERR_CLOSED : 0;
-    unlock(source);
+    unlock_source(source);
     return err;
 }
 
@@ -350,9 +350,9 @@ bool source_may_send_chunk(struct source *source)
 {
     bool may;
 
-    lock(source);
+    lock_source(source);
     may = source->chunks > 0;
     source->chunks -= may ? 1 : 0;
-    unlock(source);
+    unlock_source(source);
     return may;
 }

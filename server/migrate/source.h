@@ -36,7 +36,7 @@ enum source_event_type {
 
 struct source_event {
     enum source_event_type type;
-    uint64_t turn;      /* incremented each time a leader is found */
+    uint64_t generation;      /* incremented each time a leader is found */
     uint64_t server_id; /* the leader's id, for SOURCE_FOUND */
     uint32_t epoch;     /* the leader's epoch, for SOURCE_FOUND */
     zxid_t zxid;        /* for SOURCE_COPY and SOURCE_TXN */
@@ -60,12 +60,12 @@ void source_stop(struct source *source);
 
 /* Starts synchronization after SOURCE_FOUND. zxid is our last transaction, or 0
  * to request a snapshot. */
-void source_begin(struct source *source, uint64_t turn, zxid_t zxid);
+void source_begin(struct source *source, uint64_t generation, zxid_t zxid);
 /* Allows the thread to send one more SOURCE_CHUNK. */
-void source_want_chunk(struct source *source, uint64_t turn);
+void source_want_chunk(struct source *source, uint64_t generation);
 /* Disconnects from the leader of the given generation and searches again.
  * Events that are already queued are still delivered. */
-void source_leave(struct source *source, uint64_t turn);
+void source_leave(struct source *source, uint64_t generation);
 
 /* The status of the thread, for display to operators. */
 struct source_state {
@@ -75,6 +75,6 @@ struct source_state {
     uint64_t received;  /* number of transactions received */
     zxid_t zxid;        /* zxid of the last transaction received */
 };
-void source_look(struct source *source, struct source_state *state);
+void source_get_state(struct source *source, struct source_state *state);
 
 #endif

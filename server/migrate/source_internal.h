@@ -25,7 +25,7 @@ struct follow *follow_create(struct source *source, struct link *link,
 void follow_destroy(struct follow *follow);
 /* Registers as an observer and returns the leader's epoch in *epoch. Fails if
  * the server is not the leader, or with an error of link_receive(). */
-int follow_greet(struct follow *follow, uint32_t *epoch);
+int follow_register_observer(struct follow *follow, uint32_t *epoch);
 /* Follows the leader until an error occurs, and leaves the reason in
  * link->why. */
 void follow_run(struct follow *follow);

@@ -6,7 +6,7 @@
 
 /* Returns true for /zookeeper/config. It holds ZooKeeper's membership, which is
  * not migrated because Corral's leader writes its own. */
-static bool is_own(struct slice path)
+static bool is_config_znode(struct slice path)
 {
     return slice_equal(path, SLICE_LITERAL("/zookeeper/config"));
 }
@@ -17,7 +17,7 @@ int translate_txn(struct slice bytes, struct arena *arena,
     int err = apache_txn_decode(bytes, arena, txn, error);
 
     if (err == 0 && txn->txn.op == ZK_OP_SET_DATA &&
-        is_own(txn->txn.set_data.path)) {
+        is_config_znode(txn->txn.set_data.path)) {
         /* An empty multi keeps the zxid but changes nothing. */
         txn->txn.op = ZK_OP_MULTI;
         txn->txn.request_op = ZK_OP_MULTI;
@@ -29,7 +29,7 @@ int translate_txn(struct slice bytes, struct arena *arena,
 
 void translate_node(struct znode_record *node)
 {
-    if (is_own(node->path)) {
+    if (is_config_znode(node->path)) {
         node->data = SLICE_LITERAL("");
         node->mzxid = 0;
         node->mtime_ms = 0;
@@ -51,7 +51,7 @@ void translate_event(const struct apache_txn *txn, struct source_event *event)
     buf_finish(&bytes);
 }
 
-bool translate_follows(zxid_t last, zxid_t zxid)
+bool translate_is_next_zxid(zxid_t last, zxid_t zxid)
 {
     return zxid == last + 1 ||
            (zxid_epoch(zxid) > zxid_epoch(last) && zxid_counter(zxid) == 1);

@@ -19,6 +19,6 @@ void translate_node(struct znode_record *node);
 void translate_event(const struct apache_txn *txn, struct source_event *event);
 /* Returns true if zxid directly follows `last`: either the counter is one
  * higher in the same epoch, or it is 1 in a later epoch. */
-bool translate_follows(zxid_t last, zxid_t zxid);
+bool translate_is_next_zxid(zxid_t last, zxid_t zxid);
 
 #endif

@@ -24,9 +24,9 @@
 #define ACCEPT_PAUSE_MS 100
 #define LISTEN_AGAIN_MS 1000
 /* Minimum interval between warnings that our host name does not resolve. */
-#define NOTE_EVERY_MS 30000
+#define LOG_INTERVAL_MS 30000
 
-static void drop_oldest(struct net_peer *net, const char *why)
+static void drop_oldest_unidentified(struct net_peer *net, const char *why)
 {
     struct peer_conn *oldest =
         LIST_ENTRY(net->unidentified.next, struct peer_conn, in);
@@ -38,7 +38,7 @@ static void drop_oldest(struct net_peer *net, const char *why)
 /* Converts an IPv4-mapped IPv6 address to IPv4. Dual-stack sockets report IPv4
  * peers in the mapped form (ipv6(7)), which a machine without IPv6 cannot
  * connect to. */
-static struct sockaddr_storage plain(const struct sockaddr_storage *from)
+static struct sockaddr_storage unmap_ipv4_address(const struct sockaddr_storage *from)
 {
     const struct sockaddr_in6 *six = (const struct sockaddr_in6 *)from;
     struct sockaddr_in four = {.sin_family = AF_INET};
@@ -53,7 +53,7 @@ static struct sockaddr_storage plain(const struct sockaddr_storage *from)
     return at;
 }
 
-static void take(struct peer_listener *listener, int fd,
+static void accept_connection(struct peer_listener *listener, int fd,
                  const struct sockaddr_storage *from)
 {
     const int on = 1;
@@ -62,17 +62,17 @@ static void take(struct peer_listener *listener, int fd,
 
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     if (net->unidentified_count >= PEER_UNIDENTIFIED_MAX) {
-        drop_oldest(net, "too many connections without a hello");
+        drop_oldest_unidentified(net, "too many connections without a hello");
     }
     conn = peer_link_create(net, fd);
     conn->accepted = true;
     conn->to_feeder = listener->feeds;
-    conn->at = plain(from);
+    conn->at = unmap_ipv4_address(from);
     conn->link = listener->link == HELLO_ELECTION ? PEER_LINK_ELECTION
                                                   : PEER_LINK_LEARNER;
     peer_link_set_stage(conn, PEER_HANDSHAKE);
-    peer_link_watch(conn, true, false);
-    if (peer_secure_ready(conn)) {
+    peer_link_set_events(conn, true, false);
+    if (peer_secure_handshake(conn)) {
         /* The hello usually arrives together with the connection. */
         peer_hello_read(conn);
     }
@@ -82,13 +82,13 @@ static void take(struct peer_listener *listener, int fd,
  * connect, so drops the oldest connection that has not sent a hello. If there
  * is none, uses the reserved descriptor to accept and close one connection, and
  * pauses accepting. */
-static void no_descriptor(struct peer_listener *listener)
+static void handle_fd_exhaustion(struct peer_listener *listener)
 {
     static const struct timeval pause = {0, ACCEPT_PAUSE_MS * 1000L};
     struct net_peer *net = listener->net;
 
     if (!list_empty(&net->unidentified)) {
-        drop_oldest(net, "out of file descriptors");
+        drop_oldest_unidentified(net, "out of file descriptors");
         return;
     }
     peer_log_refused(NULL, 0, "out of file descriptors", slice_make(NULL, 0));
@@ -120,10 +120,10 @@ static void on_accept(evutil_socket_t fd, short what, void *arg)
                           SOCK_NONBLOCK | SOCK_CLOEXEC);
 
         if (got >= 0) {
-            take(listener, got, &from);
+            accept_connection(listener, got, &from);
         } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS ||
                    errno == ENOMEM) {
-            no_descriptor(listener);
+            handle_fd_exhaustion(listener);
             return;
         } else if (errno != ECONNABORTED && errno != EINTR) {
             return;
@@ -157,11 +157,11 @@ static int listen_on_all(struct net_peer *net, uint16_t port,
     return 0;
 }
 
-static bool is_on_all(const struct net_peer *net)
+static bool listens_on_all_addresses(const struct net_peer *net)
 {
     return net->config->quorum_listen_on_all || net->config->own_was_any ||
            net->port.name_is_local ||
-           config_is_any(net->members[net->self].line.host);
+           config_is_wildcard_address(net->members[net->self].line.host);
 }
 
 /* Listens on each local address that our host name resolves to. Returns 0 or a
@@ -197,13 +197,13 @@ static void close_listeners(struct net_peer *net)
     net->port.listeners_count = 0;
 }
 
-static void log_failed(const struct net_peer *net, uint16_t port, int err)
+static void log_listen_failure(const struct net_peer *net, uint16_t port, int err)
 {
     struct log_line line;
 
     log_begin(&line, LOG_ERROR, "listen_failed");
     log_text(&line, "address",
-             is_on_all(net) ? "*" : net->members[net->self].line.host);
+             listens_on_all_addresses(net) ? "*" : net->members[net->self].line.host);
     log_int(&line, "port", port);
     log_text(&line, "reason", errno_text(-err));
     log_end(&line);
@@ -211,14 +211,14 @@ static void log_failed(const struct net_peer *net, uint16_t port, int err)
 
 /* Periodically logs that our host name has no local address yet. Kubernetes
  * publishes a pod's name or new address only some time after the pod starts. */
-static void wait_for_name(struct net_peer *net, int64_t now_ms)
+static void warn_own_name_unresolved(struct net_peer *net, int64_t now_ms)
 {
     const struct peer_member *self = &net->members[net->self];
     struct log_line line;
 
     if ((self->name.count == 0 && self->name.why == NULL) ||
         (net->port.name_noted_ms != 0 &&
-         now_ms - net->port.name_noted_ms < NOTE_EVERY_MS)) {
+         now_ms - net->port.name_noted_ms < LOG_INTERVAL_MS)) {
         return;
     }
     net->port.name_noted_ms = now_ms;
@@ -234,7 +234,7 @@ static void wait_for_name(struct net_peer *net, int64_t now_ms)
  * observerMasterPort, because it serves observers when it is a follower. */
 static int ports_count(const struct net_peer *net)
 {
-    return net->config->observer_port != 0 && !config_is_fed(net->config) ? 3
+    return net->config->observer_port != 0 && !config_uses_observer_master(net->config) ? 3
                                                                           : 2;
 }
 
@@ -253,7 +253,7 @@ static int listen_on_port(struct net_peer *net, int which)
     enum hello_link link = which == 0 ? HELLO_ELECTION : HELLO_QUORUM;
     uint16_t port = port_number(net, which);
     size_t first = net->port.listeners_count;
-    int err = is_on_all(net) ? listen_on_all(net, port, link)
+    int err = listens_on_all_addresses(net) ? listen_on_all(net, port, link)
                              : listen_on_name(net, port, link);
 
     for (; first < net->port.listeners_count; first++) {
@@ -264,7 +264,7 @@ static int listen_on_port(struct net_peer *net, int which)
 
 /* Opens either all ports or none. Returns 0 on success, and also if our host
  * name has no local address yet. */
-static int listen_once(struct net_peer *net)
+static int try_open_listeners(struct net_peer *net)
 {
     const struct peer_member *self = &net->members[net->self];
 
@@ -274,12 +274,12 @@ static int listen_once(struct net_peer *net)
 
         if (err != 0) {
             close_listeners(net);
-            if (err == -EADDRNOTAVAIL && !is_on_all(net) &&
+            if (err == -EADDRNOTAVAIL && !listens_on_all_addresses(net) &&
                 !self->name.is_number) {
-                wait_for_name(net, clock_monotonic_ms());
+                warn_own_name_unresolved(net, clock_monotonic_ms());
                 return 0;
             }
-            log_failed(net, port_number(net, i), err);
+            log_listen_failure(net, port_number(net, i), err);
             return ERR_IO;
         }
     }
@@ -300,7 +300,7 @@ void peer_accept_serve(struct net_peer *net)
     }
 }
 
-static void on_pause_over(evutil_socket_t fd, short what, void *arg)
+static void on_accept_pause_expired(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
     (void)what;
@@ -310,7 +310,7 @@ static void on_pause_over(evutil_socket_t fd, short what, void *arg)
 void peer_accept_open(struct net_peer *net)
 {
     net->port.reserve_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    CHECK(event_assign(&net->port.pause, net->base, -1, 0, on_pause_over,
+    CHECK(event_assign(&net->port.pause, net->base, -1, 0, on_accept_pause_expired,
                        net) == 0);
 }
 
@@ -319,9 +319,9 @@ int peer_accept_listen(struct net_peer *net)
     static const struct timespec second = {1, 0};
 
     net->port.must_listen = true;
-    peer_name_ask(net, net->self);
+    peer_name_start_lookup(net, net->self);
     peer_name_wait(net, net->self);
-    while (listen_once(net) != 0) {
+    while (try_open_listeners(net) != 0) {
         if (is_last_try(net)) {
             return ERR_IO;
         }
@@ -332,9 +332,9 @@ int peer_accept_listen(struct net_peer *net)
 
 /* Returns true if we listen only on loopback addresses although some members
  * are on other machines. */
-static bool is_hidden(const struct net_peer *net)
+static bool is_unreachable_by_members(const struct net_peer *net)
 {
-    if (is_on_all(net) || !peer_name_is_local(&net->members[net->self].name)) {
+    if (listens_on_all_addresses(net) || !peer_name_is_local(&net->members[net->self].name)) {
         return false;
     }
     for (size_t i = 0; i < net->members_count; i++) {
@@ -348,13 +348,13 @@ static bool is_hidden(const struct net_peer *net)
     return false;
 }
 
-void peer_accept_again(struct net_peer *net)
+void peer_accept_reset_listeners(struct net_peer *net)
 {
     close_listeners(net);
     net->port.must_listen = false;
     net->port.due_ms = 0;
     net->port.name_is_local = false;
-    net->port.hidden_noted = false;
+    net->port.loopback_warned = false;
 }
 
 /* Warns if remote members cannot reach us, and switches to listening on all
@@ -362,20 +362,20 @@ void peer_accept_again(struct net_peer *net)
  * name to 127.0.1.1 in /etc/hosts, while other machines see its real address.
  * An explicit loopback address or "localhost" in the server line is
  * respected. */
-static void check_hidden(struct net_peer *net)
+static void check_loopback_only(struct net_peer *net)
 {
     const char *host = net->members[net->self].line.host;
     bool meant = address_host_is_local(host);
     struct log_line line;
 
-    if (net->port.hidden_noted || !is_hidden(net)) {
+    if (net->port.loopback_warned || !is_unreachable_by_members(net)) {
         return;
     }
     if (!meant) {
-        peer_accept_again(net);
+        peer_accept_reset_listeners(net);
         net->port.name_is_local = true;
     }
-    net->port.hidden_noted = true;
+    net->port.loopback_warned = true;
     log_begin(&line, LOG_WARN, "own_name_local");
     log_text(&line, "host", host);
     log_text(&line, "reason",
@@ -393,7 +393,7 @@ static void check_hidden(struct net_peer *net)
 static void listen_on_new_addresses(struct net_peer *net)
 {
     if (!net->port.name_changed || net->port.listeners_count == 0 ||
-        is_on_all(net)) {
+        listens_on_all_addresses(net)) {
         return;
     }
     net->port.name_changed = false;
@@ -407,18 +407,18 @@ void peer_accept_sweep(struct net_peer *net, int64_t now_ms)
 {
     const struct peer_name *name = &net->members[net->self].name;
 
-    check_hidden(net);
+    check_loopback_only(net);
     listen_on_new_addresses(net);
     if (net->port.listeners_count > 0 || now_ms < net->port.due_ms) {
         return;
     }
-    peer_name_ask(net, net->self);
+    peer_name_start_lookup(net, net->self);
     if (name->count == 0) {
-        wait_for_name(net, now_ms);
+        warn_own_name_unresolved(net, now_ms);
         return;
     }
     net->port.due_ms = now_ms + LISTEN_AGAIN_MS;
-    if (listen_once(net) != 0 && net->port.must_listen && is_last_try(net)) {
+    if (try_open_listeners(net) != 0 && net->port.must_listen && is_last_try(net)) {
         loop_fail(net->loop, ERR_IO);
     }
     peer_accept_serve(net);

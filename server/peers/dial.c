@@ -13,7 +13,7 @@
 #include "server/peers/peers_internal.h"
 
 /* Interval between log lines while a member is unreachable. */
-#define NOTE_EVERY_MS 30000
+#define LOG_INTERVAL_MS 30000
 
 void peer_dial_stop(struct peer_dial *dial)
 {
@@ -45,7 +45,7 @@ static bool dial_address(struct peer_dial *dial, const char **why)
                         ? member->line.election_port
                         : member->line.quorum_port;
     bool fed =
-        dial->link == PEER_LINK_LEADER && config_is_fed(dial->net->config);
+        dial->link == PEER_LINK_LEADER && config_uses_observer_master(dial->net->config);
     struct sockaddr_storage at =
         peer_name_address(&member->name, dial->next,
                           fed ? dial->net->config->observer_port : port);
@@ -65,18 +65,18 @@ static bool dial_address(struct peer_dial *dial, const char **why)
     dial->conn = conn;
     dial->address_until_ms = clock_monotonic_ms() + connect_ms_max(dial);
     /* Wait for writability even if the connect has already succeeded. */
-    peer_link_watch(conn, false, true);
+    peer_link_set_events(conn, false, true);
     return true;
 }
 
-static void note_failed(struct peer_dial *dial, const char *why)
+static void record_failed_attempt(struct peer_dial *dial, const char *why)
 {
     const struct peer_member *member = &dial->net->members[dial->member];
     int64_t now_ms = clock_monotonic_ms();
     struct log_line line;
 
     dial->failed++;
-    if (now_ms - dial->noted_ms < NOTE_EVERY_MS) {
+    if (now_ms - dial->noted_ms < LOG_INTERVAL_MS) {
         return;
     }
     dial->noted_ms = now_ms;
@@ -110,9 +110,9 @@ void peer_dial_later(struct peer_dial *dial, size_t member)
     CHECK(event_add(&dial->again, &pause) == 0);
 }
 
-static void fail(struct peer_dial *dial, const char *why)
+static void fail_attempt(struct peer_dial *dial, const char *why)
 {
-    note_failed(dial, why);
+    record_failed_attempt(dial, why);
     dial->active = false;
     if (dial->link == PEER_LINK_LEADER) {
         dial->net->leader_failed = true;
@@ -123,7 +123,7 @@ static void fail(struct peer_dial *dial, const char *why)
 
 /* Tries the remaining addresses, and fails the attempt if there are none. why
  * is the reason that the previous address failed, or NULL for the first. */
-static void next_address(struct peer_dial *dial, const char *why)
+static void try_next_address(struct peer_dial *dial, const char *why)
 {
     const struct peer_name *name = &dial->net->members[dial->member].name;
 
@@ -132,9 +132,9 @@ static void next_address(struct peer_dial *dial, const char *why)
             return;
         }
     }
-    if (name->count > 0 || !peer_name_is_asked(name)) {
+    if (name->count > 0 || !peer_name_is_resolving(name)) {
         why = name->count > 0 ? why : name->why;
-        fail(dial, why != NULL ? why : "its address is not known yet");
+        fail_attempt(dial, why != NULL ? why : "its address is not known yet");
     }
 }
 
@@ -142,14 +142,14 @@ void peer_dial_start(struct peer_dial *dial, size_t member)
 {
     peer_dial_stop(dial);
     dial->member = member;
-    peer_name_ask(dial->net, member);
+    peer_name_start_lookup(dial->net, member);
     dial->active = true;
     dial->next = 0;
     dial->until_ms = clock_monotonic_ms() + PEER_DIAL_MS;
-    next_address(dial, NULL);
+    try_next_address(dial, NULL);
 }
 
-static void on_pause_over(evutil_socket_t fd, short what, void *arg)
+static void on_backoff_expired(evutil_socket_t fd, short what, void *arg)
 {
     struct peer_dial *dial = arg;
 
@@ -164,7 +164,7 @@ void peer_dial_init(struct peer_dial *dial, struct net_peer *net,
     dial->net = net;
     dial->link = link;
     dial->noted_ms = INT64_MIN / 2;
-    CHECK(event_assign(&dial->again, net->base, -1, 0, on_pause_over, dial) ==
+    CHECK(event_assign(&dial->again, net->base, -1, 0, on_backoff_expired, dial) ==
           0);
 }
 
@@ -179,12 +179,12 @@ void peer_dial_done(struct peer_dial *dial)
     dial->failed = 0;
     dial->noted_ms = INT64_MIN / 2;
     dial->active = false;
-    peer_name_worked(&dial->net->members[dial->member].name, &dial->address);
+    peer_name_prefer_address(&dial->net->members[dial->member].name, &dial->address);
 }
 
 /* ---- Lookup and connect results ---- */
 
-void peer_dial_named(struct peer_dial *dial, bool changed)
+void peer_dial_on_resolved(struct peer_dial *dial, bool changed)
 {
     if (!dial->active) {
         return;
@@ -193,7 +193,7 @@ void peer_dial_named(struct peer_dial *dial, bool changed)
         dial->next = 0;
     }
     if (dial->conn == NULL) {
-        next_address(dial, NULL);
+        try_next_address(dial, NULL);
     }
 }
 
@@ -202,17 +202,17 @@ void peer_dial_connected(struct peer_conn *conn)
     int err = socket_error(conn->stream.fd);
 
     if (err != 0) {
-        peer_link_end(conn, errno_text(err));
+        peer_link_fail(conn, errno_text(err));
         return;
     }
     peer_address_text(&conn->at, conn->net->members[conn->member].address);
     peer_secure_dial(conn);
 }
 
-void peer_dial_lost(struct peer_dial *dial, const char *why)
+void peer_dial_on_failure(struct peer_dial *dial, const char *why)
 {
     dial->conn = NULL;
-    next_address(dial, why);
+    try_next_address(dial, why);
 }
 
 /* ---- Timeouts ---- */
@@ -225,11 +225,11 @@ void peer_dial_sweep(struct peer_dial *dial, int64_t now_ms, int64_t late_ms)
         return;
     }
     dial->until_ms =
-        peer_not_later(dial->until_ms, late_ms, now_ms + PEER_DIAL_MS);
-    dial->address_until_ms = peer_not_later(dial->address_until_ms, late_ms,
+        peer_postpone_time(dial->until_ms, late_ms, now_ms + PEER_DIAL_MS);
+    dial->address_until_ms = peer_postpone_time(dial->address_until_ms, late_ms,
                                             now_ms + connect_ms_max(dial));
     if (conn != NULL) {
-        conn->since_ms = peer_not_later(conn->since_ms, late_ms, now_ms);
+        conn->since_ms = peer_postpone_time(conn->since_ms, late_ms, now_ms);
     }
     if (conn != NULL && conn->stage == PEER_AGREED) {
         return;
@@ -237,13 +237,13 @@ void peer_dial_sweep(struct peer_dial *dial, int64_t now_ms, int64_t late_ms)
     if (now_ms >= dial->until_ms) {
         dial->conn = NULL;
         peer_link_free(conn);
-        fail(dial, "time-out");
+        fail_attempt(dial, "time-out");
     } else if (conn != NULL && conn->stage == PEER_CONNECTING &&
                now_ms >= dial->address_until_ms) {
         dial->pause_ms = 0; /* The timeout has already served as a backoff. */
-        peer_link_end(conn, "no connection in time");
+        peer_link_fail(conn, "no connection in time");
     } else if (conn != NULL && conn->stage == PEER_HANDSHAKE &&
                now_ms - conn->since_ms >= PEER_HELLO_MS) {
-        peer_link_end(conn, "no hello in time");
+        peer_link_fail(conn, "no hello in time");
     }
 }

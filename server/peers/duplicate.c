@@ -12,7 +12,7 @@
  * first link is alive. */
 #define PROOF_AFTER_MS 100
 
-static struct peer_conn *working_link(const struct peer_conn *duplicate)
+static struct peer_conn *find_working_link(const struct peer_conn *duplicate)
 {
     struct peer_conn *first =
         duplicate->net->members[duplicate->member].links[duplicate->link];
@@ -23,9 +23,9 @@ static struct peer_conn *working_link(const struct peer_conn *duplicate)
     return first;
 }
 
-bool peer_duplicate_holds(struct peer_conn *conn)
+bool peer_park_if_duplicate(struct peer_conn *conn)
 {
-    struct peer_conn *first = working_link(conn);
+    struct peer_conn *first = find_working_link(conn);
     struct peer_conn *other =
         conn->net->members[conn->member].duplicates[conn->link];
     int64_t since_ms = clock_monotonic_ms();
@@ -33,17 +33,17 @@ bool peer_duplicate_holds(struct peer_conn *conn)
     if (first != NULL && first->reads) {
         /* The end of the stream may already be waiting in the socket. */
         peer_link_read(first);
-        first = working_link(conn);
+        first = find_working_link(conn);
     }
     if (other != NULL) {
         /* Keep the start time of the earliest of the repeated attempts. */
         since_ms = other->since_ms;
-        peer_link_end(other, "replaced by a newer duplicate");
+        peer_link_fail(other, "replaced by a newer duplicate");
     }
     if (first == NULL) {
         return false;
     }
-    peer_link_watch(conn, false, false);
+    peer_link_set_events(conn, false, false);
     peer_link_set_stage(conn, PEER_DUPLICATE);
     conn->since_ms = since_ms;
     return true;
@@ -52,9 +52,9 @@ bool peer_duplicate_holds(struct peer_conn *conn)
 void peer_duplicate_sweep(struct peer_conn *duplicate, int64_t now_ms,
                           int64_t late_ms)
 {
-    struct peer_conn *first = working_link(duplicate);
+    struct peer_conn *first = find_working_link(duplicate);
 
-    duplicate->since_ms = peer_not_later(duplicate->since_ms, late_ms, now_ms);
+    duplicate->since_ms = peer_postpone_time(duplicate->since_ms, late_ms, now_ms);
     if (first != NULL && now_ms - duplicate->since_ms < PEER_DUPLICATE_MS) {
         return;
     }

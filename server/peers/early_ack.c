@@ -24,7 +24,7 @@ static struct peer_conn *idle_leader_link(const struct net_peer *net)
     return NULL;
 }
 
-void peer_early_ack_end(struct peer_conn *conn)
+void peer_early_ack_reclaim_link(struct peer_conn *conn)
 {
     struct peer_early_ack *early = &conn->net->early_ack;
 
@@ -47,7 +47,7 @@ void peer_early_ack_end(struct peer_conn *conn)
     early->rest = 0;
 }
 
-bool net_peer_lend(struct net_peer *net, const struct peer_msg *ack)
+bool net_peer_lend_leader_link(struct net_peer *net, const struct peer_msg *ack)
 {
     struct peer_conn *conn;
 
@@ -55,7 +55,7 @@ bool net_peer_lend(struct net_peer *net, const struct peer_msg *ack)
         return false;
     }
     if (net->early_ack.lent != NULL) {
-        peer_early_ack_end(net->early_ack.lent);
+        peer_early_ack_reclaim_link(net->early_ack.lent);
     }
     conn = idle_leader_link(net);
     if (conn == NULL) {

@@ -18,10 +18,10 @@
 #define LENGTH_SIZE 4U
 
 /* Builds the hello that this server sends on the link. */
-static struct hello our_hello(const struct peer_conn *conn, uint64_t receiver)
+static struct hello build_hello(const struct peer_conn *conn, uint64_t receiver)
 {
     const struct net_peer *net = conn->net;
-    uint32_t least = loop_version_least(net->loop);
+    uint32_t least = loop_min_peer_version(net->loop);
     uint32_t limit = net->config->peer_version_max;
     struct hello hello = {
         .version_min = least,
@@ -35,7 +35,7 @@ static struct hello our_hello(const struct peer_conn *conn, uint64_t receiver)
 
     hello.has_cluster = loop_cluster_id(net->loop, hello.cluster_id);
     hello.address = buf_bytes(&net->own_address);
-    hello.operator_digest = loop_operator(net->loop);
+    hello.operator_digest = loop_operator_digest(net->loop);
     if (!conn->accepted && conn->member != SIZE_MAX) {
         hello.called = slice_from_text(net->members[conn->member].line.host);
     }
@@ -53,12 +53,12 @@ static void send_hello(struct peer_conn *conn, const struct hello *hello)
 
 void peer_hello_send(struct peer_conn *conn)
 {
-    struct hello hello = our_hello(conn, conn->net->members[conn->member].id);
+    struct hello hello = build_hello(conn, conn->net->members[conn->member].id);
 
     hello.nonce = peer_secret_begin(conn);
     send_hello(conn, &hello);
     peer_link_set_stage(conn, PEER_HANDSHAKE);
-    peer_link_watch(conn, true, false);
+    peer_link_set_events(conn, true, false);
     (void)peer_link_write(conn);
 }
 
@@ -66,41 +66,41 @@ void peer_hello_send(struct peer_conn *conn)
  * other's. Returns the reason for refusing the link, or NULL. Call this only
  * after authentication, because it notifies the loop if our ensemble has been
  * replaced. */
-static const char *replaced(const struct peer_conn *conn,
+static const char *check_ensemble_replaced(const struct peer_conn *conn,
                             const struct hello *ours, const struct hello *hello)
 {
     if (!ours->has_cluster || !hello->has_cluster) {
         return NULL;
     }
-    if (cluster_id_follows(hello->cluster_id, ours->cluster_id)) {
+    if (cluster_id_is_successor(hello->cluster_id, ours->cluster_id)) {
         log_event(LOG_ERROR, "replaced",
                   "by=%" PRIu64 " reason=\"a new ensemble has taken the place "
                   "of this server's\"",
                   server_number(hello->sender));
-        loop_replaced(conn->net->loop);
+        loop_stop_as_replaced(conn->net->loop);
         return "its ensemble has taken the place of ours";
     }
-    return cluster_id_follows(ours->cluster_id, hello->cluster_id)
+    return cluster_id_is_successor(ours->cluster_id, hello->cluster_id)
                ? "our ensemble has taken the place of its"
                : NULL;
 }
 
 /* Returns true if the two servers belong to unrelated ensembles. A server
  * without data does not belong to any ensemble yet. */
-static bool is_foreign(const struct hello *ours, const struct hello *hello)
+static bool is_other_ensemble(const struct hello *ours, const struct hello *hello)
 {
     return ours->has_cluster && hello->has_cluster &&
            memcmp(ours->cluster_id, hello->cluster_id,
                   sizeof(ours->cluster_id)) != 0 &&
-           !cluster_id_follows(ours->cluster_id, hello->cluster_id) &&
-           !cluster_id_follows(hello->cluster_id, ours->cluster_id);
+           !cluster_id_is_successor(ours->cluster_id, hello->cluster_id) &&
+           !cluster_id_is_successor(hello->cluster_id, ours->cluster_id);
 }
 
 /* The reason for a refusal when both ends connect at the same time. This is
  * normal after a period without a link, so it is not logged. */
 static const char we_dial[] = "we dial the election link to it";
 
-static const char *no_version(const struct hello *ours,
+static const char *version_mismatch_reason(const struct hello *ours,
                               const struct hello *hello)
 {
     return hello->version_max < ours->version_min
@@ -110,7 +110,7 @@ static const char *no_version(const struct hello *ours,
 
 /* Saves the peer's operator credential digest, which is passed to the replica
  * with REPLICA_PEER_UP. */
-static void keep_operator(struct peer_conn *conn, const struct hello *hello)
+static void save_operator_digest(struct peer_conn *conn, const struct hello *hello)
 {
     conn->has_operator = !slice_is_absent(hello->operator_digest);
     if (conn->has_operator) {
@@ -121,7 +121,7 @@ static void keep_operator(struct peer_conn *conn, const struct hello *hello)
 
 /* Validates the hello on an incoming connection. Returns the reason for
  * refusing it, or NULL if it is acceptable. */
-static const char *check(const struct peer_conn *conn, const struct hello *ours,
+static const char *check_incoming_hello(const struct peer_conn *conn, const struct hello *ours,
                          const struct hello *hello)
 {
     const struct net_peer *net = conn->net;
@@ -130,7 +130,7 @@ static const char *check(const struct peer_conn *conn, const struct hello *ours,
     if (hello->sender == ours->sender) {
         return "it has our own id";
     }
-    if (member == SIZE_MAX && !peer_may_be_guest(net, ours, hello)) {
+    if (member == SIZE_MAX && !peer_may_connect_as_non_member(net, ours, hello)) {
         return "it is not a member";
     }
     if (hello->receiver != ours->sender) {
@@ -139,106 +139,106 @@ static const char *check(const struct peer_conn *conn, const struct hello *ours,
     if (hello->link != ours->link) {
         return "the port is for the other kind of link";
     }
-    if (member != SIZE_MAX && !peer_secure_is(conn, member)) {
+    if (member != SIZE_MAX && !peer_certificate_matches(conn, member)) {
         return "its certificate is not for that member's host";
     }
-    if (hello_version(ours, hello) == 0) {
-        return no_version(ours, hello);
+    if (hello_common_version(ours, hello) == 0) {
+        return version_mismatch_reason(ours, hello);
     }
-    if (is_foreign(ours, hello)) {
+    if (is_other_ensemble(ours, hello)) {
         return "it is of another cluster";
     }
     if (hello->link == HELLO_ELECTION && member != SIZE_MAX &&
-        peer_dials_too(net, member)) {
+        peer_own_dial_preferred(net, member)) {
         return we_dial;
     }
     return NULL;
 }
 
-static void refuse(struct peer_conn *conn, uint64_t id, const char *no)
+static void send_refusal(struct peer_conn *conn, uint64_t id, const char *refusal)
 {
-    struct hello ours = our_hello(conn, id);
+    struct hello ours = build_hello(conn, id);
     struct peer_proofs proofs;
 
     if (conn->member != SIZE_MAX) {
         conn->net->members[conn->member].refused++;
         ours.proofs = peer_secret_prove(conn, &proofs);
     }
-    if (no != we_dial) {
-        peer_log_refused(conn, id, no, slice_make(NULL, 0));
+    if (refusal != we_dial) {
+        peer_log_refused(conn, id, refusal, slice_make(NULL, 0));
     }
-    ours.refused = slice_from_text(no);
+    ours.refused = slice_from_text(refusal);
     send_hello(conn, &ours);
     peer_link_close(conn);
 }
 
 void peer_hello_agree(struct peer_conn *conn)
 {
-    struct hello ours = our_hello(conn, conn->net->members[conn->member].id);
+    struct hello ours = build_hello(conn, conn->net->members[conn->member].id);
     struct peer_proofs proofs;
 
     conn->net->members[conn->member].foreign = false;
     ours.proofs = peer_secret_prove(conn, &proofs);
     send_hello(conn, &ours);
-    peer_link_watch(conn, false, false);
+    peer_link_set_events(conn, false, false);
     peer_link_set_stage(conn, PEER_AGREED);
     (void)peer_link_write(conn);
 }
 
-static void take_request(struct peer_conn *conn, const struct hello *hello)
+static void handle_incoming_hello(struct peer_conn *conn, const struct hello *hello)
 {
     struct net_peer *net = conn->net;
-    struct hello ours = our_hello(conn, hello->sender);
-    const char *no = check(conn, &ours, hello);
+    struct hello ours = build_hello(conn, hello->sender);
+    const char *refusal = check_incoming_hello(conn, &ours, hello);
     size_t member = peer_table_find(net, hello->sender);
 
-    if (no == NULL && member == SIZE_MAX) {
-        member = peer_table_guest(net, hello->sender);
-        no = member == SIZE_MAX ? "too many servers that are no members" : NULL;
+    if (refusal == NULL && member == SIZE_MAX) {
+        member = peer_table_add_non_member(net, hello->sender);
+        refusal = member == SIZE_MAX ? "too many servers that are no members" : NULL;
     }
-    if (no == NULL && conn->proof.begun && member != conn->member) {
-        no = "its second hello is another server's";
+    if (refusal == NULL && conn->proof.begun && member != conn->member) {
+        refusal = "its second hello is another server's";
     }
-    if (no == NULL) {
-        peer_table_locate(net, member, hello->address, &conn->at);
-        peer_name_seen(&net->members[member], &conn->at);
+    if (refusal == NULL) {
+        peer_table_learn_address(net, member, hello->address, &conn->at);
+        peer_name_use_source_address(&net->members[member], &conn->at);
     }
     conn->member = member;
-    conn->version = hello_version(&ours, hello);
-    if (no == NULL && peer_secret_take_nonce(conn, hello->nonce, &ours.nonce)) {
+    conn->version = hello_common_version(&ours, hello);
+    if (refusal == NULL && peer_secret_accept_nonce(conn, hello->nonce, &ours.nonce)) {
         send_hello(conn, &ours); /* The peer will reply with its proofs. */
         (void)peer_link_write(conn);
         return;
     }
-    if (no == NULL) {
-        no = peer_secret_check(conn, hello->proofs);
+    if (refusal == NULL) {
+        refusal = peer_secret_check(conn, hello->proofs);
     }
-    if (no == NULL) {
-        no = replaced(conn, &ours, hello);
+    if (refusal == NULL) {
+        refusal = check_ensemble_replaced(conn, &ours, hello);
     }
-    if (no == NULL && net->members[member].named &&
-        server_line_is_host(hello->called)) {
+    if (refusal == NULL && net->members[member].named &&
+        server_line_host_is_valid(hello->called)) {
         buf_clear(&net->called);
         buf_append(&net->called, hello->called);
     }
-    keep_operator(conn, hello);
-    if (no != NULL) {
-        refuse(conn, hello->sender, no);
-    } else if (!peer_duplicate_holds(conn)) {
+    save_operator_digest(conn, hello);
+    if (refusal != NULL) {
+        send_refusal(conn, hello->sender, refusal);
+    } else if (!peer_park_if_duplicate(conn)) {
         peer_hello_agree(conn);
     }
 }
 
 /* Validates the reply to our hello. Returns the reason for refusing the link,
  * or NULL if it is acceptable. */
-static const char *check_answer(const struct peer_conn *conn,
+static const char *check_hello_reply(const struct peer_conn *conn,
                                 const struct hello *ours,
                                 const struct hello *hello)
 {
-    if (hello_version(ours, hello) == 0) {
+    if (hello_common_version(ours, hello) == 0) {
         /* Report a version mismatch in our own words, whatever reason the peer
          * gave. */
-        return no_version(ours, hello);
+        return version_mismatch_reason(ours, hello);
     }
     if (slice_equal_text(hello->refused, we_dial)) {
         return we_dial;
@@ -250,53 +250,53 @@ static const char *check_answer(const struct peer_conn *conn,
         hello->receiver != ours->sender || hello->link != ours->link) {
         return "another server answers at its address";
     }
-    if (is_foreign(ours, hello)) {
+    if (is_other_ensemble(ours, hello)) {
         return "it is of another cluster";
     }
     return NULL;
 }
 
-static void take_answer(struct peer_conn *conn, const struct hello *hello)
+static void handle_hello_reply(struct peer_conn *conn, const struct hello *hello)
 {
     struct peer_member *member = &conn->net->members[conn->member];
-    struct hello ours = our_hello(conn, member->id);
-    const char *no = check_answer(conn, &ours, hello);
+    struct hello ours = build_hello(conn, member->id);
+    const char *refusal = check_hello_reply(conn, &ours, hello);
     struct peer_proofs proofs;
 
-    member->foreign = is_foreign(&ours, hello);
+    member->foreign = is_other_ensemble(&ours, hello);
 
-    if (no == NULL && peer_secret_take_nonce(conn, hello->nonce, &ours.nonce)) {
+    if (refusal == NULL && peer_secret_accept_nonce(conn, hello->nonce, &ours.nonce)) {
         ours.proofs = peer_secret_prove(conn, &proofs);
         send_hello(conn, &ours);
         (void)peer_link_write(conn);
         return;
     }
-    if (no == NULL) {
-        no = peer_secret_check(conn, hello->proofs);
+    if (refusal == NULL) {
+        refusal = peer_secret_check(conn, hello->proofs);
     }
     /* A peer that refuses us because an ensemble was replaced also sends
      * proofs, so check for replacement in that case too. */
-    if (no == NULL || (!slice_is_absent(hello->refused) &&
+    if (refusal == NULL || (!slice_is_absent(hello->refused) &&
                        peer_secret_check(conn, hello->proofs) == NULL)) {
-        const char *why = replaced(conn, &ours, hello);
+        const char *why = check_ensemble_replaced(conn, &ours, hello);
 
-        no = no != NULL ? no : why;
+        refusal = refusal != NULL ? refusal : why;
     }
-    if (no != NULL) {
+    if (refusal != NULL) {
         member->refused++;
-        if (no != we_dial) {
-            peer_log_refused(conn, member->id, no, hello->refused);
+        if (refusal != we_dial) {
+            peer_log_refused(conn, member->id, refusal, hello->refused);
         }
-        peer_link_end(conn, no);
+        peer_link_fail(conn, refusal);
         return;
     }
-    conn->version = hello_version(&ours, hello);
-    keep_operator(conn, hello);
-    peer_link_watch(conn, false, false);
+    conn->version = hello_common_version(&ours, hello);
+    save_operator_digest(conn, hello);
+    peer_link_set_events(conn, false, false);
     peer_link_set_stage(conn, PEER_AGREED);
 }
 
-static void take_frame(struct peer_conn *conn, struct slice frame)
+static void handle_hello_frame(struct peer_conn *conn, struct slice frame)
 {
     struct hello hello;
     int err;
@@ -308,11 +308,11 @@ static void take_frame(struct peer_conn *conn, struct slice frame)
                          err == ERR_CORRUPT ? "a hello that fails its checksum"
                                             : "a malformed hello",
                          slice_make(NULL, 0));
-        peer_link_end(conn, "no hello");
+        peer_link_fail(conn, "no hello");
     } else if (conn->accepted) {
-        take_request(conn, &hello);
+        handle_incoming_hello(conn, &hello);
     } else {
-        take_answer(conn, &hello);
+        handle_hello_reply(conn, &hello);
     }
 }
 
@@ -344,7 +344,7 @@ void peer_hello_read(struct peer_conn *conn)
                                      ? "it uses TLS, which is off here"
                                      : "no hello",
                                  slice_make(conn->input, conn->end));
-                peer_link_end(conn, "no hello");
+                peer_link_fail(conn, "no hello");
                 return;
             }
             want = LENGTH_SIZE + len;
@@ -358,18 +358,18 @@ void peer_hello_read(struct peer_conn *conn)
             return;
         }
         if (n <= 0) {
-            peer_link_end(conn, n == 0 ? "closed by the other end"
-                                       : peer_secure_why(conn));
+            peer_link_fail(conn, n == 0 ? "closed by the other end"
+                                       : peer_secure_error_text(conn));
             return;
         }
         conn->end += (size_t)n;
     }
-    /* Mark the input as consumed, so that make_room() resets the buffer. */
+    /* Mark the input as consumed, so that reclaim_space() resets the buffer. */
     conn->begin = conn->end;
-    take_frame(conn, slice_make(conn->input + LENGTH_SIZE, want - LENGTH_SIZE));
+    handle_hello_frame(conn, slice_make(conn->input + LENGTH_SIZE, want - LENGTH_SIZE));
 }
 
 void peer_hello_refuse(struct peer_conn *conn, const char *why)
 {
-    refuse(conn, conn->net->members[conn->member].id, why);
+    send_refusal(conn, conn->net->members[conn->member].id, why);
 }

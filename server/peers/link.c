@@ -18,7 +18,7 @@
 /* Size of the prefix that a frame's length field counts but PEER_FRAME_SIZE_MAX
  * does not. */
 #define PREFIX_SIZE 8U
-#define READ_ROOM ((size_t)16 * 1024)
+#define READ_SPACE_MIN ((size_t)16 * 1024)
 /* Initial size of the input buffer, which doubles as needed. */
 #define INPUT_SIZE ((size_t)64 * 1024)
 #define READS_MAX 8 /* per link and wake-up */
@@ -26,7 +26,7 @@
 
 /* Discards the input of a closing link, and frees the link at the end of the
  * stream. */
-static void discard(struct peer_conn *conn)
+static void discard_input(struct peer_conn *conn)
 {
     uint8_t bytes[16 * 1024];
 
@@ -37,13 +37,13 @@ static void discard(struct peer_conn *conn)
             return;
         }
         if (n <= 0) {
-            peer_link_end(conn, "closed");
+            peer_link_fail(conn, "closed");
             return;
         }
     }
 }
 
-static void on_ready(evutil_socket_t fd, short what, void *arg)
+static void on_socket_ready(evutil_socket_t fd, short what, void *arg)
 {
     struct peer_conn *conn = arg;
 
@@ -53,7 +53,7 @@ static void on_ready(evutil_socket_t fd, short what, void *arg)
         return;
     }
     if (conn->stage == PEER_HANDSHAKE && !conn->secured) {
-        if (peer_secure_ready(conn)) {
+        if (peer_secure_handshake(conn)) {
             peer_hello_read(conn);
         }
         return;
@@ -69,7 +69,7 @@ static void on_ready(evutil_socket_t fd, short what, void *arg)
     } else if (conn->stage == PEER_HANDSHAKE) {
         peer_hello_read(conn);
     } else if (conn->stage == PEER_CLOSING) {
-        discard(conn);
+        discard_input(conn);
     }
 }
 
@@ -88,7 +88,7 @@ struct peer_conn *peer_link_create(struct net_peer *net, int fd)
     conn->since_ms = clock_monotonic_ms();
     conn->received_ms = conn->since_ms;
     conn->sent_ms = conn->since_ms;
-    CHECK(event_assign(&conn->event, net->base, fd, EV_PERSIST, on_ready,
+    CHECK(event_assign(&conn->event, net->base, fd, EV_PERSIST, on_socket_ready,
                        conn) == 0);
     return conn;
 }
@@ -111,7 +111,7 @@ void peer_link_set_stage(struct peer_conn *conn, enum peer_stage stage)
         net->unidentified_count++;
         list_push_back(&net->unidentified, &conn->in);
     } else if (stage == PEER_AGREED || stage == PEER_BROKEN) {
-        list_push_back(&net->news, &conn->in);
+        list_push_back(&net->unreported, &conn->in);
     } else if (stage == PEER_CLOSING) {
         net->closing_count++;
         list_push_back(&net->closing, &conn->in);
@@ -120,7 +120,7 @@ void peer_link_set_stage(struct peer_conn *conn, enum peer_stage stage)
     }
 }
 
-void peer_link_watch(struct peer_conn *conn, bool reads, bool writes)
+void peer_link_set_events(struct peer_conn *conn, bool reads, bool writes)
 {
     short what = EV_PERSIST;
 
@@ -136,7 +136,7 @@ void peer_link_watch(struct peer_conn *conn, bool reads, bool writes)
     conn->writes = writes;
     if (reads || writes) {
         CHECK(event_assign(&conn->event, conn->net->base, conn->stream.fd, what,
-                           on_ready, conn) == 0);
+                           on_socket_ready, conn) == 0);
         CHECK(event_add(&conn->event, NULL) == 0);
     }
 }
@@ -150,8 +150,8 @@ void peer_link_free(struct peer_conn *conn)
     peer_link_set_stage(conn, PEER_CONNECTING);
     list_remove(&conn->dirty);
     list_remove(&conn->behind);
-    peer_link_watch(conn, false, false);
-    peer_early_ack_end(conn);
+    peer_link_set_events(conn, false, false);
+    peer_early_ack_reclaim_link(conn);
     stream_close(&conn->stream);
     evbuffer_free(conn->output);
     mem_free(conn->input);
@@ -163,13 +163,13 @@ void peer_link_free(struct peer_conn *conn)
 /* Ensures that the input buffer has space for another read. The buffer grows
  * only with the bytes received, never according to an untrusted length
  * field. */
-static void make_room(struct peer_conn *conn)
+static void reserve_input_space(struct peer_conn *conn)
 {
     if (conn->begin == conn->end) {
         conn->begin = 0;
         conn->end = 0;
     }
-    if (conn->capacity - conn->end >= READ_ROOM) {
+    if (conn->capacity - conn->end >= READ_SPACE_MIN) {
         return;
     }
     if (conn->begin > 0) {
@@ -178,14 +178,14 @@ static void make_room(struct peer_conn *conn)
         conn->end -= conn->begin;
         conn->begin = 0;
     }
-    if (conn->capacity - conn->end < READ_ROOM) {
+    if (conn->capacity - conn->end < READ_SPACE_MIN) {
         conn->capacity =
             conn->capacity < INPUT_SIZE ? INPUT_SIZE : conn->capacity * 2;
         conn->input = mem_realloc(conn->input, conn->capacity);
     }
 }
 
-static void take_frame(struct peer_conn *conn, struct slice frame)
+static void deliver_frame(struct peer_conn *conn, struct slice frame)
 {
     struct net_peer *net = conn->net;
     struct replica_input input = {.type = REPLICA_PEER_MESSAGE,
@@ -197,7 +197,7 @@ static void take_frame(struct peer_conn *conn, struct slice frame)
     arena_reset(net->arena);
     err = peer_msg_decode(frame, net->arena, &msg);
     if (err != 0) {
-        peer_link_end(conn, err == ERR_CORRUPT   ? "a frame fails its checksum"
+        peer_link_fail(conn, err == ERR_CORRUPT   ? "a frame fails its checksum"
                             : err == ERR_TOO_BIG ? "a frame is over a limit"
                                                  : "a frame is malformed");
         return;
@@ -236,7 +236,7 @@ bool peer_link_is_backlogged(const struct peer_conn *conn)
            loop_is_backlogged(conn->net->loop);
 }
 
-static void feed(struct peer_conn *conn)
+static void deliver_buffered_frames(struct peer_conn *conn)
 {
     list_remove(&conn->behind);
     while (conn->stage == PEER_UP && conn->end - conn->begin >= LENGTH_SIZE) {
@@ -246,7 +246,7 @@ static void feed(struct peer_conn *conn)
         if (len > PREFIX_SIZE + (conn->link == PEER_LINK_ELECTION
                                      ? PEER_FRAME_SIZE_OLD
                                      : PEER_FRAME_SIZE_MAX)) {
-            peer_link_end(conn, "a frame is too long");
+            peer_link_fail(conn, "a frame is too long");
             return;
         }
         if (conn->end - conn->begin - LENGTH_SIZE < len) {
@@ -255,19 +255,19 @@ static void feed(struct peer_conn *conn)
             }
             break;
         }
-        if (len > 0 && (loop_peers_full(conn->net->loop) ||
+        if (len > 0 && (loop_peer_budget_exhausted(conn->net->loop) ||
                         peer_link_is_backlogged(conn))) {
             list_push_back(&conn->net->behind, &conn->behind);
-            peer_link_watch(conn, false, conn->writes);
+            peer_link_set_events(conn, false, conn->writes);
             return;
         }
         conn->begin += LENGTH_SIZE + len;
         if (len > 0) { /* A frame of length 0 is a keepalive. */
-            take_frame(conn, slice_make(at + LENGTH_SIZE, len));
+            deliver_frame(conn, slice_make(at + LENGTH_SIZE, len));
         }
     }
     if (conn->stage == PEER_UP) {
-        peer_link_watch(conn, true, conn->writes);
+        peer_link_set_events(conn, true, conn->writes);
     }
 }
 
@@ -279,21 +279,21 @@ void peer_link_read(struct peer_conn *conn)
         size_t room;
         ssize_t n;
 
-        make_room(conn);
+        reserve_input_space(conn);
         room = conn->capacity - conn->end;
         n = stream_recv(&conn->stream, conn->input + conn->end, room);
         if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
             return;
         }
         if (n <= 0) {
-            peer_link_end(conn, n == 0 ? "closed by the other end"
-                                       : peer_secure_why(conn));
+            peer_link_fail(conn, n == 0 ? "closed by the other end"
+                                       : peer_secure_error_text(conn));
             return;
         }
         conn->end += (size_t)n;
         conn->received_ms = clock_monotonic_ms();
         conn->net->members[conn->member].bytes_in += (uint64_t)n;
-        feed(conn);
+        deliver_buffered_frames(conn);
         if (conn->stage != PEER_UP || (size_t)n < room) {
             return;
         }
@@ -305,7 +305,7 @@ void peer_link_read(struct peer_conn *conn)
 
 void peer_link_resume(struct peer_conn *conn)
 {
-    feed(conn);
+    deliver_buffered_frames(conn);
     if (conn->stage == PEER_UP && conn->reads &&
         stream_has_input(&conn->stream)) {
         peer_link_read(conn);
@@ -322,15 +322,15 @@ size_t peer_link_unsent(const struct peer_conn *conn)
 /* Handles a failed write. A link that is up stops sending but keeps reading
  * until the end of the stream, because data that the peer sent earlier may
  * still arrive. Returns false if conn was freed. */
-static bool block_sending(struct peer_conn *conn)
+static bool handle_write_failure(struct peer_conn *conn)
 {
     if (conn->stage != PEER_UP) {
-        peer_link_end(conn, peer_secure_why(conn));
+        peer_link_fail(conn, peer_secure_error_text(conn));
         return false;
     }
     conn->send_blocked = true;
     (void)evbuffer_drain(conn->output, peer_link_unsent(conn));
-    peer_link_watch(conn, conn->reads, false);
+    peer_link_set_events(conn, conn->reads, false);
     return true;
 }
 
@@ -338,7 +338,7 @@ bool peer_link_write(struct peer_conn *conn)
 {
     size_t written = 0;
 
-    peer_early_ack_end(conn);
+    peer_early_ack_reclaim_link(conn);
     list_remove(&conn->dirty);
     while (peer_secure_has_output(conn) && written < WRITE_MAX) {
         ssize_t n = peer_secure_send(conn);
@@ -350,7 +350,7 @@ bool peer_link_write(struct peer_conn *conn)
             break;
         }
         if (n < 0) {
-            return block_sending(conn);
+            return handle_write_failure(conn);
         }
         written += (size_t)n;
     }
@@ -360,7 +360,7 @@ bool peer_link_write(struct peer_conn *conn)
             conn->net->members[conn->member].bytes_out += written;
         }
     }
-    peer_link_watch(conn, conn->reads, peer_secure_has_output(conn));
+    peer_link_set_events(conn, conn->reads, peer_secure_has_output(conn));
     if (conn->stage == PEER_CLOSING && !conn->shut &&
         !peer_secure_has_output(conn)) {
         conn->shut = true;
@@ -372,7 +372,7 @@ bool peer_link_write(struct peer_conn *conn)
 
 /* ---- Closing ---- */
 
-void peer_link_end(struct peer_conn *conn, const char *why)
+void peer_link_fail(struct peer_conn *conn, const char *why)
 {
     struct peer_dial *dial = conn->dial;
 
@@ -381,8 +381,8 @@ void peer_link_end(struct peer_conn *conn, const char *why)
     }
     if (conn->stage == PEER_UP) {
         peer_log(conn, "peer_down", why);
-        peer_link_watch(conn, false, false);
-        peer_early_ack_end(conn);
+        peer_link_set_events(conn, false, false);
+        peer_early_ack_reclaim_link(conn);
         stream_close(&conn->stream);
         list_remove(&conn->dirty);
         list_remove(&conn->behind);
@@ -392,7 +392,7 @@ void peer_link_end(struct peer_conn *conn, const char *why)
     }
     peer_link_free(conn);
     if (dial != NULL) {
-        peer_dial_lost(dial, why);
+        peer_dial_on_failure(dial, why);
     }
 }
 
@@ -410,6 +410,6 @@ void peer_link_close(struct peer_conn *conn)
     list_remove(&conn->behind);
     conn->dial = NULL;
     peer_link_set_stage(conn, PEER_CLOSING);
-    peer_link_watch(conn, true, conn->writes);
+    peer_link_set_events(conn, true, conn->writes);
     (void)peer_link_write(conn);
 }

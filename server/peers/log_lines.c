@@ -11,14 +11,14 @@
 #include "server/peers/peers_internal.h"
 
 #define ABOUT_MAX 80 /* maximum bytes of received data to log */
-#define FREE_MAX 40
-#define ANOTHER_EVERY_MS 200
+#define BURST_MAX 40
+#define REFILL_INTERVAL_MS 200
 /* Delay before a peer_flaps event reports the number of suppressed lines. */
 #define HELD_MS 1000
 /* Interval between log lines for a repeating refusal. */
 #define AGAIN_MS 30000
 /* Refusals count as repetitions only if they are less than this far apart. */
-#define GOES_ON_MS 10000
+#define REPEAT_WINDOW_MS 10000
 
 const char *peer_link_name(enum peer_link link)
 {
@@ -36,12 +36,12 @@ const char *peer_link_name(enum peer_link link)
 static bool may_log(struct peer_member *member)
 {
     int64_t now_ms = clock_monotonic_ms();
-    int64_t more = (now_ms - member->lines_ms) / ANOTHER_EVERY_MS;
+    int64_t more = (now_ms - member->lines_ms) / REFILL_INTERVAL_MS;
 
-    member->lines_ms += more * ANOTHER_EVERY_MS;
-    member->lines_left = more < FREE_MAX - member->lines_left
+    member->lines_ms += more * REFILL_INTERVAL_MS;
+    member->lines_left = more < BURST_MAX - member->lines_left
                              ? member->lines_left + more
-                             : FREE_MAX;
+                             : BURST_MAX;
     if (member->lines_left == 0) {
         member->lines_held++;
         return false;
@@ -50,7 +50,7 @@ static bool may_log(struct peer_member *member)
     return true;
 }
 
-static void end(struct log_line *line, struct peer_member *member)
+static void finish_log_line(struct log_line *line, struct peer_member *member)
 {
     if (member->lines_held > 0) {
         log_int(line, "more", (int64_t)member->lines_held);
@@ -81,7 +81,7 @@ void peer_log(struct peer_conn *conn, const char *event, const char *why)
             log_text(&line, "secret", conn->proof.proven ? "yes" : "no");
         }
     }
-    end(&line, member);
+    finish_log_line(&line, member);
 }
 
 void peer_log_sweep(struct peer_member *member)
@@ -93,7 +93,7 @@ void peer_log_sweep(struct peer_member *member)
         member->lines_ms = clock_monotonic_ms();
         log_begin(&line, LOG_WARN, "peer_flaps");
         log_int(&line, "id", (int64_t)server_number(member->id));
-        end(&line, member);
+        finish_log_line(&line, member);
     }
 }
 
@@ -114,7 +114,7 @@ void peer_address_text(const struct sockaddr_storage *at,
 /* Records a refusal, and returns true if it was logged recently. A refused
  * server retries several times a second until an operator adds it to the
  * ensemble. */
-static bool goes_on(struct net_peer *net, uint64_t id, const char *why,
+static bool is_repeated_refusal(struct net_peer *net, uint64_t id, const char *why,
                     struct slice about)
 {
     struct peer_refusal *found = &net->refusals[0];
@@ -133,7 +133,7 @@ static bool goes_on(struct net_peer *net, uint64_t id, const char *why,
         }
     }
     if (found->id == id && found->reason == reason &&
-        now_ms - found->seen_ms < GOES_ON_MS &&
+        now_ms - found->seen_ms < REPEAT_WINDOW_MS &&
         now_ms - found->noted_ms < AGAIN_MS) {
         found->seen_ms = now_ms;
         return true;
@@ -148,7 +148,7 @@ void peer_log_refused(const struct peer_conn *conn, uint64_t id,
     char address[PEER_ADDRESS_SIZE] = "";
     struct log_line line;
 
-    if (id != 0 && goes_on(conn->net, id, why, about)) {
+    if (id != 0 && is_repeated_refusal(conn->net, id, why, about)) {
         return;
     }
     log_begin(&line, LOG_WARN, "peer_refused");

@@ -13,7 +13,7 @@
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
 
-#define ASK_AGAIN_MS 1000
+#define LOOKUP_INTERVAL_MS 1000
 /* How long to wait for our own name at startup. It usually resolves immediately
  * from /etc/hosts. */
 #define START_MS 500
@@ -23,7 +23,7 @@ static const int families[FAMILIES] = {AF_INET, AF_INET6};
 
 /* ---- Addresses ---- */
 
-static struct sockaddr_storage address_of(const struct addrinfo *found)
+static struct sockaddr_storage address_from_addrinfo(const struct addrinfo *found)
 {
     struct sockaddr_storage at;
 
@@ -39,14 +39,14 @@ void peer_name_init(struct peer_name *name, const char *host)
     struct addrinfo *found = NULL;
 
     if (getaddrinfo(host, NULL, &number, &found) == 0) {
-        name->at[0] = address_of(found);
+        name->at[0] = address_from_addrinfo(found);
         name->count = 1;
         name->is_number = true;
         freeaddrinfo(found);
     }
 }
 
-static bool is_local(const struct sockaddr_storage *at)
+static bool is_local_address(const struct sockaddr_storage *at)
 {
     static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
     uint8_t bytes[16];
@@ -64,7 +64,7 @@ static bool is_local(const struct sockaddr_storage *at)
 bool peer_name_is_local(const struct peer_name *name)
 {
     for (size_t i = 0; i < name->count; i++) {
-        if (!is_local(&name->at[i])) {
+        if (!is_local_address(&name->at[i])) {
             return false;
         }
     }
@@ -80,19 +80,19 @@ struct sockaddr_storage peer_name_address(const struct peer_name *name,
     return at;
 }
 
-void peer_name_seen(struct peer_member *member,
+void peer_name_use_source_address(struct peer_member *member,
                     const struct sockaddr_storage *from)
 {
     struct peer_name *name = &member->name;
 
-    if (address_host_is_local(member->line.host) && !is_local(from)) {
+    if (address_host_is_local(member->line.host) && !is_local_address(from)) {
         name->at[0] = *from;
         name->at[0] = peer_name_address(name, 0, 0);
         name->count = 1;
     }
 }
 
-static void swap(struct sockaddr_storage *a, struct sockaddr_storage *b)
+static void swap_addresses(struct sockaddr_storage *a, struct sockaddr_storage *b)
 {
     struct sockaddr_storage was = *a;
 
@@ -100,12 +100,12 @@ static void swap(struct sockaddr_storage *a, struct sockaddr_storage *b)
     *b = was;
 }
 
-void peer_name_worked(struct peer_name *name,
+void peer_name_prefer_address(struct peer_name *name,
                       const struct sockaddr_storage *address)
 {
     for (size_t i = 1; i < name->count; i++) {
         if (memcmp(&name->at[i], address, sizeof(*address)) == 0) {
-            swap(&name->at[0], &name->at[i]);
+            swap_addresses(&name->at[0], &name->at[i]);
             return;
         }
     }
@@ -116,7 +116,7 @@ void peer_name_worked(struct peer_name *name,
 /* Replaces the name's addresses of one family with a lookup result, and returns
  * true if they changed. If no address would remain, keeps the old ones. Stale
  * addresses are harmless, because the hello identifies the server. */
-static bool take(struct peer_name *name, int family,
+static bool update_addresses(struct peer_name *name, int family,
                  const struct addrinfo *found)
 {
     struct sockaddr_storage at[PEER_ADDRESSES_MAX];
@@ -126,7 +126,7 @@ static bool take(struct peer_name *name, int family,
     memset(at, 0, sizeof(at));
     for (; found != NULL && count < PEER_ADDRESSES_MAX;
          found = found->ai_next) {
-        at[count++] = address_of(found);
+        at[count++] = address_from_addrinfo(found);
     }
     for (size_t i = 0; i < name->count && count < PEER_ADDRESSES_MAX; i++) {
         if (name->at[i].ss_family != family) {
@@ -138,7 +138,7 @@ static bool take(struct peer_name *name, int family,
     }
     for (size_t i = 1; i < count && name->count > 0; i++) {
         if (memcmp(&at[i], &name->at[0], sizeof(at[i])) == 0) {
-            swap(&at[0], &at[i]);
+            swap_addresses(&at[0], &at[i]);
         }
     }
     changed = count != name->count || memcmp(at, name->at, sizeof(at)) != 0;
@@ -147,7 +147,7 @@ static bool take(struct peer_name *name, int family,
     return changed;
 }
 
-static void forget(struct peer_lookup *lookup)
+static void release_lookup(struct peer_lookup *lookup)
 {
     if (lookup->lookup != NULL) {
         (void)event_del(&lookup->answered);
@@ -159,17 +159,17 @@ static void forget(struct peer_lookup *lookup)
 void peer_name_finish(struct peer_name *name)
 {
     for (int i = 0; i < FAMILIES; i++) {
-        forget(&name->lookups[i]);
+        release_lookup(&name->lookups[i]);
     }
     memset(name, 0, sizeof(*name));
 }
 
-bool peer_name_is_asked(const struct peer_name *name)
+bool peer_name_is_resolving(const struct peer_name *name)
 {
     return name->lookups[0].lookup != NULL || name->lookups[1].lookup != NULL;
 }
 
-static void take_answer(struct net_peer *net, size_t member, int which)
+static void handle_lookup_result(struct net_peer *net, size_t member, int which)
 {
     struct peer_name *name = &net->members[member].name;
     struct peer_lookup *lookup = &name->lookups[which];
@@ -178,28 +178,28 @@ static void take_answer(struct net_peer *net, size_t member, int which)
     int error;
 
     if (lookup->lookup == NULL ||
-        !lookup_answered(lookup->lookup, &error, &found)) {
+        !lookup_get_result(lookup->lookup, &error, &found)) {
         return;
     }
-    if (error == 0 || lookup_is_no(error)) {
-        changed = take(name, families[which], found);
+    if (error == 0 || lookup_error_is_not_found(error)) {
+        changed = update_addresses(name, families[which], found);
     }
     /* Do not report a missing IPv6 address as the reason, because most names
      * have none. */
-    if (error != 0 && (which == 0 || !lookup_is_no(error))) {
+    if (error != 0 && (which == 0 || !lookup_error_is_not_found(error))) {
         name->why = gai_strerror(error);
     }
-    forget(lookup);
+    release_lookup(lookup);
     if (changed && member == net->self) {
         net->port.name_changed = true;
     }
-    peer_dial_named(&net->members[member].dial, changed);
+    peer_dial_on_resolved(&net->members[member].dial, changed);
     if (net->leader_dial.member == member) {
-        peer_dial_named(&net->leader_dial, changed);
+        peer_dial_on_resolved(&net->leader_dial, changed);
     }
 }
 
-static void on_answer(evutil_socket_t fd, short what, void *arg)
+static void on_lookup_done(evutil_socket_t fd, short what, void *arg)
 {
     struct net_peer *net = arg;
 
@@ -210,7 +210,7 @@ static void on_answer(evutil_socket_t fd, short what, void *arg)
                 net->members[i].name.lookups[j].lookup;
 
             if (lookup != NULL && lookup_fd(lookup) == fd) {
-                take_answer(net, i, j);
+                handle_lookup_result(net, i, j);
                 return;
             }
         }
@@ -241,7 +241,7 @@ static void check_dns_files(struct net_peer *net)
     }
 }
 
-static void ask(struct net_peer *net, size_t member, int which)
+static void start_lookup(struct net_peer *net, size_t member, int which)
 {
     struct peer_name *name = &net->members[member].name;
     struct peer_lookup *lookup = &name->lookups[which];
@@ -249,7 +249,7 @@ static void ask(struct net_peer *net, size_t member, int which)
     if (lookup->lookup != NULL && lookup->dns_changes == net->dns.changes) {
         return;
     }
-    forget(lookup);
+    release_lookup(lookup);
     lookup->dns_changes = net->dns.changes;
     lookup->lookup =
         lookup_start(net->members[member].line.host, families[which]);
@@ -258,23 +258,23 @@ static void ask(struct net_peer *net, size_t member, int which)
         return;
     }
     CHECK(event_assign(&lookup->answered, net->base, lookup_fd(lookup->lookup),
-                       EV_READ | EV_PERSIST, on_answer, net) == 0);
+                       EV_READ | EV_PERSIST, on_lookup_done, net) == 0);
     CHECK(event_add(&lookup->answered, NULL) == 0);
 }
 
-void peer_name_ask(struct net_peer *net, size_t member)
+void peer_name_start_lookup(struct net_peer *net, size_t member)
 {
     struct peer_name *name = &net->members[member].name;
     int64_t now_ms = clock_monotonic_ms();
 
     if (name->is_number || *net->members[member].line.host == '\0' ||
-        (name->count > 0 && now_ms - name->asked_ms < ASK_AGAIN_MS)) {
+        (name->count > 0 && now_ms - name->asked_ms < LOOKUP_INTERVAL_MS)) {
         return;
     }
     check_dns_files(net);
     name->asked_ms = now_ms;
     for (int i = 0; i < FAMILIES; i++) {
-        ask(net, member, i);
+        start_lookup(net, member, i);
     }
 }
 
@@ -284,7 +284,7 @@ void peer_name_wait(struct net_peer *net, size_t member)
     int64_t until_ms = clock_monotonic_ms() + START_MS;
     int64_t left_ms = START_MS;
 
-    while (name->count == 0 && peer_name_is_asked(name) && left_ms > 0) {
+    while (name->count == 0 && peer_name_is_resolving(name) && left_ms > 0) {
         struct pollfd fds[FAMILIES];
 
         for (int i = 0; i < FAMILIES; i++) {
@@ -296,7 +296,7 @@ void peer_name_wait(struct net_peer *net, size_t member)
         }
         (void)poll(fds, FAMILIES, (int)left_ms);
         for (int i = 0; i < FAMILIES; i++) {
-            take_answer(net, member, i);
+            handle_lookup_result(net, member, i);
         }
         left_ms = until_ms - clock_monotonic_ms();
     }
@@ -308,8 +308,8 @@ void peer_names_sweep(struct net_peer *net, int64_t now_ms)
         const struct peer_name *name = &net->members[i].name;
 
         if (net->members[i].named && name->count == 0 &&
-            now_ms - name->asked_ms >= ASK_AGAIN_MS) {
-            peer_name_ask(net, i);
+            now_ms - name->asked_ms >= LOOKUP_INTERVAL_MS) {
+            peer_name_start_lookup(net, i);
         }
     }
 }

@@ -24,7 +24,7 @@
 
 /* ---- Timeouts ---- */
 
-int64_t peer_not_later(int64_t at_ms, int64_t late_ms, int64_t latest_ms)
+int64_t peer_postpone_time(int64_t at_ms, int64_t late_ms, int64_t latest_ms)
 {
     return at_ms + late_ms < latest_ms ? at_ms + late_ms : latest_ms;
 }
@@ -34,12 +34,12 @@ int64_t peer_not_later(int64_t at_ms, int64_t late_ms, int64_t latest_ms)
  * process was stalled. */
 static void sweep_link(struct peer_conn *conn, int64_t now_ms, int64_t late_ms)
 {
-    conn->received_ms = peer_not_later(conn->received_ms, late_ms, now_ms);
+    conn->received_ms = peer_postpone_time(conn->received_ms, late_ms, now_ms);
     if (now_ms - conn->received_ms >= PEER_SILENCE_MS && conn->reads) {
         peer_link_read(conn);
         if (conn->stage == PEER_UP && conn->reads &&
             now_ms - conn->received_ms >= PEER_SILENCE_MS) {
-            peer_link_end(conn, "silent");
+            peer_link_fail(conn, "silent");
         }
     }
     if (conn->stage != PEER_UP) {
@@ -61,13 +61,13 @@ static void sweep_link(struct peer_conn *conn, int64_t now_ms, int64_t late_ms)
     }
 }
 
-static void sweep_list(struct list *conns, int64_t now_ms, int64_t late_ms,
+static void expire_connections(struct list *conns, int64_t now_ms, int64_t late_ms,
                        int64_t max_ms)
 {
     LIST_EACH (conns, at, after) {
         struct peer_conn *conn = LIST_ENTRY(at, struct peer_conn, in);
 
-        conn->since_ms = peer_not_later(conn->since_ms, late_ms, now_ms);
+        conn->since_ms = peer_postpone_time(conn->since_ms, late_ms, now_ms);
         if (now_ms - conn->since_ms >= max_ms) {
             if (conn->stage == PEER_HANDSHAKE) {
                 peer_log_refused(conn, 0, "no hello in time",
@@ -111,13 +111,13 @@ static void on_sweep(evutil_socket_t fd, short what, void *arg)
     peer_accept_sweep(net, now_ms);
     peer_secrets_sweep(net, now_ms);
     peer_secure_sweep(net, now_ms);
-    sweep_list(&net->unidentified, now_ms, late_ms, PEER_HELLO_MS);
-    sweep_list(&net->closing, now_ms, late_ms, PEER_CLOSING_MS);
+    expire_connections(&net->unidentified, now_ms, late_ms, PEER_HELLO_MS);
+    expire_connections(&net->closing, now_ms, late_ms, PEER_CLOSING_MS);
 }
 
 /* ---- Startup and shutdown ---- */
 
-static void free_all(struct list *conns)
+static void free_connections(struct list *conns)
 {
     while (!list_empty(conns)) {
         peer_link_free(LIST_ENTRY(conns->next, struct peer_conn, in));
@@ -133,9 +133,9 @@ void net_peer_close(struct net_peer *net)
     peer_accept_close(net);
     peer_dial_stop(&net->leader_dial);
     peer_table_finish(net);
-    free_all(&net->unidentified);
-    free_all(&net->news);
-    free_all(&net->closing);
+    free_connections(&net->unidentified);
+    free_connections(&net->unreported);
+    free_connections(&net->closing);
     peer_secure_close(net);
     arena_destroy(net->arena);
     config_secrets_wipe(&net->secrets.known);
@@ -145,7 +145,7 @@ void net_peer_close(struct net_peer *net)
     mem_free(net);
 }
 
-static int create(struct event_base *base, const struct config *config,
+static int create_net_peer(struct event_base *base, const struct config *config,
                   struct loop *loop, struct net_peer **net)
 {
     struct net_peer *made = MEM_NEW(struct net_peer);
@@ -161,7 +161,7 @@ static int create(struct event_base *base, const struct config *config,
     prng_init(&made->prng, seed);
     made->arena = arena_create((size_t)64 * 1024);
     list_init(&made->unidentified);
-    list_init(&made->news);
+    list_init(&made->unreported);
     list_init(&made->closing);
     list_init(&made->dirty);
     list_init(&made->behind);
@@ -190,10 +190,10 @@ int net_peer_open(struct event_base *base, const struct config *config,
     *net = NULL;
     /* An ensemble of one server still listens if reconfiguration lets others
      * join it. A standalone server does not. */
-    if (!config_has_others(config) && !(config->ensemble && config->reconfig)) {
+    if (!config_has_other_servers(config) && !(config->ensemble && config->reconfig)) {
         return 0;
     }
-    err = create(base, config, loop, net);
+    err = create_net_peer(base, config, loop, net);
     if (err == 0) {
         err = peer_accept_listen(*net);
     }
@@ -216,16 +216,16 @@ void net_peer_serve(struct net_peer *net)
     peer_accept_serve(net);
     net->serving = true;
     for (size_t i = 0; i < net->members_count; i++) {
-        if (peer_dials(net, i)) {
+        if (peer_should_dial(net, i)) {
             peer_dial_start(&net->members[i].dial, i);
         }
     }
 }
 
-int net_peer_grow(struct event_base *base, const struct config *config,
+int net_peer_open_at_runtime(struct event_base *base, const struct config *config,
                   struct loop *loop, struct net_peer **net)
 {
-    int err = create(base, config, loop, net);
+    int err = create_net_peer(base, config, loop, net);
 
     net_peer_serve(*net); /* The periodic sweep will open the listeners. */
     return err;
@@ -242,7 +242,7 @@ void net_peer_reload(struct net_peer *net)
 
 /* ---- Requests from the replica ---- */
 
-static struct peer_conn *link_of(const struct net_peer *net, size_t member,
+static struct peer_conn *writable_link(const struct net_peer *net, size_t member,
                                  enum peer_link link)
 {
     struct peer_conn *conn = net->members[member].links[link];
@@ -251,44 +251,44 @@ static struct peer_conn *link_of(const struct net_peer *net, size_t member,
                                                                          : NULL;
 }
 
-static void append(struct net_peer *net, enum peer_link link, uint64_t peers,
+static void copy_to_links(struct net_peer *net, enum peer_link link, uint64_t peers,
                    struct buf *bytes)
 {
     for (size_t i = 0; i < net->members_count && bytes->len > 0; i++) {
-        struct peer_conn *conn = link_of(net, i, link);
+        struct peer_conn *conn = writable_link(net, i, link);
 
-        if (peer_is_among(&net->members[i], peers) && conn != NULL) {
+        if (peer_is_in_mask(&net->members[i], peers) && conn != NULL) {
             CHECK(evbuffer_add(conn->output, bytes->data, bytes->len) == 0);
         }
     }
     buf_clear(bytes);
 }
 
-static void unref(const void *bytes, size_t len, void *blob)
+static void release_blob(const void *bytes, size_t len, void *blob)
 {
     (void)bytes;
     (void)len;
     blob_unref(blob);
 }
 
-static void refer(struct net_peer *net, enum peer_link link, uint64_t peers,
+static void reference_in_links(struct net_peer *net, enum peer_link link, uint64_t peers,
                   struct blob *blob)
 {
     struct slice bytes = blob_bytes(blob);
 
     for (size_t i = 0; i < net->members_count; i++) {
-        struct peer_conn *conn = link_of(net, i, link);
+        struct peer_conn *conn = writable_link(net, i, link);
 
-        if (peer_is_among(&net->members[i], peers) && conn != NULL) {
+        if (peer_is_in_mask(&net->members[i], peers) && conn != NULL) {
             CHECK(evbuffer_add_reference(conn->output, bytes.ptr, bytes.len,
-                                         unref, blob_ref(blob)) == 0);
+                                         release_blob, blob_ref(blob)) == 0);
         }
     }
 }
 
 /* Closes the links to servers whose protocol version cannot accept a frame of
  * this size. Returns the remaining peers. */
-static uint64_t readers(struct net_peer *net, enum peer_link link,
+static uint64_t drop_peers_over_frame_limit(struct net_peer *net, enum peer_link link,
                         uint64_t peers, const struct peer_msg *msg)
 {
     size_t size = net->scratch.len - FRAME_PREFIX_SIZE;
@@ -298,12 +298,12 @@ static uint64_t readers(struct net_peer *net, enum peer_link link,
     }
     for (size_t i = 0; size > PEER_FRAME_SIZE_OLD && i < net->members_count;
          i++) {
-        struct peer_conn *conn = link_of(net, i, link);
+        struct peer_conn *conn = writable_link(net, i, link);
 
-        if (peer_is_among(&net->members[i], peers) && conn != NULL &&
+        if (peer_is_in_mask(&net->members[i], peers) && conn != NULL &&
             size > peer_frame_max(conn->version)) {
             peers &= ~(UINT64_C(1) << net->members[i].slot);
-            peer_link_end(conn, "a record is too long for its release");
+            peer_link_fail(conn, "a record is too long for its release");
         }
     }
     return peers;
@@ -318,32 +318,32 @@ static uint64_t append_message(struct net_peer *net, enum peer_link link,
 
     buf_clear(bytes);
     peer_msg_encode_head(msg, bytes);
-    peers = readers(net, link, peers, msg);
+    peers = drop_peers_over_frame_limit(net, link, peers, msg);
     for (uint32_t i = 0; i < msg->payloads_count; i++) {
         struct slice payload = blob_bytes(msg->payloads[i]);
 
         if (payload.len > COPY_MAX) {
-            append(net, link, peers, bytes);
-            refer(net, link, peers, msg->payloads[i]);
+            copy_to_links(net, link, peers, bytes);
+            reference_in_links(net, link, peers, msg->payloads[i]);
         } else {
             buf_append(bytes, payload);
         }
     }
-    append(net, link, peers, bytes);
+    copy_to_links(net, link, peers, bytes);
     return peers;
 }
 
 /* Returns the subset of the bitmask `peers` whose link is up, and schedules
  * those links for the next flush. */
-static uint64_t reached(struct net_peer *net, enum peer_link link,
+static uint64_t mark_links_dirty(struct net_peer *net, enum peer_link link,
                         uint64_t peers)
 {
     uint64_t up = 0;
 
     for (size_t i = 0; i < net->members_count; i++) {
-        struct peer_conn *conn = link_of(net, i, link);
+        struct peer_conn *conn = writable_link(net, i, link);
 
-        if (peer_is_among(&net->members[i], peers) && conn != NULL) {
+        if (peer_is_in_mask(&net->members[i], peers) && conn != NULL) {
             up |= UINT64_C(1) << net->members[i].slot;
             if (list_empty(&conn->dirty)) {
                 list_push_back(&net->dirty, &conn->dirty);
@@ -361,15 +361,15 @@ void net_peer_send(struct net_peer *net, enum peer_link link, uint64_t peers,
     uint64_t up = 0;
 
     if (net != NULL && !peer_early_ack_sent(net, msg)) {
-        up = reached(net, link, peers);
+        up = mark_links_dirty(net, link, peers);
     }
     if (up != 0) {
         up = append_message(net, link, up, msg);
     }
     for (size_t i = 0; up != 0 && i < net->members_count; i++) {
-        if (peer_is_among(&net->members[i], up) &&
-            peer_link_unsent(link_of(net, i, link)) > max) {
-            peer_link_end(link_of(net, i, link), "too many unsent bytes");
+        if (peer_is_in_mask(&net->members[i], up) &&
+            peer_link_unsent(writable_link(net, i, link)) > max) {
+            peer_link_fail(writable_link(net, i, link), "too many unsent bytes");
         }
     }
     peer_msg_finish(msg);
@@ -414,13 +414,13 @@ void net_peer_connect(struct net_peer *net, uint64_t peers, const char *why)
                    why != NULL ? why : "another leader");
     }
     for (size_t i = 0; i < net->members_count; i++) {
-        if (peer_is_among(&net->members[i], peers)) {
+        if (peer_is_in_mask(&net->members[i], peers)) {
             peer_dial_start(&net->leader_dial, i);
         }
     }
 }
 
-static void dial_again(struct net_peer *net, size_t member, bool lasted)
+static void schedule_redial(struct net_peer *net, size_t member, bool lasted)
 {
     struct peer_dial *dial = &net->members[member].dial;
 
@@ -439,12 +439,12 @@ void net_peer_drop(struct net_peer *net, enum peer_link link, uint64_t peers,
         return;
     }
     for (size_t i = 0; i < net->members_count; i++) {
-        if (peer_is_among(&net->members[i], peers) &&
+        if (peer_is_in_mask(&net->members[i], peers) &&
             net->members[i].links[link] != NULL) {
             close_link(net, i, link, why);
             accept_duplicate(net, i, link);
-            if (link == PEER_LINK_ELECTION && peer_dials(net, i)) {
-                dial_again(net, i, false);
+            if (link == PEER_LINK_ELECTION && peer_should_dial(net, i)) {
+                schedule_redial(net, i, false);
             }
         }
     }
@@ -473,11 +473,11 @@ static bool may_resume_a_link(const struct net_peer *net)
 
 bool net_peer_has_work(const struct net_peer *net)
 {
-    return net != NULL && (!list_empty(&net->news) || may_resume_a_link(net) ||
+    return net != NULL && (!list_empty(&net->unreported) || may_resume_a_link(net) ||
                            net->leader_failed);
 }
 
-static void report(struct net_peer *net, enum replica_input_type type,
+static void report_link_change(struct net_peer *net, enum replica_input_type type,
                    enum peer_link link, size_t member, uint32_t version)
 {
     struct replica_input input = {
@@ -508,7 +508,7 @@ static void report_up(struct peer_conn *conn)
         peer_dial_done(conn->dial);
         conn->dial = NULL;
     } else { /* The member connected to us, so its address may have changed. */
-        peer_name_ask(net, conn->member);
+        peer_name_start_lookup(net, conn->member);
     }
     if (link == PEER_LINK_ELECTION) {
         /* Both ends may have been connecting, so cancel our own attempt. */
@@ -520,16 +520,16 @@ static void report_up(struct peer_conn *conn)
     peer_log(conn, "peer_up", NULL);
     conn->up_ms = clock_monotonic_ms();
     conn->received_ms = conn->up_ms;
-    peer_link_watch(conn, true, peer_secure_has_output(conn));
+    peer_link_set_events(conn, true, peer_secure_has_output(conn));
     if (stream_has_input(&conn->stream)) {
         list_push_back(&net->behind, &conn->behind);
     }
-    report(net, REPLICA_PEER_UP, link, conn->member, conn->version);
+    report_link_change(net, REPLICA_PEER_UP, link, conn->member, conn->version);
     /* Let the replica assign a slot to this non-member. */
     if (member->slot == PEER_NO_SLOT) {
         loop_run_effects(net->loop);
         if (member->slot == PEER_NO_SLOT && member->links[link] == conn) {
-            peer_link_end(conn, "no room for one more server");
+            peer_link_fail(conn, "no room for one more server");
         }
     }
 }
@@ -539,15 +539,15 @@ static void report_down(struct peer_conn *conn)
     struct net_peer *net = conn->net;
     size_t member = conn->member;
     enum peer_link link = conn->link;
-    bool lasted = clock_monotonic_ms() - conn->up_ms >= PEER_LASTED_MS;
+    bool lasted = clock_monotonic_ms() - conn->up_ms >= PEER_STABLE_MS;
 
     net->members[member].links[link] = NULL;
     peer_link_free(conn);
     accept_duplicate(net, member, link);
-    if (link == PEER_LINK_ELECTION && peer_dials(net, member)) {
-        dial_again(net, member, lasted);
+    if (link == PEER_LINK_ELECTION && peer_should_dial(net, member)) {
+        schedule_redial(net, member, lasted);
     }
-    report(net, REPLICA_PEER_DOWN, link, member, 0);
+    report_link_change(net, REPLICA_PEER_DOWN, link, member, 0);
 }
 
 /* Pending effects are executed before each link is reported as up or down,
@@ -562,9 +562,9 @@ void net_peer_work(struct net_peer *net)
     }
     for (;;) {
         loop_run_effects(net->loop);
-        if (!list_empty(&net->news)) {
+        if (!list_empty(&net->unreported)) {
             struct peer_conn *conn =
-                LIST_ENTRY(net->news.next, struct peer_conn, in);
+                LIST_ENTRY(net->unreported.next, struct peer_conn, in);
 
             if (conn->stage == PEER_AGREED) {
                 report_up(conn);
@@ -573,7 +573,7 @@ void net_peer_work(struct net_peer *net)
             }
         } else if (net->leader_failed) {
             net->leader_failed = false;
-            report(net, REPLICA_PEER_DOWN, PEER_LINK_LEADER,
+            report_link_change(net, REPLICA_PEER_DOWN, PEER_LINK_LEADER,
                    net->leader_dial.member, 0);
         } else {
             break;
@@ -598,7 +598,7 @@ bool net_peer_is_closing(const struct net_peer *net)
     return net != NULL && net->closing_count > 0;
 }
 
-static const struct peer_member *member_at(const struct net_peer *net,
+static const struct peer_member *find_member_by_slot(const struct net_peer *net,
                                            size_t slot)
 {
     for (size_t i = 0; net != NULL && i < net->members_count; i++) {
@@ -609,7 +609,7 @@ static const struct peer_member *member_at(const struct net_peer *net,
     return NULL;
 }
 
-void net_peer_foreign(const struct net_peer *net, struct line *line)
+void net_peer_describe_foreign(const struct net_peer *net, struct line *line)
 {
     const char *before = "; with data of another ensemble: ";
 
@@ -617,19 +617,19 @@ void net_peer_foreign(const struct net_peer *net, struct line *line)
         const struct peer_member *member = &net->members[i];
 
         if (member->id != 0 && member->foreign) {
-            line_put(line, "%s%" PRIu64, before, server_number(member->id));
+            line_printf(line, "%s%" PRIu64, before, server_number(member->id));
             before = ", ";
         }
     }
     if (strcmp(before, ", ") == 0) {
-        line_put(line, " (see corrald --set-aside)");
+        line_printf(line, " (see corrald --set-aside)");
     }
 }
 
 bool net_peer_info(const struct net_peer *net, size_t member_index,
                    struct net_peer_info *info)
 {
-    const struct peer_member *member = member_at(net, member_index);
+    const struct peer_member *member = find_member_by_slot(net, member_index);
 
     if (member == NULL) {
         return false;

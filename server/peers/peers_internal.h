@@ -51,7 +51,7 @@
 #define PEER_PAUSE_MS_MIN 20
 #define PEER_PAUSE_MS_MAX 100
 /* The backoff is reset after a link has been up for this long. */
-#define PEER_LASTED_MS 1000
+#define PEER_STABLE_MS 1000
 /* Limit on a link's unsent bytes. A learner's window is 4 MiB of proposals or
  * two messages of any size (see zab/), and outstanding_max bounds all other
  * output. */
@@ -69,7 +69,7 @@
 #define PEER_NO_SLOT SIZE_MAX
 /* If members can change, both ends try to connect after this long without an
  * election link. */
-#define PEER_OTHER_WAY_MS 1000
+#define PEER_REVERSE_DIAL_MS 1000
 /* First byte of a TLS handshake. A plaintext hello starts with a zero byte. */
 #define PEER_TLS_FIRST_BYTE 0x16
 
@@ -99,7 +99,7 @@ struct peer_proofs {
 struct peer_secrets {
     struct config_secrets known; /* if empty, links are not authenticated */
     struct stat status;
-    int64_t look_ms; /* time of the next check for a changed file */
+    int64_t next_check_ms; /* time of the next check for a changed file */
 };
 
 /* TLS state shared by all links (see secure.c). */
@@ -107,13 +107,13 @@ struct peer_secure {
     /* Contexts for outgoing and incoming links, or NULL if TLS is off. */
     struct tls_context *dials, *accepts;
     uint64_t stamp; /* stamp of the certificate files when last loaded */
-    struct reading *reading; /* reload in progress, or NULL */
-    bool asked;              /* SIGHUP has requested a reload */
-    int64_t look_ms;         /* time of the next check for changed files */
+    struct certificate_load *reading; /* reload in progress, or NULL */
+    bool reload_requested;              /* SIGHUP has requested a reload */
+    int64_t next_check_ms;         /* time of the next check for changed files */
     int64_t daily_ms;        /* time of the next daily expiry check */
     /* Rate limiter for handshakes from unknown addresses: the time up to which
      * their allowance is spent. */
-    int64_t strangers_ms;
+    int64_t unknown_handshakes_ms;
     struct event turn; /* timer that starts rate-limited handshakes */
     char why[192];     /* reason for the last TLS failure */
 };
@@ -250,7 +250,7 @@ struct peer_port {
     /* Our host name resolves only to loopback addresses, so we listen on all
      * addresses. */
     bool name_is_local;
-    bool hidden_noted; /* the own_name_local warning has been logged */
+    bool loopback_warned; /* the own_name_local warning has been logged */
     /* timer that resumes accepting after running out of descriptors */
     struct event pause;
     int reserve_fd;
@@ -300,7 +300,7 @@ struct net_peer {
     struct peer_secure secure;
     /* Connections that await a hello, have a state change to report, or are
      * closing. Each list is oldest first. */
-    struct list unidentified, news, closing;
+    struct list unidentified, unreported, closing;
     size_t unidentified_count, closing_count;
     struct list dirty;   /* connections with output to flush */
     struct list behind;  /* connections with received frames left to process */
@@ -316,7 +316,7 @@ struct net_peer {
 bool peer_early_ack_sent(struct net_peer *net, const struct peer_msg *msg);
 /* Takes the link back from the disk thread. Must be called before the link's
  * socket is written or closed. */
-void peer_early_ack_end(struct peer_conn *conn);
+void peer_early_ack_reclaim_link(struct peer_conn *conn);
 
 /* table.c */
 /* Fills the member table from the configuration. */
@@ -326,36 +326,36 @@ void peer_table_finish(struct net_peer *net);
 size_t peer_table_find(const struct net_peer *net, uint64_t id);
 /* Adds a non-member, which is a server that is in no configuration we know.
  * Returns its index, or SIZE_MAX if there are too many. */
-size_t peer_table_guest(struct net_peer *net, uint64_t id);
+size_t peer_table_add_non_member(struct net_peer *net, uint64_t id);
 /* Returns true if the sender of hello may connect even though it is not a
  * member. */
-bool peer_may_be_guest(const struct net_peer *net, const struct hello *ours,
+bool peer_may_connect_as_non_member(const struct net_peer *net, const struct hello *ours,
                        const struct hello *hello);
 /* Records the address that a non-member advertised in its hello, because that
  * server may become our leader. `from` is the source address of its
  * connection. */
-void peer_table_locate(struct net_peer *net, size_t member,
+void peer_table_learn_address(struct net_peer *net, size_t member,
                        struct slice address,
                        const struct sockaddr_storage *from);
 /* Returns true if the member's bit is set in peers. */
-static inline bool peer_is_among(const struct peer_member *member,
+static inline bool peer_is_in_mask(const struct peer_member *member,
                                  uint64_t peers)
 {
     return member->slot < 64 && (peers >> member->slot & 1) != 0;
 }
 /* Returns true if this server is the one that should open the election link to
  * the member. */
-bool peer_dials(const struct net_peer *net, size_t member);
+bool peer_should_dial(const struct net_peer *net, size_t member);
 /* Returns true if the member's incoming election link should be refused in
  * favour of our own attempt. After a membership change, it is accepted if our
  * attempts fail, because we may not know the member's address. */
-bool peer_dials_too(const struct net_peer *net, size_t member);
+bool peer_own_dial_preferred(const struct net_peer *net, size_t member);
 void peer_table_sweep(struct net_peer *net, int64_t now_ms);
 
 /* peers.c */
 /* Postpones the time at_ms by late_ms, the time for which this process was
  * stalled, but not beyond latest_ms. */
-int64_t peer_not_later(int64_t at_ms, int64_t late_ms, int64_t latest_ms);
+int64_t peer_postpone_time(int64_t at_ms, int64_t late_ms, int64_t latest_ms);
 
 /* link.c */
 /* Creates a connection in the stage PEER_CONNECTING. Takes ownership of fd,
@@ -364,7 +364,7 @@ struct peer_conn *peer_link_create(struct net_peer *net, int fd);
 /* Closes and frees a connection, discarding unsent output. conn may be NULL. */
 void peer_link_free(struct peer_conn *conn);
 void peer_link_set_stage(struct peer_conn *conn, enum peer_stage stage);
-void peer_link_watch(struct peer_conn *conn, bool reads, bool writes);
+void peer_link_set_events(struct peer_conn *conn, bool reads, bool writes);
 /* Reads and processes frames from a link that is up. */
 void peer_link_read(struct peer_conn *conn);
 /* Returns true if the link's frames must wait until the backlog of unapplied
@@ -380,7 +380,7 @@ size_t peer_link_unsent(const struct peer_conn *conn);
 /* Handles the failure of a connection. A link that was up becomes PEER_BROKEN.
  * Any other connection is freed, and its struct peer_dial tries the next
  * address. why must be a static string. */
-void peer_link_end(struct peer_conn *conn, const char *why);
+void peer_link_fail(struct peer_conn *conn, const char *why);
 /* Closes a connection gracefully, after sending its remaining output. */
 void peer_link_close(struct peer_conn *conn);
 
@@ -420,10 +420,10 @@ void peer_secure_sweep(struct net_peer *net, int64_t now_ms);
 void peer_secure_dial(struct peer_conn *conn);
 /* Advances TLS detection and the TLS handshake. Returns true if the peer's
  * hello can now be read, or false if it cannot yet or conn was freed. */
-bool peer_secure_ready(struct peer_conn *conn);
+bool peer_secure_handshake(struct peer_conn *conn);
 /* Returns false if the peer's certificate does not match the member's host
  * name. */
-bool peer_secure_is(const struct peer_conn *conn, size_t member);
+bool peer_certificate_matches(const struct peer_conn *conn, size_t member);
 /* Writes part of the output buffer. Returns the number of bytes consumed, or -1
  * with errno set. */
 ssize_t peer_secure_send(struct peer_conn *conn);
@@ -431,7 +431,7 @@ ssize_t peer_secure_send(struct peer_conn *conn);
 bool peer_secure_has_output(const struct peer_conn *conn);
 /* Returns the reason for the last failed read or write. The text is valid until
  * the next failure. */
-const char *peer_secure_why(const struct peer_conn *conn);
+const char *peer_secure_error_text(const struct peer_conn *conn);
 
 /* secret.c */
 /* Loads quorumSecretFile and logs the result. The old secrets stay in use if it
@@ -445,12 +445,12 @@ struct slice peer_secret_begin(struct peer_conn *conn);
 /* Records the peer's nonce and starts authentication. Returns false if either
  * end has no secret or authentication has already started. On an incoming link,
  * sets *answer to the nonce for our reply. */
-bool peer_secret_take_nonce(struct peer_conn *conn, struct slice nonce,
+bool peer_secret_accept_nonce(struct peer_conn *conn, struct slice nonce,
                             struct slice *answer);
 /* Computes our proofs into the caller's buffer and returns them. The result's
  * ptr is NULL if authentication has not started. */
 struct slice peer_secret_prove(const struct peer_conn *conn,
-                               struct peer_proofs *room);
+                               struct peer_proofs *storage);
 /* Verifies the peer's proofs. Returns the reason for refusing the peer, or NULL
  * if it is accepted. */
 const char *peer_secret_check(struct peer_conn *conn, struct slice proofs);
@@ -458,7 +458,7 @@ const char *peer_secret_check(struct peer_conn *conn, struct slice proofs);
 /* duplicate.c */
 /* Checks whether a connection with a valid hello duplicates a working link. If
  * so, parks it as PEER_DUPLICATE and returns true. */
-bool peer_duplicate_holds(struct peer_conn *conn);
+bool peer_park_if_duplicate(struct peer_conn *conn);
 void peer_duplicate_sweep(struct peer_conn *duplicate, int64_t now_ms,
                           int64_t late_ms);
 
@@ -471,7 +471,7 @@ int peer_accept_listen(struct net_peer *net);
 void peer_accept_sweep(struct net_peer *net, int64_t now_ms);
 /* Closes the listeners after our address has changed, so that the next sweep
  * reopens them. */
-void peer_accept_again(struct net_peer *net);
+void peer_accept_reset_listeners(struct net_peer *net);
 void peer_accept_close(struct net_peer *net);
 void peer_accept_serve(struct net_peer *net);
 
@@ -480,22 +480,22 @@ void peer_name_init(struct peer_name *name, const char *host);
 void peer_name_finish(struct peer_name *name);
 /* Starts resolving the member's host name, unless a lookup is in progress or
  * the name has addresses and was looked up within the last second.
- * peer_dial_named() is called with the result. */
-void peer_name_ask(struct net_peer *net, size_t member);
+ * peer_dial_on_resolved() is called with the result. */
+void peer_name_start_lookup(struct net_peer *net, size_t member);
 /* Blocks for a short time until the member's host name has an address. */
 void peer_name_wait(struct net_peer *net, size_t member);
 /* Uses the address that a member connected from if its configured host is a
  * loopback address. Release 0.2.0 could record such addresses for members. */
-void peer_name_seen(struct peer_member *member,
+void peer_name_use_source_address(struct peer_member *member,
                     const struct sockaddr_storage *from);
 /* Moves an address that worked to the front, so that it is tried first next
  * time. */
-void peer_name_worked(struct peer_name *name,
+void peer_name_prefer_address(struct peer_name *name,
                       const struct sockaddr_storage *address);
 struct sockaddr_storage peer_name_address(const struct peer_name *name,
                                           size_t i, uint16_t port);
 /* Returns true if a lookup is in progress. */
-bool peer_name_is_asked(const struct peer_name *name);
+bool peer_name_is_resolving(const struct peer_name *name);
 /* Returns true if the name resolves only to loopback or wildcard addresses, and
  * false if it has other addresses or is not resolved yet. */
 bool peer_name_is_local(const struct peer_name *name);
@@ -514,13 +514,13 @@ void peer_dial_stop(struct peer_dial *dial);
 bool peer_dial_is_idle(const struct peer_dial *dial);
 /* Continues an attempt after a name lookup has completed. changed is true if
  * the addresses have changed. */
-void peer_dial_named(struct peer_dial *dial, bool changed);
+void peer_dial_on_resolved(struct peer_dial *dial, bool changed);
 /* Handles the completion of a non-blocking connect, whether it succeeded or
  * failed. */
 void peer_dial_connected(struct peer_conn *conn);
 /* Tries the next address after the attempt's connection has failed and been
  * freed, or reports that the attempt failed. why must be a static string. */
-void peer_dial_lost(struct peer_dial *dial, const char *why);
+void peer_dial_on_failure(struct peer_dial *dial, const char *why);
 /* Completes the attempt after its connection has come up. */
 void peer_dial_done(struct peer_dial *dial);
 void peer_dial_sweep(struct peer_dial *dial, int64_t now_ms, int64_t late_ms);

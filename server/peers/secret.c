@@ -15,7 +15,7 @@
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
 
-#define LOOK_AT_FILE_MS 1000
+#define FILE_CHECK_INTERVAL_MS 1000
 
 static const char label[16] = "corral hello 1";
 
@@ -71,10 +71,10 @@ void peer_secrets_sweep(struct net_peer *net, int64_t now_ms)
 {
     const char *file = net->config->quorum_secret_file;
 
-    if (file == NULL || now_ms < net->secrets.look_ms) {
+    if (file == NULL || now_ms < net->secrets.next_check_ms) {
         return;
     }
-    net->secrets.look_ms = now_ms + LOOK_AT_FILE_MS;
+    net->secrets.next_check_ms = now_ms + FILE_CHECK_INTERVAL_MS;
     if (file_changed(&net->secrets, file)) {
         (void)peer_secrets_read(net);
     }
@@ -85,7 +85,7 @@ void peer_secrets_sweep(struct net_peer *net, int64_t now_ms)
 /* Computes the HMAC that proves knowledge of secret on this connection.
  * by_dialler selects the proof of the connecting end instead of the accepting
  * end. */
-static void prove(const struct peer_conn *conn, bool by_dialler,
+static void compute_proof(const struct peer_conn *conn, bool by_dialler,
                   const struct config_secret *secret,
                   uint8_t proof[HELLO_PROOF_SIZE])
 {
@@ -108,7 +108,7 @@ static void prove(const struct peer_conn *conn, bool by_dialler,
     bytes_store64(text.acceptor, conn->accepted ? own : other);
     memcpy(text.nonces, conn->proof.nonces, sizeof(text.nonces));
     if (conn->stream.tls != NULL) {
-        tls_binding(conn->stream.tls, text.binding);
+        tls_channel_binding(conn->stream.tls, text.binding);
     }
     CHECK(HMAC(EVP_sha256(), secret->bytes, (int)secret->len,
                (const uint8_t *)&text, sizeof(text), proof, &len) != NULL);
@@ -134,7 +134,7 @@ struct slice peer_secret_begin(struct peer_conn *conn)
                                          : slice_make(NULL, 0);
 }
 
-bool peer_secret_take_nonce(struct peer_conn *conn, struct slice nonce,
+bool peer_secret_accept_nonce(struct peer_conn *conn, struct slice nonce,
                             struct slice *answer)
 {
     struct peer_proof *proof = &conn->proof;
@@ -151,7 +151,7 @@ bool peer_secret_take_nonce(struct peer_conn *conn, struct slice nonce,
 }
 
 struct slice peer_secret_prove(const struct peer_conn *conn,
-                               struct peer_proofs *room)
+                               struct peer_proofs *storage)
 {
     const struct config_secrets *known = &conn->net->secrets.known;
 
@@ -159,19 +159,19 @@ struct slice peer_secret_prove(const struct peer_conn *conn,
         return slice_make(NULL, 0);
     }
     for (size_t i = 0; i < known->count; i++) {
-        prove(conn, !conn->accepted, &known->items[i], room->items[i]);
+        compute_proof(conn, !conn->accepted, &known->items[i], storage->items[i]);
     }
-    return slice_make(room->items, known->count * HELLO_PROOF_SIZE);
+    return slice_make(storage->items, known->count * HELLO_PROOF_SIZE);
 }
 
-static bool is_proven(const struct peer_conn *conn, struct slice proofs)
+static bool has_valid_proof(const struct peer_conn *conn, struct slice proofs)
 {
     const struct config_secrets *known = &conn->net->secrets.known;
 
     for (size_t i = 0; i < known->count; i++) {
         uint8_t wanted[HELLO_PROOF_SIZE];
 
-        prove(conn, conn->accepted, &known->items[i], wanted);
+        compute_proof(conn, conn->accepted, &known->items[i], wanted);
         for (size_t at = 0; at < proofs.len; at += HELLO_PROOF_SIZE) {
             if (CRYPTO_memcmp(proofs.ptr + at, wanted, sizeof(wanted)) == 0) {
                 return true;
@@ -183,7 +183,7 @@ static bool is_proven(const struct peer_conn *conn, struct slice proofs)
 
 const char *peer_secret_check(struct peer_conn *conn, struct slice proofs)
 {
-    conn->proof.proven = conn->proof.begun && is_proven(conn, proofs);
+    conn->proof.proven = conn->proof.begun && has_valid_proof(conn, proofs);
     if (conn->proof.proven || !peer_secret_is_set(conn->net) ||
         !conn->net->config->quorum_secret_required) {
         return NULL;

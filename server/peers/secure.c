@@ -22,19 +22,19 @@
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
 
-#define LOOK_AT_FILES_MS 1000
+#define FILE_CHECK_INTERVAL_MS 1000
 /* Average interval between handshakes, for each member and for all unknown
  * addresses together. */
 #define HANDSHAKE_EVERY_MS 50L
-#define MEMBERS_AT_ONCE 4
-#define STRANGERS_AT_ONCE 2
+#define MEMBER_BURST 4
+#define UNKNOWN_BURST 2
 #define RECORD_SIZE ((size_t)16 * 1024)
 
 /* ---- Handshake rate limits ---- */
 
 /* Charges one handshake to a rate limiter that allows bursts of `at_once`
  * handshakes. Returns false if the allowance is exhausted. */
-static bool pay(int64_t *paid_ms, int64_t now_ms, int at_once)
+static bool consume_handshake_allowance(int64_t *paid_ms, int64_t now_ms, int at_once)
 {
     if (*paid_ms < now_ms) {
         *paid_ms = now_ms;
@@ -61,7 +61,7 @@ static bool same_address(const struct sockaddr_storage *a,
                   sizeof(struct in6_addr)) == 0;
 }
 
-static bool is_at(const struct peer_member *member,
+static bool member_has_address(const struct peer_member *member,
                   const struct sockaddr_storage *at)
 {
     for (size_t i = 0; i < member->name.count; i++) {
@@ -74,21 +74,21 @@ static bool is_at(const struct peer_member *member,
 
 /* Returns true if the rate limit allows this connection's handshake, and
  * charges it. Members on the same host share their allowances. */
-static bool may_begin(const struct peer_conn *conn)
+static bool may_begin_handshake(const struct peer_conn *conn)
 {
     struct net_peer *net = conn->net;
     int64_t now_ms = clock_monotonic_ms();
 
     for (size_t i = 0; i < net->members_count; i++) {
-        if (is_at(&net->members[i], &conn->at) &&
-            pay(&net->members[i].handshakes_ms, now_ms, MEMBERS_AT_ONCE)) {
+        if (member_has_address(&net->members[i], &conn->at) &&
+            consume_handshake_allowance(&net->members[i].handshakes_ms, now_ms, MEMBER_BURST)) {
             return true;
         }
     }
-    return pay(&net->secure.strangers_ms, now_ms, STRANGERS_AT_ONCE);
+    return consume_handshake_allowance(&net->secure.unknown_handshakes_ms, now_ms, UNKNOWN_BURST);
 }
 
-static void wait_for_turn(struct net_peer *net)
+static void schedule_handshake_retry(struct net_peer *net)
 {
     static const struct timeval soon = {0, HANDSHAKE_EVERY_MS * 1000 / 2};
 
@@ -99,12 +99,12 @@ static void wait_for_turn(struct net_peer *net)
 
 /* Starts the TLS handshake of an incoming connection. Returns false if the rate
  * limit delays it. */
-static bool begin(struct peer_conn *conn)
+static bool begin_tls_accept(struct peer_conn *conn)
 {
-    conn->waits = !may_begin(conn);
+    conn->waits = !may_begin_handshake(conn);
     if (conn->waits) {
-        peer_link_watch(conn, false, false);
-        wait_for_turn(conn->net);
+        peer_link_set_events(conn, false, false);
+        schedule_handshake_retry(conn->net);
         return false;
     }
     conn->stream.tls =
@@ -112,7 +112,7 @@ static bool begin(struct peer_conn *conn)
     return true;
 }
 
-static void on_turn(evutil_socket_t fd, short what, void *arg)
+static void on_handshake_retry(evutil_socket_t fd, short what, void *arg)
 {
     struct net_peer *net = arg;
 
@@ -121,7 +121,7 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
     LIST_EACH (&net->unidentified, at, after) {
         struct peer_conn *conn = LIST_ENTRY(at, struct peer_conn, in);
 
-        if (conn->waits && begin(conn) && peer_secure_ready(conn)) {
+        if (conn->waits && begin_tls_accept(conn) && peer_secure_handshake(conn)) {
             peer_hello_read(conn);
         }
     }
@@ -129,25 +129,25 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
 
 /* ---- Certificates ---- */
 
-static bool is_on(const struct net_peer *net)
+static bool tls_is_enabled(const struct net_peer *net)
 {
     return net->config->peers_use_tls || net->config->peer_port_unified;
 }
 
-static void begin_reading(struct net_peer *net)
+static void begin_certificate_load(struct net_peer *net)
 {
-    net->secure.stamp = config_tls_stamp(&net->config->peer_tls);
-    net->secure.reading = certificates_begin(&net->config->peer_tls, true);
+    net->secure.stamp = config_tls_files_hash(&net->config->peer_tls);
+    net->secure.reading = certificates_start_load(&net->config->peer_tls, true);
 }
 
 /* Installs the newly loaded certificates and logs the result. The old
  * certificates stay in use if loading failed. */
-static int end_reading(struct peer_secure *secure)
+static int finish_certificate_load(struct peer_secure *secure)
 {
     struct tls_context *dials, *accepts;
     struct buf why = {0};
     struct log_line line;
-    int err = certificates_end(secure->reading, &accepts, &dials, &why);
+    int err = certificates_finish_load(secure->reading, &accepts, &dials, &why);
 
     secure->reading = NULL;
     if (err == 0) {
@@ -168,24 +168,24 @@ static int end_reading(struct peer_secure *secure)
 
 int peer_secure_open(struct net_peer *net)
 {
-    CHECK(event_assign(&net->secure.turn, net->base, -1, 0, on_turn, net) == 0);
-    if (!is_on(net)) {
+    CHECK(event_assign(&net->secure.turn, net->base, -1, 0, on_handshake_retry, net) == 0);
+    if (!tls_is_enabled(net)) {
         return 0;
     }
-    begin_reading(net);
-    return end_reading(&net->secure);
+    begin_certificate_load(net);
+    return finish_certificate_load(&net->secure);
 }
 
 void peer_secure_reload(struct net_peer *net)
 {
-    net->secure.asked = true;
+    net->secure.reload_requested = true;
 }
 
 void peer_secure_close(struct net_peer *net)
 {
     (void)event_del(&net->secure.turn);
     if (net->secure.reading != NULL) {
-        (void)end_reading(&net->secure);
+        (void)finish_certificate_load(&net->secure);
     }
     tls_context_destroy(net->secure.dials);
     tls_context_destroy(net->secure.accepts);
@@ -195,24 +195,24 @@ void peer_secure_sweep(struct net_peer *net, int64_t now_ms)
 {
     struct peer_secure *secure = &net->secure;
 
-    if (!is_on(net)) {
+    if (!tls_is_enabled(net)) {
         return;
     }
-    (void)certificate_is_due(secure->accepts, "ssl.quorum.keyStore.location",
+    (void)certificate_check_expiry(secure->accepts, "ssl.quorum.keyStore.location",
                              &secure->daily_ms, now_ms);
     if (secure->reading != NULL) {
-        if (certificates_are_read(secure->reading)) {
-            (void)end_reading(secure); /* A failure has already been logged. */
+        if (certificates_are_loaded(secure->reading)) {
+            (void)finish_certificate_load(secure); /* A failure has already been logged. */
         }
         return;
     }
-    if (secure->asked) {
-        secure->asked = false;
-        begin_reading(net);
-    } else if (now_ms >= secure->look_ms) {
-        secure->look_ms = now_ms + LOOK_AT_FILES_MS;
-        if (config_tls_stamp(&net->config->peer_tls) != secure->stamp) {
-            begin_reading(net);
+    if (secure->reload_requested) {
+        secure->reload_requested = false;
+        begin_certificate_load(net);
+    } else if (now_ms >= secure->next_check_ms) {
+        secure->next_check_ms = now_ms + FILE_CHECK_INTERVAL_MS;
+        if (config_tls_files_hash(&net->config->peer_tls) != secure->stamp) {
+            begin_certificate_load(net);
         }
     }
 }
@@ -228,13 +228,13 @@ int net_peer_certificate_days(const struct net_peer *net)
 
 /* Copies an error message so that it outlives the TLS stream. The copy is valid
  * until the next call. */
-static const char *keep(struct net_peer *net, const char *why)
+static const char *save_error_text(struct net_peer *net, const char *why)
 {
     (void)snprintf(net->secure.why, sizeof(net->secure.why), "%s", why);
     return net->secure.why;
 }
 
-static void refuse(struct peer_conn *conn, const char *why)
+static void refuse_connection(struct peer_conn *conn, const char *why)
 {
     struct net_peer *net = conn->net;
 
@@ -244,12 +244,12 @@ static void refuse(struct peer_conn *conn, const char *why)
     peer_log_refused(
         conn, conn->member != SIZE_MAX ? net->members[conn->member].id : 0, why,
         slice_make(NULL, 0));
-    peer_link_end(conn, why);
+    peer_link_fail(conn, why);
 }
 
 /* Peeks at the first byte of an incoming connection to choose between TLS and
  * plaintext. Returns false if the connection must wait or was freed. */
-static bool choose(struct peer_conn *conn)
+static bool detect_tls(struct peer_conn *conn)
 {
     const struct net_peer *net = conn->net;
     uint8_t first;
@@ -259,27 +259,27 @@ static bool choose(struct peer_conn *conn)
         return false;
     }
     if (n <= 0) {
-        peer_link_end(conn,
+        peer_link_fail(conn,
                       n == 0 ? "closed by the other end" : errno_text(errno));
         return false;
     }
     if (first != PEER_TLS_FIRST_BYTE) {
         if (!net->config->peer_port_unified) {
-            refuse(conn, "it does not use TLS");
+            refuse_connection(conn, "it does not use TLS");
             return false;
         }
         conn->secured = true;
         return true;
     }
-    return begin(conn);
+    return begin_tls_accept(conn);
 }
 
-bool peer_secure_ready(struct peer_conn *conn)
+bool peer_secure_handshake(struct peer_conn *conn)
 {
     int err;
 
-    conn->secured |= !is_on(conn->net);
-    if (!conn->secured && conn->stream.tls == NULL && !choose(conn)) {
+    conn->secured |= !tls_is_enabled(conn->net);
+    if (!conn->secured && conn->stream.tls == NULL && !detect_tls(conn)) {
         return false;
     }
     if (conn->secured) {
@@ -287,10 +287,10 @@ bool peer_secure_ready(struct peer_conn *conn)
     }
     err = tls_handshake(conn->stream.tls);
     if (err != 0 && err != ERR_BUSY) {
-        refuse(conn, keep(conn->net, tls_reason(conn->stream.tls)));
+        refuse_connection(conn, save_error_text(conn->net, tls_error_message(conn->stream.tls)));
         return false;
     }
-    peer_link_watch(conn, true, tls_has_output(conn->stream.tls));
+    peer_link_set_events(conn, true, tls_has_output(conn->stream.tls));
     if (err == ERR_BUSY) {
         return false;
     }
@@ -318,13 +318,13 @@ void peer_secure_dial(struct peer_conn *conn)
         net->secure.dials, conn->stream.fd,
         net->config->peer_tls.check_server_name ? host : NULL);
     peer_link_set_stage(conn, PEER_HANDSHAKE);
-    peer_link_watch(conn, true, false);
-    (void)peer_secure_ready(conn);
+    peer_link_set_events(conn, true, false);
+    (void)peer_secure_handshake(conn);
 }
 
 /* The name in a certificate is checked only if client certificates are
  * required, because it proves nothing otherwise. */
-bool peer_secure_is(const struct peer_conn *conn, size_t member)
+bool peer_certificate_matches(const struct peer_conn *conn, size_t member)
 {
     const struct net_peer *net = conn->net;
     const struct config_tls *tls = &net->config->peer_tls;
@@ -339,7 +339,7 @@ bool peer_secure_is(const struct peer_conn *conn, size_t member)
 
 /* Encrypts and sends part of the output, combining small pieces into one TLS
  * record. */
-static ssize_t send_some(struct peer_conn *conn)
+static ssize_t send_encrypted(struct peer_conn *conn)
 {
     size_t len = evbuffer_get_length(conn->output);
     struct evbuffer_iovec piece;
@@ -365,7 +365,7 @@ static ssize_t send_some(struct peer_conn *conn)
 ssize_t peer_secure_send(struct peer_conn *conn)
 {
     return conn->stream.tls != NULL
-               ? send_some(conn)
+               ? send_encrypted(conn)
                : evbuffer_write(conn->output, conn->stream.fd);
 }
 
@@ -375,9 +375,9 @@ bool peer_secure_has_output(const struct peer_conn *conn)
            stream_has_output(&conn->stream);
 }
 
-const char *peer_secure_why(const struct peer_conn *conn)
+const char *peer_secure_error_text(const struct peer_conn *conn)
 {
     return conn->stream.tls != NULL
-               ? keep(conn->net, tls_reason(conn->stream.tls))
+               ? save_error_text(conn->net, tls_error_message(conn->stream.tls))
                : errno_text(errno);
 }

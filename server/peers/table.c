@@ -14,32 +14,32 @@
 #include "server/config/config.h"
 #include "server/peers/peers_internal.h"
 
-#define GUESTS_MAX 16 /* maximum number of servers without a slot */
+#define NON_MEMBERS_MAX 16 /* maximum number of servers without a slot */
 
-static size_t take_place(struct net_peer *net, uint64_t id)
+static size_t allocate_entry(struct net_peer *net, uint64_t id)
 {
-    size_t place = 0;
+    size_t entry = 0;
     struct peer_member *member;
 
-    while (place < PEER_MEMBERS_MAX && net->members[place].id != 0) {
-        place++;
+    while (entry < PEER_MEMBERS_MAX && net->members[entry].id != 0) {
+        entry++;
     }
-    if (place == PEER_MEMBERS_MAX) {
+    if (entry == PEER_MEMBERS_MAX) {
         return SIZE_MAX;
     }
-    member = &net->members[place];
+    member = &net->members[entry];
     *member = (struct peer_member){.id = id,
                                    .slot = PEER_NO_SLOT,
                                    .unlinked_since_ms = clock_monotonic_ms()};
     member->line = (struct server_line){.id = id, .host = mem_copy_text("")};
     peer_dial_init(&member->dial, net, PEER_LINK_ELECTION);
-    if (place >= net->members_count) {
-        net->members_count = place + 1;
+    if (entry >= net->members_count) {
+        net->members_count = entry + 1;
     }
-    return place;
+    return entry;
 }
 
-static void set_line(struct peer_member *member, const struct server_line *line)
+static void set_server_line(struct peer_member *member, const struct server_line *line)
 {
     bool moved = strcmp(member->line.host, line->host) != 0;
 
@@ -51,7 +51,7 @@ static void set_line(struct peer_member *member, const struct server_line *line)
     }
 }
 
-static void describe_self(struct net_peer *net)
+static void update_own_address(struct net_peer *net)
 {
     const struct server_line *line = &net->members[net->self].line;
     struct server_line ours = *line;
@@ -80,26 +80,26 @@ void peer_table_init(struct net_peer *net)
 
     net->members = MEM_ARRAY(struct peer_member, PEER_MEMBERS_MAX);
     for (size_t i = 0; i < config->servers_count; i++) {
-        size_t place = take_place(net, config->servers[i].id);
+        size_t entry = allocate_entry(net, config->servers[i].id);
 
-        CHECK(place == i);
+        CHECK(entry == i);
         net->members[i].slot = i;
         net->members[i].named = true;
-        set_line(&net->members[i], &config->servers[i]);
+        set_server_line(&net->members[i], &config->servers[i]);
     }
     net->self = peer_table_find(net, config->my_id);
     /* This server was removed from the ensemble, but may be added again. */
     if (net->self == SIZE_MAX) {
-        net->self = take_place(net, config->my_id);
+        net->self = allocate_entry(net, config->my_id);
         CHECK(net->self != SIZE_MAX);
         if (config->own.host != NULL) {
-            set_line(&net->members[net->self], &config->own);
+            set_server_line(&net->members[net->self], &config->own);
         }
     }
-    describe_self(net);
+    update_own_address(net);
 }
 
-static void free_place(struct peer_member *member)
+static void free_entry(struct peer_member *member)
 {
     peer_dial_stop(&member->dial);
     for (int link = 0; link < PEER_LINKS_COUNT; link++) {
@@ -115,7 +115,7 @@ void peer_table_finish(struct net_peer *net)
 {
     for (size_t i = 0; i < net->members_count; i++) {
         if (net->members[i].id != 0) {
-            free_place(&net->members[i]);
+            free_entry(&net->members[i]);
         }
     }
     mem_free(net->members);
@@ -125,7 +125,7 @@ void peer_table_finish(struct net_peer *net)
 
 /* ---- Membership changes ---- */
 
-static bool is_in(struct list *conns, size_t member)
+static bool list_has_member(struct list *conns, size_t member)
 {
     LIST_EACH (conns, at, after) {
         if (LIST_ENTRY(at, struct peer_conn, in)->member == member) {
@@ -135,34 +135,34 @@ static bool is_in(struct list *conns, size_t member)
     return false;
 }
 
-static bool has_connection(struct net_peer *net, size_t place)
+static bool has_connection(struct net_peer *net, size_t entry)
 {
-    const struct peer_member *member = &net->members[place];
+    const struct peer_member *member = &net->members[entry];
 
     for (int link = 0; link < PEER_LINKS_COUNT; link++) {
         if (member->links[link] != NULL || member->duplicates[link] != NULL) {
             return true;
         }
     }
-    return is_in(&net->unidentified, place) || is_in(&net->news, place) ||
-           is_in(&net->closing, place);
+    return list_has_member(&net->unidentified, entry) || list_has_member(&net->unreported, entry) ||
+           list_has_member(&net->closing, entry);
 }
 
-static bool is_left(struct net_peer *net, size_t place)
+static bool is_unused_entry(struct net_peer *net, size_t entry)
 {
-    const struct peer_member *member = &net->members[place];
+    const struct peer_member *member = &net->members[entry];
 
-    return place != net->self && member->id != 0 && !member->named &&
+    return entry != net->self && member->id != 0 && !member->named &&
            member->slot == PEER_NO_SLOT &&
-           (net->leader_dial.member != place || !net->leader_dial.active) &&
-           !has_connection(net, place);
+           (net->leader_dial.member != entry || !net->leader_dial.active) &&
+           !has_connection(net, entry);
 }
 
-static void free_left(struct net_peer *net)
+static void free_unused_entries(struct net_peer *net)
 {
     for (size_t i = 0; i < net->members_count; i++) {
-        if (is_left(net, i)) {
-            free_place(&net->members[i]);
+        if (is_unused_entry(net, i)) {
+            free_entry(&net->members[i]);
         }
     }
 }
@@ -170,63 +170,63 @@ static void free_left(struct net_peer *net)
 /* Allocates a table entry, freeing closing connections if the table is full.
  * This cannot fail, because the table is larger than the number of slots and
  * non-members together. */
-static size_t take_place_now(struct net_peer *net, uint64_t id)
+static size_t force_allocate_entry(struct net_peer *net, uint64_t id)
 {
-    size_t place = take_place(net, id);
+    size_t entry = allocate_entry(net, id);
 
-    if (place == SIZE_MAX) {
+    if (entry == SIZE_MAX) {
         while (!list_empty(&net->closing)) {
             peer_link_free(LIST_ENTRY(net->closing.next, struct peer_conn, in));
         }
-        free_left(net);
-        place = take_place(net, id);
+        free_unused_entries(net);
+        entry = allocate_entry(net, id);
     }
-    CHECK(place != SIZE_MAX);
-    return place;
+    CHECK(entry != SIZE_MAX);
+    return entry;
 }
 
-size_t peer_table_guest(struct net_peer *net, uint64_t id)
+size_t peer_table_add_non_member(struct net_peer *net, uint64_t id)
 {
-    size_t guests = 0;
+    size_t non_members = 0;
 
-    free_left(net);
+    free_unused_entries(net);
     for (size_t i = 0; i < net->members_count; i++) {
-        guests +=
+        non_members +=
             net->members[i].id != 0 && net->members[i].slot == PEER_NO_SLOT ? 1
                                                                             : 0;
     }
-    return guests < GUESTS_MAX ? take_place(net, id) : SIZE_MAX;
+    return non_members < NON_MEMBERS_MAX ? allocate_entry(net, id) : SIZE_MAX;
 }
 
 /* A non-member is admitted only if it may know a newer configuration, which
  * rules out older releases and servers without data. The exception is
  * ZooKeeper-style reconfiguration, in which a new server synchronizes before it
  * is added. */
-bool peer_may_be_guest(const struct net_peer *net, const struct hello *ours,
+bool peer_may_connect_as_non_member(const struct net_peer *net, const struct hello *ours,
                        const struct hello *hello)
 {
     return hello->version_max >= PEER_VERSION_MEMBERS &&
            (hello->has_cluster || (net->config->reconfig && ours->has_cluster));
 }
 
-static bool same_ports(const struct server_line *a, const struct server_line *b)
+static bool same_host_and_ports(const struct server_line *a, const struct server_line *b)
 {
     return strcmp(a->host, b->host) == 0 && a->quorum_port == b->quorum_port &&
            a->election_port == b->election_port;
 }
 
-static void move(struct net_peer *net, size_t place,
+static void update_member_address(struct net_peer *net, size_t entry,
                  const struct server_line *line)
 {
-    struct peer_member *member = &net->members[place];
-    bool same = same_ports(&member->line, line);
+    struct peer_member *member = &net->members[entry];
+    bool same = same_host_and_ports(&member->line, line);
 
     if (!server_line_equal(&member->line, line)) {
-        set_line(member, line);
+        set_server_line(member, line);
     }
-    if (!same && place == net->self) {
-        describe_self(net);
-        peer_accept_again(net);
+    if (!same && entry == net->self) {
+        update_own_address(net);
+        peer_accept_reset_listeners(net);
     } else if (!same) {
         /* The next attempt will use the new address. */
         peer_dial_stop(&member->dial);
@@ -243,7 +243,7 @@ static void start_dials(struct net_peer *net)
         }
         if (!member->named) {
             peer_dial_stop(&member->dial);
-        } else if (net->serving && peer_dials(net, i) &&
+        } else if (net->serving && peer_should_dial(net, i) &&
                    member->links[PEER_LINK_ELECTION] == NULL &&
                    peer_dial_is_idle(&member->dial)) {
             peer_dial_start(&member->dial, i);
@@ -253,7 +253,7 @@ static void start_dials(struct net_peer *net)
 
 /* Replaces a loopback host in a server's advertised line with the address that
  * it connected from. */
-static void set_host(struct server_line *line,
+static void replace_loopback_host(struct server_line *line,
                      const struct sockaddr_storage *from)
 {
     char host[NI_MAXHOST];
@@ -267,7 +267,7 @@ static void set_host(struct server_line *line,
     }
 }
 
-void peer_table_locate(struct net_peer *net, size_t member,
+void peer_table_learn_address(struct net_peer *net, size_t member,
                        struct slice address,
                        const struct sockaddr_storage *from)
 {
@@ -275,13 +275,13 @@ void peer_table_locate(struct net_peer *net, size_t member,
 
     if (!net->members[member].named && address.len > 0 &&
         server_line_parse(address, &line) == NULL) {
-        set_host(&line, from);
-        move(net, member, &line);
+        replace_loopback_host(&line, from);
+        update_member_address(net, member, &line);
     }
     server_line_finish(&line);
 }
 
-void net_peer_members(struct net_peer *net,
+void net_peer_set_members(struct net_peer *net,
                       const struct net_peer_member *members, size_t count)
 {
     if (net == NULL) {
@@ -293,15 +293,15 @@ void net_peer_members(struct net_peer *net,
         net->members[i].named = i == net->self;
     }
     for (size_t i = 0; i < count; i++) {
-        size_t place = peer_table_find(net, members[i].id);
+        size_t entry = peer_table_find(net, members[i].id);
 
-        if (place == SIZE_MAX) {
-            place = take_place_now(net, members[i].id);
+        if (entry == SIZE_MAX) {
+            entry = force_allocate_entry(net, members[i].id);
         }
-        net->members[place].slot = members[i].slot;
-        net->members[place].named |= members[i].named;
+        net->members[entry].slot = members[i].slot;
+        net->members[entry].named |= members[i].named;
         if (members[i].line != NULL) {
-            move(net, place, members[i].line);
+            update_member_address(net, entry, members[i].line);
         }
     }
     start_dials(net);
@@ -309,15 +309,15 @@ void net_peer_members(struct net_peer *net,
 
 /* ---- Choosing which end connects ---- */
 
-bool peer_dials(const struct net_peer *net, size_t member)
+bool peer_should_dial(const struct net_peer *net, size_t member)
 {
     return net->members[member].named &&
            net->members[member].id < net->members[net->self].id;
 }
 
-bool peer_dials_too(const struct net_peer *net, size_t member)
+bool peer_own_dial_preferred(const struct net_peer *net, size_t member)
 {
-    return peer_dials(net, member) &&
+    return peer_should_dial(net, member) &&
            (!net->changes || net->members[member].dial.failed == 0);
 }
 
@@ -333,8 +333,8 @@ void peer_table_sweep(struct net_peer *net, int64_t now_ms)
         }
         if (member->links[PEER_LINK_ELECTION] != NULL) {
             member->unlinked_since_ms = now_ms;
-        } else if (member->named && !peer_dials(net, i) &&
-                   now_ms - member->unlinked_since_ms >= PEER_OTHER_WAY_MS &&
+        } else if (member->named && !peer_should_dial(net, i) &&
+                   now_ms - member->unlinked_since_ms >= PEER_REVERSE_DIAL_MS &&
                    peer_dial_is_idle(&member->dial)) {
             peer_dial_start(&member->dial, i);
         }

@@ -31,17 +31,17 @@ struct mapping {
     size_t len;
 };
 
-static void put_digit(uint64_t *number, char c)
+static void add_hex_digit(uint64_t *number, char c)
 {
     *number = *number * 16 + (uint64_t)(c <= '9' ? c - '0' : c - 'a' + 10);
 }
 
-static void put_char(struct mapping *at, char c)
+static void parse_maps_char(struct mapping *at, char c)
 {
     if (at->field == 0 && c != '-') {
-        put_digit(&at->begin, c);
+        add_hex_digit(&at->begin, c);
     } else if (at->field == 1 && c != ' ') {
-        put_digit(&at->end, c);
+        add_hex_digit(&at->end, c);
     } else if (at->field < 2 || (at->field == 2 && c == '/')) {
         at->field++;
     }
@@ -64,7 +64,7 @@ static bool search_maps(int fd, uint64_t address, struct mapping *found)
     while ((len = read(fd, text, sizeof(text))) > 0) {
         for (ssize_t i = 0; i < len; i++) {
             if (text[i] != '\n') {
-                put_char(found, text[i]);
+                parse_maps_char(found, text[i]);
             } else if (found->begin <= address && address < found->end) {
                 return found->len > 0;
             } else {
@@ -76,7 +76,7 @@ static bool search_maps(int fd, uint64_t address, struct mapping *found)
 }
 
 /* Finds the file that is mapped at address. Returns false if there is none. */
-static bool find_file(uint64_t address, struct mapping *found)
+static bool find_mapped_file(uint64_t address, struct mapping *found)
 {
     int fd = open("/proc/self/maps", O_RDONLY | O_CLOEXEC);
     bool is_file = fd >= 0 && search_maps(fd, address, found);
@@ -89,7 +89,7 @@ static bool find_file(uint64_t address, struct mapping *found)
 
 /* Maps a page of zeros over the unreadable page, so that the faulting read can
  * complete. */
-static bool put_zeros(char *address)
+static bool map_zero_page(char *address)
 {
     size_t page = (size_t)getpagesize();
 
@@ -97,7 +97,7 @@ static bool put_zeros(char *address)
                 MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) != MAP_FAILED;
 }
 
-static void append(char *text, size_t *len, const char *more)
+static void append_text(char *text, size_t *len, const char *more)
 {
     for (size_t i = 0; more[i] != '\0'; i++) {
         text[(*len)++] = more[i];
@@ -113,28 +113,28 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
 
     (void)context;
     if (info->si_code <= 0 ||
-        !find_file((uint64_t)(uintptr_t)info->si_addr, &mapping)) {
+        !find_mapped_file((uint64_t)(uintptr_t)info->si_addr, &mapping)) {
         /* The signal was sent by another process or caused by a bug, so take
          * the default action. */
         (void)signal(number, SIG_DFL);
         (void)raise(number);
         return;
     }
-    if (history_bears_bus_error(mapping.path) && put_zeros(info->si_addr)) {
+    if (history_recover_from_sigbus(mapping.path) && map_zero_page(info->si_addr)) {
         errno = error;
         return;
     }
-    append(text, &len, "level=error event=disk_failed reason=\"read ");
-    append(text, &len, mapping.path);
-    append(text, &len, ": the disk does not give it, or it was cut short\"\n");
-    log_writer_last(text, len);
+    append_text(text, &len, "level=error event=disk_failed reason=\"read ");
+    append_text(text, &len, mapping.path);
+    append_text(text, &len, ": the disk does not give it, or it was cut short\"\n");
+    log_writer_flush(text, len);
     _exit(EXIT_FAILURE);
 }
 
 void bus_error_install(void)
 {
-    struct sigaction take = {.sa_sigaction = on_bus_error,
+    struct sigaction action = {.sa_sigaction = on_bus_error,
                              .sa_flags = SA_SIGINFO};
 
-    CHECK(sigaction(SIGBUS, &take, NULL) == 0);
+    CHECK(sigaction(SIGBUS, &action, NULL) == 0);
 }

@@ -11,16 +11,16 @@ struct config;
 struct ephemeral {
     char *dir;      /* the temporary data directory */
     int fd;         /* holds a lock on dir while the server runs */
-    int starter_fd; /* pidfd of the parent that reads stdout, or -1 */
+    int parent_fd; /* pidfd of the parent that reads stdout, or -1 */
 };
 
 /* Creates the data directory and deletes those left by killed servers. Returns
  * 0, or -1 after printing the reason. */
-int ephemeral_begin(struct ephemeral *ephemeral);
+int ephemeral_create_dir(struct ephemeral *ephemeral);
 void ephemeral_configure(struct config *config);
 /* Starts a thread that sends SIGTERM to this process when the parent process
  * exits. */
-void ephemeral_follow_starter(const struct ephemeral *ephemeral);
-void ephemeral_end(struct ephemeral *ephemeral);
+void ephemeral_exit_with_parent(const struct ephemeral *ephemeral);
+void ephemeral_remove_dir(struct ephemeral *ephemeral);
 
 #endif

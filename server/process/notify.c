@@ -41,7 +41,7 @@ static struct {
     char texts[UNSENT_MAX][TEXT_SIZE];
 } unsent = {.mutex = PTHREAD_MUTEX_INITIALIZER};
 
-void notify_find(void)
+void notify_init(void)
 {
     /* NOLINTBEGIN(concurrency-mt-unsafe): there is one thread yet */
     const char *path = getenv("NOTIFY_SOCKET");
@@ -77,14 +77,14 @@ void notify_find(void)
     }
 }
 
-bool notify_wanted(void)
+bool notify_is_enabled(void)
 {
     return manager.fd != 0;
 }
 
 /* Tries to send a message. Returns false if the manager's socket is full and
  * the message should be retried. */
-static bool send_now(const char *text)
+static bool try_send(const char *text)
 {
     return sendto(manager.fd, text, strlen(text), MSG_NOSIGNAL,
                   (const struct sockaddr *)&manager.address,
@@ -101,13 +101,13 @@ static void remove_unsent(unsigned i)
 
 static void send_unsent(void)
 {
-    while (unsent.count > 0 && send_now(unsent.texts[0])) {
+    while (unsent.count > 0 && try_send(unsent.texts[0])) {
         remove_unsent(0);
     }
 }
 
 /* Queues a message for retry, replacing any older message of the same kind. */
-static void keep(const char *text)
+static void queue_for_retry(const char *text)
 {
     size_t kind = strcspn(text, "=") + 1;
 
@@ -121,7 +121,7 @@ static void keep(const char *text)
     (void)snprintf(unsent.texts[unsent.count++], TEXT_SIZE, "%s", text);
 }
 
-void notify_again(void)
+void notify_retry_unsent(void)
 {
     CHECK(pthread_mutex_lock(&unsent.mutex) == 0);
     send_unsent();
@@ -135,15 +135,15 @@ void notify(const char *text)
     }
     CHECK(pthread_mutex_lock(&unsent.mutex) == 0);
     send_unsent();
-    if (unsent.count > 0 || !send_now(text)) {
-        keep(text);
+    if (unsent.count > 0 || !try_send(text)) {
+        queue_for_retry(text);
     }
     CHECK(pthread_mutex_unlock(&unsent.mutex) == 0);
 }
 
 /* ---- the service manager's watchdog ---- */
 
-static void set_watchdog(uint64_t us)
+static void set_watchdog_timeout(uint64_t us)
 {
     char text[48];
 
@@ -153,23 +153,23 @@ static void set_watchdog(uint64_t us)
     }
 }
 
-void notify_watch(int64_t period_ms)
+void notify_start_keepalive(int64_t period_ms)
 {
     uint64_t least_us = (uint64_t)period_ms * 4000;
 
-    set_watchdog(manager.watchdog_us > least_us ? manager.watchdog_us
+    set_watchdog_timeout(manager.watchdog_us > least_us ? manager.watchdog_us
                                                 : least_us);
 }
 
-void notify_alive(void)
+void notify_send_keepalive(void)
 {
     if (manager.watchdog_us != 0) {
         /* A lost message is harmless, because another follows soon. */
-        (void)send_now("WATCHDOG=1");
+        (void)try_send("WATCHDOG=1");
     }
 }
 
-void notify_unwatch(void)
+void notify_stop_keepalive(void)
 {
-    set_watchdog(UNWATCHED_S * UINT64_C(1000000));
+    set_watchdog_timeout(UNWATCHED_S * UINT64_C(1000000));
 }

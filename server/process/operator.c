@@ -25,7 +25,7 @@ static int write_file(const char *path, const struct buf *line)
         err = errno != 0 ? errno : ENOSPC;
     }
     if (fd >= 0) {
-        owner_inherit(path);
+        owner_inherit_from_parent(path);
         /* No sync is needed, because every start rewrites the file. */
         (void)close(fd);
     }
@@ -34,7 +34,7 @@ static int write_file(const char *path, const struct buf *line)
 
 /* Writes a temporary file and renames it, so that the replacement is atomic and
  * does not inherit the old file's permissions. */
-void operator_password(const char *data_dir, struct buf *out)
+void operator_create_password(const char *data_dir, struct buf *out)
 {
     char *path = text_printf("%s/" OPERATOR_FILE, data_dir);
     char *next = text_printf("%s.tmp", path);

@@ -12,6 +12,6 @@
 /* Generates a random password, writes it to OPERATOR_FILE and appends
  * "super:PASSWORD" to out. If the file cannot be written, logs a warning and
  * appends nothing. */
-void operator_password(const char *data_dir, struct buf *out);
+void operator_create_password(const char *data_dir, struct buf *out);
 
 #endif

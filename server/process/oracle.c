@@ -7,9 +7,9 @@
 #include "base/log.h"
 #include "base/text_file.h"
 
-#define ASK_MS 1000
+#define POLL_INTERVAL_MS 1000
 
-bool oracle_ask(struct oracle *oracle, const char *path, int64_t now_ms)
+bool oracle_poll(struct oracle *oracle, const char *path, int64_t now_ms)
 {
     bool before = oracle->yes;
     struct buf text = {0};
@@ -18,10 +18,10 @@ bool oracle_ask(struct oracle *oracle, const char *path, int64_t now_ms)
     ssize_t len = 0;
     int fd;
 
-    if (path == NULL || now_ms - oracle->asked_ms < ASK_MS) {
+    if (path == NULL || now_ms - oracle->polled_ms < POLL_INTERVAL_MS) {
         return oracle->yes;
     }
-    oracle->asked_ms = now_ms;
+    oracle->polled_ms = now_ms;
     fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd >= 0) {
         len = read(fd, bytes, sizeof(bytes));

@@ -8,13 +8,13 @@
 #include <stdint.h>
 
 struct oracle {
-    int64_t asked_ms; /* monotonic time of the last read */
+    int64_t polled_ms; /* monotonic time of the last read */
     bool yes;
 };
 
 /* Returns true if the oracle file begins with "1". Returns false if it has
  * other contents, if it is missing or if path is NULL. The file is read at most
  * once a second. */
-bool oracle_ask(struct oracle *oracle, const char *path, int64_t now_ms);
+bool oracle_poll(struct oracle *oracle, const char *path, int64_t now_ms);
 
 #endif

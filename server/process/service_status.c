@@ -10,12 +10,12 @@
 #include "replica/inspect.h"
 #include "server/process/notify.h"
 
-#define LOOK_MS 500
+#define UPDATE_INTERVAL_MS 500
 /* How long a server waits for a leader before it reports readiness anyway. An
  * election among running servers takes less time. */
 #define WAIT_MS 3000
 
-static void describe(const struct inspect_server *server, const char *why,
+static void format_status(const struct inspect_server *server, const char *why,
                      bool migrates, char *text, size_t size)
 {
     if (migrates) {
@@ -38,7 +38,7 @@ static void describe(const struct inspect_server *server, const char *why,
 
 /* Returns true if the server is waiting for other servers. A server that is
  * loading its data or receiving a snapshot is busy, not waiting. */
-static bool waits_for_others(const struct inspect_server *server)
+static bool is_waiting_for_peers(const struct inspect_server *server)
 {
     return strcmp(server->phase, "election") == 0 ||
            strcmp(server->phase, "discovery") == 0 ||
@@ -55,16 +55,16 @@ void service_status_update(struct service_status *known,
     char status[sizeof(known->text)];
     char text[sizeof(status) + 32];
 
-    if (!notify_wanted()) {
+    if (!notify_is_enabled()) {
         return;
     }
-    notify_again();
-    if (known->ready && now_ms < known->looked_ms + LOOK_MS) {
+    notify_retry_unsent();
+    if (known->ready && now_ms < known->updated_ms + UPDATE_INTERVAL_MS) {
         return;
     }
-    known->looked_ms = now_ms;
+    known->updated_ms = now_ms;
     inspect_server(replica, &server);
-    if (!waits_for_others(&server)) {
+    if (!is_waiting_for_peers(&server)) {
         known->waits_since_ms = 0;
     } else if (known->waits_since_ms == 0) {
         known->waits_since_ms = now_ms;
@@ -75,8 +75,8 @@ void service_status_update(struct service_status *known,
         known->ready = true;
         notify("READY=1");
     }
-    waiting_why(replica, peers, why);
-    describe(&server, why, migrates, status, sizeof(status));
+    waiting_format_reason(replica, peers, why);
+    format_status(&server, why, migrates, status, sizeof(status));
     if (strcmp(status, known->text) != 0) {
         memcpy(known->text, status, sizeof(status));
         (void)snprintf(text, sizeof(text), "STATUS=%s", status);

@@ -14,7 +14,7 @@ struct replica;
 /* The status that was last reported. Initialize it to zero. */
 struct service_status {
     bool ready;
-    int64_t looked_ms;
+    int64_t updated_ms;
     int64_t waits_since_ms; /* when the wait for other servers began, or 0 */
     char text[WAITING_SIZE + 40]; /* the last STATUS text sent */
 };

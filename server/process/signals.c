@@ -19,33 +19,33 @@
 
 /* Signals that must not terminate the process. Other servers ignore them or use
  * them to reload or print a report, so the sender does not expect an exit. */
-static const int harmless[] = {SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
-static const int ends[] = {SIGTERM, SIGINT};
+static const int nonfatal_signals[] = {SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
+static const int stop_signals[] = {SIGTERM, SIGINT};
 
-#define HARMLESS_COUNT ARRAY_SIZE(harmless)
-#define ENDS_COUNT ARRAY_SIZE(ends)
+#define NONFATAL_COUNT ARRAY_SIZE(nonfatal_signals)
+#define STOP_COUNT ARRAY_SIZE(stop_signals)
 
 struct signals {
     struct loop *loop;
-    struct event events[HARMLESS_COUNT + ENDS_COUNT];
+    struct event events[NONFATAL_COUNT + STOP_COUNT];
 };
 
 /* Exits immediately on SIGTERM or SIGINT before the event loop runs. This is
  * safe because startup tolerates a crash at any point. */
-static void end_at_once(int signal)
+static void exit_immediately(int signal)
 {
     (void)signal;
-    log_writer_last(NULL, 0);
+    log_writer_flush(NULL, 0);
     _exit(EXIT_SUCCESS);
 }
 
-static void set_harmless(int how)
+static void mask_nonfatal_signals(int how)
 {
     sigset_t set;
 
     CHECK(sigemptyset(&set) == 0);
-    for (size_t i = 0; i < HARMLESS_COUNT; i++) {
-        CHECK(sigaddset(&set, harmless[i]) == 0);
+    for (size_t i = 0; i < NONFATAL_COUNT; i++) {
+        CHECK(sigaddset(&set, nonfatal_signals[i]) == 0);
     }
     CHECK(pthread_sigmask(how, &set, NULL) == 0);
 }
@@ -58,24 +58,24 @@ void signals_prepare(void)
      * as process 1 of a container. */
     static const int ignored[] = {SIGPIPE, SIGXFSZ, SIGTTOU, SIGCHLD};
     struct sigaction ignore = {.sa_handler = SIG_IGN};
-    struct sigaction end = {.sa_handler = end_at_once};
+    struct sigaction end = {.sa_handler = exit_immediately};
 
     for (size_t i = 0; i < ARRAY_SIZE(ignored); i++) {
         CHECK(sigaction(ignored[i], &ignore, NULL) == 0);
     }
-    for (size_t i = 0; i < ENDS_COUNT; i++) {
-        CHECK(sigaction(ends[i], &end, NULL) == 0);
+    for (size_t i = 0; i < STOP_COUNT; i++) {
+        CHECK(sigaction(stop_signals[i], &end, NULL) == 0);
     }
     while (waitpid(-1, NULL, WNOHANG) > 0) {
         /* Reap the children of a shell that started corrald with exec. */
     }
-    set_harmless(SIG_BLOCK);
+    mask_nonfatal_signals(SIG_BLOCK);
     bus_error_install();
 }
 
 /* Handles SIGHUP by reopening the log files and reloading secrets and
  * certificates. */
-static void reload(struct signals *signals)
+static void handle_sighup(struct signals *signals)
 {
     log_writer_reopen();
     audit_reopen();
@@ -90,9 +90,9 @@ static void on_signal(evutil_socket_t fd, short what, void *arg)
     (void)what;
     if (signal == SIGTERM || signal == SIGINT) {
         log_event(LOG_INFO, "stopping", "signal=%d", signal);
-        loop_end(signals->loop);
+        loop_request_stop(signals->loop);
     } else if (signal == SIGHUP) {
-        reload(signals);
+        handle_sighup(signals);
     } else {
         log_event(LOG_INFO, "signal_ignored", "signal=%d", signal);
     }
@@ -103,22 +103,22 @@ struct signals *signals_open(struct event_base *base, struct loop *loop)
     struct signals *signals = MEM_NEW(struct signals);
 
     signals->loop = loop;
-    for (size_t i = 0; i < HARMLESS_COUNT + ENDS_COUNT; i++) {
+    for (size_t i = 0; i < NONFATAL_COUNT + STOP_COUNT; i++) {
         int signal =
-            i < HARMLESS_COUNT ? harmless[i] : ends[i - HARMLESS_COUNT];
+            i < NONFATAL_COUNT ? nonfatal_signals[i] : stop_signals[i - NONFATAL_COUNT];
 
         CHECK(event_assign(&signals->events[i], base, signal,
                            EV_SIGNAL | EV_PERSIST, on_signal, signals) == 0);
         CHECK(event_add(&signals->events[i], NULL) == 0);
     }
-    set_harmless(SIG_UNBLOCK);
+    mask_nonfatal_signals(SIG_UNBLOCK);
     return signals;
 }
 
 void signals_close(struct signals *signals)
 {
-    set_harmless(SIG_BLOCK);
-    for (size_t i = 0; i < HARMLESS_COUNT + ENDS_COUNT; i++) {
+    mask_nonfatal_signals(SIG_BLOCK);
+    for (size_t i = 0; i < NONFATAL_COUNT + STOP_COUNT; i++) {
         (void)event_del(&signals->events[i]);
     }
     mem_free(signals);

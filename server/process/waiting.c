@@ -15,18 +15,18 @@
 
 /* The delay before the first log message. A normal election takes less time. */
 #define FIRST_MS 1000
-#define AGAIN_MS 10000
+#define REPEAT_MS 10000
 #define CHANGED_MS 3000 /* delay before a changed reason is logged */
 
-void waiting_why(const struct replica *replica, const struct net_peer *peers,
+void waiting_format_reason(const struct replica *replica, const struct net_peer *peers,
                  char why[WAITING_SIZE])
 {
     struct line line = {.text = why, .size = WAITING_SIZE};
 
-    inspect_waiting(replica, why, WAITING_SIZE);
+    inspect_not_serving_reason(replica, why, WAITING_SIZE);
     line.len = strlen(why);
     if (line.len > 0) {
-        net_peer_foreign(peers, &line);
+        net_peer_describe_foreign(peers, &line);
     }
 }
 
@@ -53,12 +53,12 @@ static void log_reason(struct waiting *waiting, const struct replica *replica,
 static void count_elections(struct elections *elections,
                             const struct replica *replica, int64_t now_ms)
 {
-    uint64_t looks = inspect_looks(replica);
+    uint64_t looks = inspect_election_count(replica);
     struct inspect_server server;
 
-    recent_count_look(&elections->looks, looks, now_ms);
-    recent_count_look(&elections->rejoins, elections->rejoins_total, now_ms);
-    recent_count_look(&elections->leader_changes,
+    recent_count_sample(&elections->looks, looks, now_ms);
+    recent_count_sample(&elections->rejoins, elections->rejoins_total, now_ms);
+    recent_count_sample(&elections->leader_changes,
                       elections->leader_changes_total, now_ms);
     if (looks == elections->looks_counted) {
         return;
@@ -76,7 +76,7 @@ static void count_elections(struct elections *elections,
     elections->looks_counted = looks;
 }
 
-void waiting_check(struct waiting *waiting, const struct replica *replica,
+void waiting_update(struct waiting *waiting, const struct replica *replica,
                    const struct net_peer *peers, int64_t now_ms)
 {
     char why[WAITING_SIZE];
@@ -88,7 +88,7 @@ void waiting_check(struct waiting *waiting, const struct replica *replica,
         waiting->missing_since_ms = now_ms;
     }
     count_elections(&waiting->elections, replica, now_ms);
-    waiting_why(replica, peers, why);
+    waiting_format_reason(replica, peers, why);
     if (why[0] == '\0') {
         *waiting = (struct waiting){.elections = waiting->elections};
         return;
@@ -101,20 +101,20 @@ void waiting_check(struct waiting *waiting, const struct replica *replica,
         if (now_ms - waiting->since_ms >= FIRST_MS) {
             log_reason(waiting, replica, why, now_ms);
         }
-    } else if (age_ms >= AGAIN_MS ||
+    } else if (age_ms >= REPEAT_MS ||
                (age_ms >= CHANGED_MS && strcmp(why, waiting->logged) != 0)) {
         log_reason(waiting, replica, why, now_ms);
     }
 }
 
-void waiting_view(const struct waiting *waiting, const struct net_peer *peers,
+void waiting_fill_view(const struct waiting *waiting, const struct net_peer *peers,
                   int64_t now_ms, struct loop_view *view)
 {
     const struct elections *elections = &waiting->elections;
 
-    waiting_why(view->replica, peers, view->waiting);
+    waiting_format_reason(view->replica, peers, view->waiting);
     view->looks =
-        recent_count_get(&elections->looks, inspect_looks(view->replica));
+        recent_count_get(&elections->looks, inspect_election_count(view->replica));
     view->rejoins =
         recent_count_get(&elections->rejoins, elections->rejoins_total);
     view->leader_changes = recent_count_get(&elections->leader_changes,

@@ -14,7 +14,7 @@ struct net_peer;
 struct replica;
 
 /* Writes the reason why the server is not serving, or "" if it is serving. */
-void waiting_why(const struct replica *replica, const struct net_peer *peers,
+void waiting_format_reason(const struct replica *replica, const struct net_peer *peers,
                  char why[WAITING_SIZE]);
 
 /* Counts leader elections and their outcomes. If the server returns to the same
@@ -42,12 +42,12 @@ struct waiting {
 /* Updates the state and logs the reason for waiting: one second after the wait
  * begins, when the reason changes, and every ten seconds. Call this function on
  * every tick. */
-void waiting_check(struct waiting *waiting, const struct replica *replica,
+void waiting_update(struct waiting *waiting, const struct replica *replica,
                    const struct net_peer *peers, int64_t now_ms);
 
 /* Fills in the view's fields about waiting and elections. view->replica must
  * already be set. */
-void waiting_view(const struct waiting *waiting, const struct net_peer *peers,
+void waiting_fill_view(const struct waiting *waiting, const struct net_peer *peers,
                   int64_t now_ms, struct loop_view *view);
 
 #endif

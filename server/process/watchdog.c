@@ -27,23 +27,23 @@
 #define WORK_SHARE 25
 
 /* A sample of a watched thread's progress counters. */
-struct progress {
+struct progress_sample {
     uint64_t moves;
     uint64_t io;     /* sum of the thread's I/O call and byte counts */
     uint64_t cpu_us; /* CPU time used */
 };
 
-struct watched {
+struct watched_thread {
     const char *name;
-    struct progress seen;
+    struct progress_sample seen;
     /* time without progress, counted only while the watchdog runs */
-    int64_t still_ms;
+    int64_t stalled_ms;
 };
 
 /* A watched thread that serves client connections. */
-struct client {
+struct watched_client_thread {
     const struct thread_pulse *pulse;
-    struct watched watched;
+    struct watched_thread watched;
 };
 
 struct watchdog {
@@ -56,15 +56,15 @@ struct watchdog {
     bool stopping; /* protected by the mutex */
     atomic_uint_fast64_t loop_moves, stalls;
     /* Only the watchdog thread uses loop_watched and disk_watched. */
-    struct watched loop_watched;
-    struct watched disk_watched[DISK_THREADS_COUNT];
-    struct client clients[CLIENT_THREADS_MAX];
+    struct watched_thread loop_watched;
+    struct watched_thread disk_watched[DISK_THREADS_COUNT];
+    struct watched_client_thread clients[CLIENT_THREADS_MAX];
     atomic_size_t clients_count;
 };
 
-static void report_stall(struct watchdog *watchdog, struct watched *watched)
+static void report_stall(struct watchdog *watchdog, struct watched_thread *watched)
 {
-    watched->still_ms = 0;
+    watched->stalled_ms = 0;
     (void)atomic_fetch_add(&watchdog->stalls, 1);
     log_event(watchdog->fatal ? LOG_ERROR : LOG_WARN, "stalled",
               "what=%s ms=%lld", watched->name, (long long)watchdog->limit_ms);
@@ -76,8 +76,8 @@ static void report_stall(struct watchdog *watchdog, struct watched *watched)
 
 /* Compares a thread's progress with the previous sample, and reports a stall if
  * there has been no progress for the whole timeout. */
-static void check(struct watchdog *watchdog, struct watched *watched, bool idle,
-                  const struct progress *now)
+static void check_thread_progress(struct watchdog *watchdog, struct watched_thread *watched, bool idle,
+                  const struct progress_sample *now)
 {
     uint64_t work_us = (uint64_t)watchdog->limit_ms * 1000 / WORK_SHARE;
 
@@ -85,18 +85,18 @@ static void check(struct watchdog *watchdog, struct watched *watched, bool idle,
         now->io != watched->seen.io ||
         now->cpu_us >= watched->seen.cpu_us + work_us) {
         watched->seen = *now;
-        watched->still_ms = 0;
+        watched->stalled_ms = 0;
         return;
     }
-    watched->still_ms += watchdog->limit_ms / CHECKS;
-    if (watched->still_ms >= watchdog->limit_ms) {
+    watched->stalled_ms += watchdog->limit_ms / CHECKS;
+    if (watched->stalled_ms >= watchdog->limit_ms) {
         report_stall(watchdog, watched);
     }
 }
 
 /* Reads a small file from the thread's directory in /proc. text is empty if the
  * file cannot be read. */
-static void read_text(int tid, const char *name, char *text, size_t size)
+static void read_proc_file(int tid, const char *name, char *text, size_t size)
 {
     char path[64];
     FILE *file;
@@ -111,59 +111,59 @@ static void read_text(int tid, const char *name, char *text, size_t size)
     text[len] = '\0';
 }
 
-static void read_progress(int tid, struct progress *now)
+static void read_progress(int tid, struct progress_sample *now)
 {
     char text[512];
 
-    read_text(tid, "schedstat", text, sizeof(text));
+    read_proc_file(tid, "schedstat", text, sizeof(text));
     now->cpu_us = strtoull(text, NULL, 10) / 1000;
-    read_text(tid, "io", text, sizeof(text));
+    read_proc_file(tid, "io", text, sizeof(text));
     for (const char *at = strchr(text, ':'); at != NULL;
          at = strchr(at + 1, ':')) {
         now->io += strtoull(at + 1, NULL, 10);
     }
 }
 
-static void check_disk(struct watchdog *watchdog, enum disk_thread thread)
+static void check_disk_thread(struct watchdog *watchdog, enum disk_thread thread)
 {
-    struct disk_pulse pulse;
-    struct progress now = {0};
+    struct disk_progress pulse;
+    struct progress_sample now = {0};
 
-    disk_pulse(watchdog->disk, thread, &pulse);
+    disk_get_progress(watchdog->disk, thread, &pulse);
     now.moves = pulse.moves;
     if (pulse.busy) {
         read_progress(pulse.tid, &now);
     }
-    check(watchdog, &watchdog->disk_watched[thread], !pulse.busy, &now);
+    check_thread_progress(watchdog, &watchdog->disk_watched[thread], !pulse.busy, &now);
 }
 
-static void check_all(struct watchdog *watchdog)
+static void check_all_threads(struct watchdog *watchdog)
 {
-    struct progress loop = {.moves = atomic_load_explicit(
+    struct progress_sample loop = {.moves = atomic_load_explicit(
                                 &watchdog->loop_moves, memory_order_relaxed)};
 
-    check(watchdog, &watchdog->loop_watched, false, &loop);
+    check_thread_progress(watchdog, &watchdog->loop_watched, false, &loop);
     for (size_t i = 0; i < atomic_load(&watchdog->clients_count); i++) {
-        struct client *client = &watchdog->clients[i];
-        struct progress now = {.moves = atomic_load(&client->pulse->moves)};
+        struct watched_client_thread *client = &watchdog->clients[i];
+        struct progress_sample now = {.moves = atomic_load(&client->pulse->moves)};
 
-        check(watchdog, &client->watched, false, &now);
+        check_thread_progress(watchdog, &client->watched, false, &now);
     }
     if (watchdog->disk != NULL) {
-        check_disk(watchdog, DISK_LOG);
-        check_disk(watchdog, DISK_CHECKPOINT);
+        check_disk_thread(watchdog, DISK_LOG);
+        check_disk_thread(watchdog, DISK_CHECKPOINT);
     }
 }
 
-static void *run(void *arg)
+static void *watchdog_thread_main(void *arg)
 {
     struct watchdog *watchdog = arg;
     int64_t period_ms = watchdog->limit_ms / CHECKS;
     bool stopping = false;
 
-    notify_watch(period_ms);
+    notify_start_keepalive(period_ms);
     while (!stopping) {
-        struct timespec until = clock_after(period_ms);
+        struct timespec until = clock_deadline_after(period_ms);
         int err = 0;
 
         CHECK(pthread_mutex_lock(&watchdog->mutex) == 0);
@@ -175,11 +175,11 @@ static void *run(void *arg)
         stopping = watchdog->stopping;
         CHECK(pthread_mutex_unlock(&watchdog->mutex) == 0);
         if (!stopping) {
-            check_all(watchdog);
-            notify_alive();
+            check_all_threads(watchdog);
+            notify_send_keepalive();
         }
     }
-    notify_unwatch();
+    notify_stop_keepalive();
     return NULL;
 }
 
@@ -196,7 +196,7 @@ struct watchdog *watchdog_start(struct disk *disk, int64_t limit_ms, bool fatal)
     watchdog->disk_watched[DISK_CHECKPOINT].name = "checkpoint";
     CHECK(pthread_mutex_init(&watchdog->mutex, NULL) == 0);
     CHECK(portable_cond_init_monotonic(&watchdog->stop) == 0);
-    thread_start(&watchdog->thread, run, watchdog);
+    thread_start(&watchdog->thread, watchdog_thread_main, watchdog);
     return watchdog;
 }
 
@@ -215,7 +215,7 @@ void watchdog_stop(struct watchdog *watchdog)
     mem_free(watchdog);
 }
 
-void watchdog_watch(struct watchdog *watchdog, const struct thread_pulse *pulse)
+void watchdog_add_client_thread(struct watchdog *watchdog, const struct thread_pulse *pulse)
 {
     size_t count = atomic_load(&watchdog->clients_count);
 
@@ -225,7 +225,7 @@ void watchdog_watch(struct watchdog *watchdog, const struct thread_pulse *pulse)
     atomic_store(&watchdog->clients_count, count + 1);
 }
 
-void watchdog_loop_moved(struct watchdog *watchdog)
+void watchdog_note_loop_progress(struct watchdog *watchdog)
 {
     if (watchdog != NULL) {
         atomic_fetch_add_explicit(&watchdog->loop_moves, 1,
@@ -233,7 +233,7 @@ void watchdog_loop_moved(struct watchdog *watchdog)
     }
 }
 
-uint64_t watchdog_stalls(const struct watchdog *watchdog)
+uint64_t watchdog_stall_count(const struct watchdog *watchdog)
 {
     return atomic_load(&watchdog->stalls);
 }

@@ -28,11 +28,11 @@ void watchdog_stop(struct watchdog *watchdog); /* accepts NULL */
 /* Adds a client thread to the watched threads. The thread must advance its
  * counter ten times a second, even when idle. pulse must remain valid until
  * watchdog_stop(). */
-void watchdog_watch(struct watchdog *watchdog,
+void watchdog_add_client_thread(struct watchdog *watchdog,
                     const struct thread_pulse *pulse);
 /* Records that the event loop has completed a wake-up. */
-void watchdog_loop_moved(struct watchdog *watchdog); /* accepts NULL */
+void watchdog_note_loop_progress(struct watchdog *watchdog); /* accepts NULL */
 /* Returns the number of stalls that have been detected. */
-uint64_t watchdog_stalls(const struct watchdog *watchdog);
+uint64_t watchdog_stall_count(const struct watchdog *watchdog);
 
 #endif

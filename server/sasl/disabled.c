@@ -18,7 +18,7 @@ int sasl_start(struct event_base *base, const struct config_sasl *config,
     (void)config;
     (void)loop;
     *sasl = NULL;
-    log_one(LOG_ERROR, "start_failed", "reason",
+    log_single_field(LOG_ERROR, "start_failed", "reason",
             "the configuration enables SASL, but this corrald was built with "
             "--without-sasl (use a build with SASL support)");
     return ERR_INVALID;
@@ -34,7 +34,7 @@ void sasl_reload(struct sasl *sasl)
     CHECK(sasl == NULL);
 }
 
-void sasl_take(struct sasl *sasl, uint64_t conn_id, struct slice token)
+void sasl_submit_token(struct sasl *sasl, uint64_t conn_id, struct slice token)
 {
     (void)sasl;
     (void)conn_id;

@@ -46,7 +46,7 @@ void sasl_answer_finish(struct sasl_answer *answer)
     *answer = (struct sasl_answer){0};
 }
 
-static const char *password_of(const struct config_sasl *config,
+static const char *find_password(const struct config_sasl *config,
                                const char *name)
 {
     if (config->super_password != NULL && strcmp(name, "super") == 0) {
@@ -60,36 +60,36 @@ static const char *password_of(const struct config_sasl *config,
     return NULL;
 }
 
-static int set(Gsasl_session *session, Gsasl_property property,
+static int set_property(Gsasl_session *session, Gsasl_property property,
                const char *value)
 {
     return gsasl_property_set(session, property, value);
 }
 
 /* Supplies the property values that GNU SASL requests. */
-static int on_question(Gsasl *gsasl, Gsasl_session *session,
+static int on_property_request(Gsasl *gsasl, Gsasl_session *session,
                        Gsasl_property property)
 {
     const struct sasl_exchange *exchange = gsasl_session_hook_get(session);
     const char *name = gsasl_property_fast(session, GSASL_AUTHID);
     const char *password =
-        name == NULL ? NULL : password_of(exchange->server->config, name);
+        name == NULL ? NULL : find_password(exchange->server->config, name);
     char secret[SECRET_SIZE];
 
     (void)gsasl;
     switch ((int)property) {
         case GSASL_REALM:
-            return set(session, property, DIGEST_REALM);
+            return set_property(session, property, DIGEST_REALM);
         case GSASL_QOPS:
-            return set(session, property, "qop-auth");
+            return set_property(session, property, "qop-auth");
         case GSASL_DIGEST_MD5_HASHED_PASSWORD:
             return password != NULL && secret_find(exchange->response, name,
                                                    password, secret)
-                       ? set(session, property, secret)
+                       ? set_property(session, property, secret)
                        : GSASL_NO_CALLBACK;
         case GSASL_PASSWORD:
             return password == NULL ? GSASL_NO_PASSWORD
-                                    : set(session, property, password);
+                                    : set_property(session, property, password);
         default:
             return GSASL_NO_CALLBACK;
     }
@@ -155,7 +155,7 @@ int sasl_server_create(const struct config_sasl *config,
     *server = made;
     made->config = config;
     CHECK(gsasl_init(&made->gsasl) == GSASL_OK);
-    gsasl_callback_set(made->gsasl, on_question);
+    gsasl_callback_set(made->gsasl, on_property_request);
     if (config->principal == NULL || begin_kerberos(made, why)) {
         return 0;
     }
@@ -164,7 +164,7 @@ int sasl_server_create(const struct config_sasl *config,
     return ERR_INVALID;
 }
 
-static bool same(const char *a, const char *b)
+static bool strings_equal(const char *a, const char *b)
 {
     return a == b || (a != NULL && b != NULL && strcmp(a, b) == 0);
 }
@@ -172,17 +172,17 @@ static bool same(const char *a, const char *b)
 /* A different keytab path requires a restart, because the path is stored in the
  * environment, which cannot be changed safely once threads are running.
  * Kerberos rereads the keytab's contents on every use. */
-int sasl_server_again(const struct sasl_server *server,
+int sasl_server_reload(const struct sasl_server *server,
                       struct sasl_server **fresh)
 {
     struct config_sasl *config = MEM_NEW(struct config_sasl);
     struct buf why = {0};
-    int err = config_sasl_again(server->config, config);
+    int err = config_sasl_reload(server->config, config);
 
     *fresh = NULL;
     if (err != 0) {
         buf_append_text(&why, "the jaas.conf has faults");
-    } else if (!same(config->keytab, server->config->keytab)) {
+    } else if (!strings_equal(config->keytab, server->config->keytab)) {
         buf_append_text(&why, "another keyTab takes a restart");
         err = ERR_INVALID;
     } else {
@@ -191,7 +191,7 @@ int sasl_server_again(const struct sasl_server *server,
     if (err == 0) {
         (*fresh)->own = config;
     } else {
-        log_one(LOG_ERROR, "sasl_not_reloaded", "reason", buf_text(&why));
+        log_single_field(LOG_ERROR, "sasl_not_reloaded", "reason", buf_text(&why));
         config_sasl_finish(config);
         mem_free(config);
     }
@@ -226,7 +226,7 @@ void sasl_exchange_destroy(struct sasl_exchange *exchange)
     }
 }
 
-static void fail(struct sasl_answer *answer, const char *why)
+static void fail_exchange(struct sasl_answer *answer, const char *why)
 {
     answer->outcome = REPLICA_SASL_FAILED;
     (void)snprintf(answer->why, sizeof(answer->why), "%s", why);
@@ -234,23 +234,23 @@ static void fail(struct sasl_answer *answer, const char *why)
 
 /* Selects the mechanism and starts it. Clients do not name their mechanism, but
  * only Kerberos begins with a non-empty token. */
-static bool start(struct sasl_exchange *exchange, struct slice token,
+static bool start_mechanism(struct sasl_exchange *exchange, struct slice token,
                   struct sasl_answer *answer)
 {
     const struct sasl_server *server = exchange->server;
 
     if (token.len > 0 && server->service == NULL) {
-        fail(answer, "a client with Kerberos, but the jaas.conf has no "
+        fail_exchange(answer, "a client with Kerberos, but the jaas.conf has no "
                      "Krb5LoginModule");
     } else if (token.len > 0) {
         exchange->ticket = ticket_create(server->service);
     } else if (server->config->users_count == 0) {
-        fail(answer, "a client with DIGEST-MD5, but the jaas.conf has no "
+        fail_exchange(answer, "a client with DIGEST-MD5, but the jaas.conf has no "
                      "users");
     } else if (gsasl_server_start(server->gsasl, "DIGEST-MD5",
                                   &exchange->session) != GSASL_OK) {
         exchange->session = NULL;
-        fail(answer, "this GNU SASL has no DIGEST-MD5");
+        fail_exchange(answer, "this GNU SASL has no DIGEST-MD5");
     } else {
         gsasl_session_hook_set(exchange->session, exchange);
     }
@@ -260,7 +260,7 @@ static bool start(struct sasl_exchange *exchange, struct slice token,
 /* Stores the identity for the authenticated name in answer. As in ZooKeeper, an
  * authorization id with which the client asks to act as another user is
  * ignored. */
-static void identify(const struct sasl_exchange *exchange, const char *name,
+static void set_client_identity(const struct sasl_exchange *exchange, const char *name,
                      struct sasl_answer *answer)
 {
     const struct sasl_server *server = exchange->server;
@@ -270,40 +270,40 @@ static void identify(const struct sasl_exchange *exchange, const char *name,
     } else if (!principal_id(server->config,
                              server->realm == NULL ? "" : server->realm, name,
                              &answer->id)) {
-        fail(answer, "not a principal: USER/HOST@REALM");
+        fail_exchange(answer, "not a principal: USER/HOST@REALM");
     } else {
         answer->super =
             principal_is_super(server->config, buf_bytes(&answer->id));
     }
 }
 
-static void step_ticket(struct sasl_exchange *exchange, struct slice token,
+static void step_kerberos(struct sasl_exchange *exchange, struct slice token,
                         struct sasl_answer *answer)
 {
     switch (ticket_step(exchange->ticket, token, &answer->token)) {
-        case TICKET_GOES_ON:
+        case TICKET_CONTINUE:
             answer->has_token = true;
-            answer->outcome = REPLICA_SASL_GOES_ON;
+            answer->outcome = REPLICA_SASL_CONTINUE;
             break;
         /* The Java client expects a null token in the final reply. */
         case TICKET_DONE:
             answer->outcome = REPLICA_SASL_DONE;
             break;
         case TICKET_FAILED:
-            fail(answer, ticket_reason(exchange->ticket));
+            fail_exchange(answer, ticket_reason(exchange->ticket));
             break;
     }
-    if (answer->outcome != REPLICA_SASL_GOES_ON) {
-        identify(exchange, ticket_client(exchange->ticket), answer);
+    if (answer->outcome != REPLICA_SASL_CONTINUE) {
+        set_client_identity(exchange, ticket_client(exchange->ticket), answer);
     }
 }
 
 /* Returns true if token is a well-formed DIGEST-MD5 response. GNU SASL crashes
  * on the tokens that this check rejects, including those with neither a realm
  * nor a charset. */
-static bool is_response(struct slice token)
+static bool is_valid_digest_response(struct slice token)
 {
-    return digest_md5_is_token(token) &&
+    return digest_md5_token_is_valid(token) &&
            (digest_md5_value(token, "realm").ptr != NULL ||
             digest_md5_value(token, "charset").ptr != NULL);
 }
@@ -311,7 +311,7 @@ static bool is_response(struct slice token)
 /* Adds charset=utf-8 to a valid UTF-8 response that names no charset. The RFC's
  * default is ISO 8859-1, but clients such as kazoo send UTF-8, and ZooKeeper
  * reads it as such. */
-static void name_charset(struct buf *response)
+static void add_default_charset(struct buf *response)
 {
     if (digest_md5_value(buf_bytes(response), "charset").ptr == NULL &&
         utf8_is_text(buf_bytes(response))) {
@@ -319,7 +319,7 @@ static void name_charset(struct buf *response)
     }
 }
 
-static const char *reason(int err)
+static const char *describe_gsasl_error(int err)
 {
     switch (err) {
         case GSASL_NO_PASSWORD:
@@ -333,7 +333,7 @@ static const char *reason(int err)
     }
 }
 
-static void step_password(struct sasl_exchange *exchange, struct slice token,
+static void step_digest_md5(struct sasl_exchange *exchange, struct slice token,
                           struct sasl_answer *answer)
 {
     const char *name;
@@ -348,14 +348,14 @@ static void step_password(struct sasl_exchange *exchange, struct slice token,
         answer->has_token = true;
         buf_append(&answer->token, slice_make(output, len));
         answer->outcome =
-            err == GSASL_OK ? REPLICA_SASL_DONE : REPLICA_SASL_GOES_ON;
+            err == GSASL_OK ? REPLICA_SASL_DONE : REPLICA_SASL_CONTINUE;
     } else {
-        fail(answer, reason(err));
+        fail_exchange(answer, describe_gsasl_error(err));
     }
     gsasl_free(output);
-    if (answer->outcome != REPLICA_SASL_GOES_ON) {
+    if (answer->outcome != REPLICA_SASL_CONTINUE) {
         name = gsasl_property_fast(exchange->session, GSASL_AUTHID);
-        identify(exchange, name == NULL ? "" : name, answer);
+        set_client_identity(exchange, name == NULL ? "" : name, answer);
     }
 }
 
@@ -365,19 +365,19 @@ void sasl_exchange_step(struct sasl_exchange *exchange, struct slice token,
     bool first = exchange->session == NULL && exchange->ticket == NULL;
     struct buf response = {0};
 
-    if (first && !start(exchange, token, answer)) {
+    if (first && !start_mechanism(exchange, token, answer)) {
         return;
     }
     if (exchange->ticket != NULL) {
-        step_ticket(exchange, token, answer);
+        step_kerberos(exchange, token, answer);
     } else if (first) {
-        step_password(exchange, token, answer);
-    } else if (is_response(token)) {
+        step_digest_md5(exchange, token, answer);
+    } else if (is_valid_digest_response(token)) {
         buf_append(&response, token);
-        name_charset(&response);
-        step_password(exchange, buf_bytes(&response), answer);
+        add_default_charset(&response);
+        step_digest_md5(exchange, buf_bytes(&response), answer);
         buf_finish(&response);
     } else {
-        fail(answer, "a malformed token");
+        fail_exchange(answer, "a malformed token");
     }
 }

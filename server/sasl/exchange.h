@@ -33,7 +33,7 @@ int sasl_server_create(const struct config_sasl *config,
 /* Creates a new server from the current contents of jaas.conf, leaving the
  * existing server unchanged. Logs the reason and returns ERR_INVALID on
  * failure. */
-int sasl_server_again(const struct sasl_server *server,
+int sasl_server_reload(const struct sasl_server *server,
                       struct sasl_server **fresh);
 /* Frees the server, or defers that until its last exchange is destroyed. server
  * may be NULL. */

@@ -6,7 +6,7 @@
 
 /* Splits USER[/HOST]@REALM in place into realm, user and host, in that order.
  * Returns false if the principal has any other form. */
-static bool split(char *copy, const char *parts[3])
+static bool split_principal(char *copy, const char *parts[3])
 {
     char *at = strchr(copy, '@'), *slash = strchr(copy, '/');
 
@@ -26,7 +26,7 @@ static bool split(char *copy, const char *parts[3])
 /* Appends the user name that the mapping rules produce. If no rule matches, the
  * full principal is used. Without configured rules, this applies to all users
  * of other realms, who must not be confused with local users. */
-static void shorten(const struct config_sasl *config, const char *default_realm,
+static void map_principal_to_user(const struct config_sasl *config, const char *default_realm,
                     const char *principal, const char *const parts[3],
                     struct buf *id)
 {
@@ -54,9 +54,9 @@ bool principal_id(const struct config_sasl *config, const char *default_realm,
         return *principal != '\0';
     }
     copy = mem_copy_text(principal);
-    good = split(copy, parts);
+    good = split_principal(copy, parts);
     if (good) {
-        shorten(config, default_realm, principal, parts, id);
+        map_principal_to_user(config, default_realm, principal, parts, id);
     }
     mem_free(copy);
     return good;

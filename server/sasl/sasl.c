@@ -17,11 +17,11 @@
 #include "server/loop_input.h"
 #include "server/view.h"
 
-enum question_kind { TOKEN, GONE, RELOAD, STOP };
+enum sasl_request_kind { TOKEN, DISCONNECTED, RELOAD, STOP };
 
-struct question {
+struct sasl_request {
     struct list link;
-    enum question_kind kind;
+    enum sasl_request_kind kind;
     uint64_t conn_id;
     struct buf token;
 };
@@ -40,7 +40,7 @@ struct client {
 struct sasl {
     struct loop *loop;
     pthread_t thread;
-    struct mailbox questions; /* requests from the loop to the SASL thread */
+    struct mailbox requests; /* requests from the loop to the SASL thread */
     struct mailbox replies;   /* replies from the SASL thread to the loop */
     struct event event;       /* fires when replies are available */
     /* makes the thread exit without handling queued requests */
@@ -51,10 +51,10 @@ struct sasl {
     struct map clients;
 };
 
-static void question_free(struct question *question)
+static void request_free(struct sasl_request *request)
 {
-    buf_finish(&question->token);
-    mem_free(question);
+    buf_finish(&request->token);
+    mem_free(request);
 }
 
 static void reply_free(struct reply *reply)
@@ -76,7 +76,7 @@ static void log_failed(struct sasl *sasl, const struct reply *reply)
     log_end(&line);
 }
 
-static void report_answer(struct sasl *sasl, const struct reply *reply)
+static void report_result(struct sasl *sasl, const struct reply *reply)
 {
     const struct sasl_answer *answer = &reply->answer;
     struct replica_input input = {.type = REPLICA_AUTHENTICATED,
@@ -106,12 +106,12 @@ static void on_replies(evutil_socket_t fd, short what, void *arg)
     while ((link = mailbox_take(&sasl->replies)) != NULL) {
         struct reply *reply = LIST_ENTRY(link, struct reply, link);
 
-        report_answer(sasl, reply);
+        report_result(sasl, reply);
         reply_free(reply);
     }
 }
 
-static struct client *client_of(struct sasl *sasl, uint64_t conn_id)
+static struct client *find_or_add_client(struct sasl *sasl, uint64_t conn_id)
 {
     struct map_link *link = map_find_number(&sasl->clients, conn_id);
     struct client *client;
@@ -125,60 +125,60 @@ static struct client *client_of(struct sasl *sasl, uint64_t conn_id)
     return client;
 }
 
-static void forget(struct sasl *sasl, struct client *client)
+static void remove_client(struct sasl *sasl, struct client *client)
 {
     map_remove(&sasl->clients, &client->link);
     sasl_exchange_destroy(client->exchange);
     mem_free(client);
 }
 
-static void answer(struct sasl *sasl, const struct question *question)
+static void handle_request(struct sasl *sasl, const struct sasl_request *request)
 {
-    struct client *client = client_of(sasl, question->conn_id);
+    struct client *client = find_or_add_client(sasl, request->conn_id);
     struct reply *reply;
 
     /* Discard the exchange of a closed connection. If the connection had none,
      * this removes the entry that the lookup above has just created. */
-    if (question->kind == GONE) {
-        forget(sasl, client);
+    if (request->kind == DISCONNECTED) {
+        remove_client(sasl, client);
         return;
     }
     reply = MEM_NEW(struct reply);
-    reply->conn_id = question->conn_id;
-    sasl_exchange_step(client->exchange, buf_bytes(&question->token),
+    reply->conn_id = request->conn_id;
+    sasl_exchange_step(client->exchange, buf_bytes(&request->token),
                        &reply->answer);
-    if (reply->answer.outcome != REPLICA_SASL_GOES_ON) {
-        forget(sasl, client);
+    if (reply->answer.outcome != REPLICA_SASL_CONTINUE) {
+        remove_client(sasl, client);
     }
     mailbox_put(&sasl->replies, &reply->link);
 }
 
 /* Reloads jaas.conf. Exchanges in progress keep the old settings. */
-static void reload(struct sasl *sasl)
+static void reload_jaas_config(struct sasl *sasl)
 {
     struct sasl_server *fresh;
 
-    if (sasl_server_again(sasl->server, &fresh) == 0) {
+    if (sasl_server_reload(sasl->server, &fresh) == 0) {
         sasl_server_destroy(sasl->server);
         sasl->server = fresh;
         log_event(LOG_INFO, "reloaded", "what=jaas.conf");
     }
 }
 
-static void *run(void *arg)
+static void *sasl_thread_main(void *arg)
 {
     struct sasl *sasl = arg;
 
     while (!atomic_load(&sasl->stopping)) {
-        struct question *question =
-            LIST_ENTRY(mailbox_wait(&sasl->questions), struct question, link);
+        struct sasl_request *request =
+            LIST_ENTRY(mailbox_wait(&sasl->requests), struct sasl_request, link);
 
-        if (question->kind == RELOAD) {
-            reload(sasl);
-        } else if (question->kind != STOP) {
-            answer(sasl, question);
+        if (request->kind == RELOAD) {
+            reload_jaas_config(sasl);
+        } else if (request->kind != STOP) {
+            handle_request(sasl, request);
         }
-        question_free(question);
+        request_free(request);
     }
     return NULL;
 }
@@ -193,14 +193,14 @@ int sasl_start(struct event_base *base, const struct config_sasl *config,
 
     *sasl = NULL;
     if (err != 0) {
-        log_one(LOG_ERROR, "start_failed", "reason", buf_text(&why));
+        log_single_field(LOG_ERROR, "start_failed", "reason", buf_text(&why));
         buf_finish(&why);
         return err;
     }
     made = MEM_NEW(struct sasl);
     made->server = server;
     made->loop = loop;
-    mailbox_init(&made->questions);
+    mailbox_init(&made->requests);
     mailbox_init(&made->replies);
     /* A fixed hash seed is safe, because clients cannot choose their connection
      * ids. */
@@ -208,20 +208,20 @@ int sasl_start(struct event_base *base, const struct config_sasl *config,
     CHECK(event_assign(&made->event, base, made->replies.fd,
                        EV_READ | EV_PERSIST, on_replies, made) == 0);
     CHECK(event_add(&made->event, NULL) == 0);
-    thread_start(&made->thread, run, made);
+    thread_start(&made->thread, sasl_thread_main, made);
     *sasl = made;
     return 0;
 }
 
-static void submit(struct sasl *sasl, enum question_kind kind, uint64_t conn_id,
+static void submit_request(struct sasl *sasl, enum sasl_request_kind kind, uint64_t conn_id,
                    struct slice token)
 {
-    struct question *question = MEM_NEW(struct question);
+    struct sasl_request *request = MEM_NEW(struct sasl_request);
 
-    question->kind = kind;
-    question->conn_id = conn_id;
-    buf_append(&question->token, token);
-    mailbox_put(&sasl->questions, &question->link);
+    request->kind = kind;
+    request->conn_id = conn_id;
+    buf_append(&request->token, token);
+    mailbox_put(&sasl->requests, &request->link);
 }
 
 void sasl_stop(struct sasl *sasl)
@@ -233,33 +233,33 @@ void sasl_stop(struct sasl *sasl)
         return;
     }
     atomic_store(&sasl->stopping, true);
-    submit(sasl, STOP, 0, (struct slice){0});
+    submit_request(sasl, STOP, 0, (struct slice){0});
     CHECK(pthread_join(sasl->thread, NULL) == 0);
     (void)event_del(&sasl->event);
-    while ((link = mailbox_take(&sasl->questions)) != NULL) {
-        question_free(LIST_ENTRY(link, struct question, link));
+    while ((link = mailbox_take(&sasl->requests)) != NULL) {
+        request_free(LIST_ENTRY(link, struct sasl_request, link));
     }
     while ((link = mailbox_take(&sasl->replies)) != NULL) {
         reply_free(LIST_ENTRY(link, struct reply, link));
     }
     while ((client = map_first(&sasl->clients)) != NULL) {
-        forget(sasl, MAP_ENTRY(client, struct client, link));
+        remove_client(sasl, MAP_ENTRY(client, struct client, link));
     }
     map_finish(&sasl->clients);
-    mailbox_finish(&sasl->questions);
+    mailbox_finish(&sasl->requests);
     mailbox_finish(&sasl->replies);
     sasl_server_destroy(sasl->server);
     mem_free(sasl);
 }
 
-void sasl_take(struct sasl *sasl, uint64_t conn_id, struct slice token)
+void sasl_submit_token(struct sasl *sasl, uint64_t conn_id, struct slice token)
 {
-    submit(sasl, slice_is_absent(token) ? GONE : TOKEN, conn_id, token);
+    submit_request(sasl, slice_is_absent(token) ? DISCONNECTED : TOKEN, conn_id, token);
 }
 
 void sasl_reload(struct sasl *sasl)
 {
     if (sasl != NULL) {
-        submit(sasl, RELOAD, 0, (struct slice){0});
+        submit_request(sasl, RELOAD, 0, (struct slice){0});
     }
 }

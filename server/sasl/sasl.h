@@ -23,6 +23,6 @@ void sasl_reload(struct sasl *sasl);
 /* Copies and queues a connection's next token. The previous token must have
  * been answered. If token.ptr is NULL, the connection has closed, and its
  * exchange is discarded without a reply. */
-void sasl_take(struct sasl *sasl, uint64_t conn_id, struct slice token);
+void sasl_submit_token(struct sasl *sasl, uint64_t conn_id, struct slice token);
 
 #endif

@@ -51,7 +51,7 @@ static void append_values(struct buf *out, struct slice response,
 }
 
 /* Returns true if the client's response was computed from this secret. */
-static bool fits(struct slice response, const uint8_t secret[MD5_SIZE])
+static bool response_matches_secret(struct slice response, const uint8_t secret[MD5_SIZE])
 {
     static const char *const session[] = {"nonce", "cnonce", "authzid", NULL};
     static const char *const request[] = {"nonce", "nc", "cnonce", "qop", NULL};
@@ -76,10 +76,10 @@ static bool fits(struct slice response, const uint8_t secret[MD5_SIZE])
 
 /* Appends text, converted to the encoding that RFC 2831 requires if to_hash is
  * true, and unchanged otherwise. */
-static void append(struct buf *out, const char *text, bool to_hash)
+static void append_credential(struct buf *out, const char *text, bool to_hash)
 {
     if (to_hash) {
-        digest_md5_to_hash(text, out);
+        digest_md5_encode_for_hash(text, out);
         out->len--;
     } else {
         buf_append_text(out, text);
@@ -100,12 +100,12 @@ bool secret_find(struct slice response, const char *name, const char *password,
         uint8_t hash[MD5_SIZE];
         struct buf text = {0};
 
-        append(&text, name, to_hash[i][0]);
+        append_credential(&text, name, to_hash[i][0]);
         buf_append_text(&text, ":");
         buf_append(&text, digest_md5_value(response, "realm"));
         buf_append_text(&text, ":");
-        append(&text, password, to_hash[i][1]);
-        found = md5(&text, hash) && fits(response, hash);
+        append_credential(&text, password, to_hash[i][1]);
+        found = md5(&text, hash) && response_matches_secret(response, hash);
         if (found) {
             to_hex(hash, secret);
         }

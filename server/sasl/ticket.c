@@ -24,13 +24,13 @@ struct ticket {
     char reason[256];
 };
 
-static void set(const char *name, const char *value)
+static void set_env(const char *name, const char *value)
 {
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread yet */
     CHECK(setenv(name, value, 1) == 0);
 }
 
-static bool is_set(const char *name)
+static bool env_is_set(const char *name)
 {
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread yet */
     return getenv(name) != NULL;
@@ -39,33 +39,33 @@ static bool is_set(const char *name)
 /* Puts the replay cache in memory unless the environment configures one. The
  * default is a file in /var/tmp, and Kerberos rejects every ticket if that file
  * cannot be written. */
-static void remember_in_memory(void)
+static void use_memory_replay_cache(void)
 {
     char name[64];
     int fd;
 
-    if (is_set("KRB5RCACHENAME") || is_set("KRB5RCACHETYPE") ||
-        is_set("KRB5RCACHEDIR")) {
+    if (env_is_set("KRB5RCACHENAME") || env_is_set("KRB5RCACHETYPE") ||
+        env_is_set("KRB5RCACHEDIR")) {
         return;
     }
     fd = memfd_create("used-tickets", MFD_CLOEXEC);
     if (fd >= 0) { /* The descriptor stays open until the process exits. */
         (void)snprintf(name, sizeof(name), "file2:/proc/self/fd/%d", fd);
-        set("KRB5RCACHENAME", name);
+        set_env("KRB5RCACHENAME", name);
     }
 }
 
 void ticket_set_up(const char *keytab)
 {
     if (keytab != NULL) {
-        set("KRB5_KTNAME", keytab);
+        set_env("KRB5_KTNAME", keytab);
     }
-    remember_in_memory();
+    use_memory_replay_cache();
 }
 
 /* Appends a description of a GSSAPI error to why. Prefers the mechanism's minor
  * status, which is more specific. */
-static void explain(OM_uint32 major, OM_uint32 minor, struct buf *why)
+static void describe_gss_error(OM_uint32 major, OM_uint32 minor, struct buf *why)
 {
     gss_buffer_desc text = GSS_C_EMPTY_BUFFER;
     OM_uint32 ignored, more = 0;
@@ -83,7 +83,7 @@ static void explain(OM_uint32 major, OM_uint32 minor, struct buf *why)
 /* Acquires credentials for the service, accepting a key for any host. They are
  * restricted to Kerberos, because users of other installed GSSAPI mechanisms
  * must not be accepted. */
-static bool find_key(const char *service, gss_cred_id_t *key, struct buf *why)
+static bool acquire_service_key(const char *service, gss_cred_id_t *key, struct buf *why)
 {
     gss_OID_set_desc kerberos = {1, gss_mech_krb5};
     struct buf text = {0};
@@ -100,7 +100,7 @@ static bool find_key(const char *service, gss_cred_id_t *key, struct buf *why)
                                  key, NULL, NULL);
     }
     if (GSS_ERROR(major)) {
-        explain(major, minor, why);
+        describe_gss_error(major, minor, why);
     }
     (void)gss_release_name(&ignored, &imported);
     buf_finish(&text);
@@ -111,7 +111,7 @@ bool ticket_has_key(const char *service, struct buf *why)
 {
     gss_cred_id_t key = GSS_C_NO_CREDENTIAL;
     OM_uint32 ignored;
-    bool has = find_key(service, &key, why);
+    bool has = acquire_service_key(service, &key, why);
 
     (void)gss_release_cred(&ignored, &key);
     return has;
@@ -160,7 +160,7 @@ void ticket_destroy(struct ticket *ticket)
     mem_free(ticket);
 }
 
-static enum ticket_turn fail(struct ticket *ticket, struct buf *why)
+static enum ticket_status fail_with_reason(struct ticket *ticket, struct buf *why)
 {
     (void)snprintf(ticket->reason, sizeof(ticket->reason), "Kerberos: %.*s",
                    (int)why->len, (const char *)why->data);
@@ -168,17 +168,17 @@ static enum ticket_turn fail(struct ticket *ticket, struct buf *why)
     return TICKET_FAILED;
 }
 
-static enum ticket_turn fail_with(struct ticket *ticket, OM_uint32 major,
+static enum ticket_status fail_with_gss_status(struct ticket *ticket, OM_uint32 major,
                                   OM_uint32 minor)
 {
     struct buf why = {0};
 
-    explain(major, minor, &why);
-    return fail(ticket, &why);
+    describe_gss_error(major, minor, &why);
+    return fail_with_reason(ticket, &why);
 }
 
 /* Appends the contents of a GSSAPI buffer to out, and releases the buffer. */
-static void take(gss_buffer_t made, struct buf *out)
+static void consume_gss_buffer(gss_buffer_t made, struct buf *out)
 {
     OM_uint32 ignored;
 
@@ -186,7 +186,7 @@ static void take(gss_buffer_t made, struct buf *out)
     (void)gss_release_buffer(&ignored, made);
 }
 
-static enum ticket_turn offer(struct ticket *ticket, struct buf *out)
+static enum ticket_status offer_security_layer(struct ticket *ticket, struct buf *out)
 {
     uint8_t layers[4] = {NO_LAYER};
     gss_buffer_desc plain = {sizeof(layers), layers};
@@ -195,14 +195,14 @@ static enum ticket_turn offer(struct ticket *ticket, struct buf *out)
                                       GSS_C_QOP_DEFAULT, &plain, NULL, &made);
 
     if (GSS_ERROR(major)) {
-        return fail_with(ticket, major, minor);
+        return fail_with_gss_status(ticket, major, minor);
     }
-    take(&made, out);
+    consume_gss_buffer(&made, out);
     ticket->step = READS_CHOICE;
-    return TICKET_GOES_ON;
+    return TICKET_CONTINUE;
 }
 
-static enum ticket_turn accept_token(struct ticket *ticket, gss_buffer_t token,
+static enum ticket_status accept_token(struct ticket *ticket, gss_buffer_t token,
                                      struct buf *out)
 {
     gss_buffer_desc made = GSS_C_EMPTY_BUFFER;
@@ -210,27 +210,27 @@ static enum ticket_turn accept_token(struct ticket *ticket, gss_buffer_t token,
     OM_uint32 major, minor;
 
     if (ticket->key == GSS_C_NO_CREDENTIAL &&
-        !find_key(ticket->service, &ticket->key, &why)) {
-        return fail(ticket, &why);
+        !acquire_service_key(ticket->service, &ticket->key, &why)) {
+        return fail_with_reason(ticket, &why);
     }
     major = gss_accept_sec_context(&minor, &ticket->context, ticket->key, token,
                                    GSS_C_NO_CHANNEL_BINDINGS, &ticket->client,
                                    NULL, &made, NULL, NULL, NULL);
     if (GSS_ERROR(major)) {
         (void)gss_release_buffer(&(OM_uint32){0}, &made);
-        return fail_with(ticket, major, minor);
+        return fail_with_gss_status(ticket, major, minor);
     }
     if (major == GSS_S_COMPLETE) {
         ticket->step = OFFERS;
         if (made.length == 0) {
-            return offer(ticket, out);
+            return offer_security_layer(ticket, out);
         }
     }
-    take(&made, out);
-    return TICKET_GOES_ON;
+    consume_gss_buffer(&made, out);
+    return TICKET_CONTINUE;
 }
 
-static enum ticket_turn read_choice(struct ticket *ticket, gss_buffer_t token)
+static enum ticket_status read_security_layer_choice(struct ticket *ticket, gss_buffer_t token)
 {
     gss_buffer_desc made = GSS_C_EMPTY_BUFFER;
     struct buf choice = {0};
@@ -239,9 +239,9 @@ static enum ticket_turn read_choice(struct ticket *ticket, gss_buffer_t token)
     bool good;
 
     if (GSS_ERROR(major)) {
-        return fail_with(ticket, major, minor);
+        return fail_with_gss_status(ticket, major, minor);
     }
-    take(&made, &choice);
+    consume_gss_buffer(&made, &choice);
     good = choice.len >= 4 && (choice.data[0] & NO_LAYER) != 0;
     buf_finish(&choice);
     if (!good) {
@@ -251,14 +251,14 @@ static enum ticket_turn read_choice(struct ticket *ticket, gss_buffer_t token)
     }
     major = gss_display_name(&minor, ticket->client, &made, NULL);
     if (GSS_ERROR(major)) {
-        return fail_with(ticket, major, minor);
+        return fail_with_gss_status(ticket, major, minor);
     }
-    take(&made, &ticket->principal);
+    consume_gss_buffer(&made, &ticket->principal);
     buf_append(&ticket->principal, slice_make("", 1));
     return TICKET_DONE;
 }
 
-enum ticket_turn ticket_step(struct ticket *ticket, struct slice token,
+enum ticket_status ticket_step(struct ticket *ticket, struct slice token,
                              struct buf *out)
 {
     gss_buffer_desc bytes = {token.len, (void *)(uintptr_t)token.ptr};
@@ -267,11 +267,11 @@ enum ticket_turn ticket_step(struct ticket *ticket, struct slice token,
         case ACCEPTS:
             return accept_token(ticket, &bytes, out);
         case OFFERS: /* The client's token is empty in this step. */
-            return offer(ticket, out);
+            return offer_security_layer(ticket, out);
         case READS_CHOICE:
             break;
     }
-    return read_choice(ticket, &bytes);
+    return read_security_layer_choice(ticket, &bytes);
 }
 
 const char *ticket_client(const struct ticket *ticket)

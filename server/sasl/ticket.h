@@ -24,15 +24,15 @@ struct ticket *ticket_create(const char *service);
 /* Frees a ticket, which may be NULL. */
 void ticket_destroy(struct ticket *ticket);
 
-enum ticket_turn {
+enum ticket_status {
     /* send the output token and wait for the client's next token */
-    TICKET_GOES_ON,
+    TICKET_CONTINUE,
     TICKET_DONE,  /* ticket_client() returns the principal */
     TICKET_FAILED /* ticket_reason() returns the reason */
 };
 /* Processes a client token and appends the server's token to out. The first
  * client token must not be empty. */
-enum ticket_turn ticket_step(struct ticket *ticket, struct slice token,
+enum ticket_status ticket_step(struct ticket *ticket, struct slice token,
                              struct buf *out);
 /* Returns the client's principal, or "" before TICKET_DONE. */
 const char *ticket_client(const struct ticket *ticket);

@@ -17,7 +17,7 @@
 
 /* Adds a checkpoint entry to a LevelDB write batch, with the generation
  * inserted into its key. `key` is a scratch buffer. */
-static void put(leveldb_writebatch_t *batch, struct slice raw,
+static void add_entry_to_batch(leveldb_writebatch_t *batch, struct slice raw,
                 uint32_t generation, struct buf *key)
 {
     struct record_entry entry;
@@ -44,27 +44,27 @@ static int write_batch(struct store *store, leveldb_t *db,
     leveldb_writeoptions_t *options = leveldb_writeoptions_create();
     char *text = NULL;
 
-    leveldb_writeoptions_set_sync(options, store->volume.sync);
+    leveldb_writeoptions_set_sync(options, store->fs.sync);
     leveldb_write(db, options, batch, &text);
     leveldb_writeoptions_destroy(options);
     leveldb_writebatch_clear(batch);
     return text == NULL ? 0
-                        : old_checkpoint_fail(&store->volume,
+                        : old_checkpoint_report_error(&store->fs,
                                               store->checkpoint.live.dir, text);
 }
 
 static int write_records(struct store *store, leveldb_t *db)
 {
-    const struct checkpoint_part *live = &store->checkpoint.live;
+    const struct checkpoint_files *live = &store->checkpoint.live;
     leveldb_writebatch_t *batch = leveldb_writebatch_create();
     const struct run_entry *entry = NULL;
     struct run_merge merge;
     struct buf key = {0};
     size_t size = 0;
-    int err = run_merge_open(&merge, &store->volume, live->runs, live->count);
+    int err = run_merge_open(&merge, &store->fs, live->runs, live->count);
 
     while (err == 0 && (entry = run_merge_entry(&merge)) != NULL) {
-        put(batch, entry->raw, live->generation, &key);
+        add_entry_to_batch(batch, entry->raw, live->generation, &key);
         size += entry->raw.len;
         if (size >= BATCH_BYTES) {
             err = write_batch(store, db, batch);
@@ -92,35 +92,35 @@ static int write_database(struct store *store)
     leveldb_options_set_compression(options, leveldb_no_compression);
     db = leveldb_open(options, dir, &text);
     if (text != NULL) {
-        err = old_checkpoint_fail(&store->volume, dir, text);
+        err = old_checkpoint_report_error(&store->fs, dir, text);
     } else {
         err = write_records(store, db);
         leveldb_close(db);
     }
     leveldb_options_destroy(options);
-    return err != 0 ? err : file_sync_dir(&store->volume, dir);
+    return err != 0 ? err : file_sync_dir(&store->fs, dir);
 }
 
 int store_downgrade(struct store *store, uint32_t *format)
 {
-    struct volume *volume = &store->volume;
-    const struct checkpoint_part *live = &store->checkpoint.live;
+    struct store_fs *fs = &store->fs;
+    const struct checkpoint_files *live = &store->checkpoint.live;
     int err = write_database(store);
 
     if (err == ERR_BUSY) {
-        err = store_no_space(store, "write the older format in", live->dir);
+        err = store_report_disk_full(store, "write the older format in", live->dir);
     }
     if (err != 0) {
         /* If this cleanup fails, the next start deletes the LevelDB files. */
-        (void)checkpoint_sweep(live, volume);
+        (void)checkpoint_remove_stray_files(live, fs);
         store->failed = true;
         return err;
     }
     *format = store->log.members_count > 0 ? STATE_FORMAT_MEMBERS
                                            : STATE_FORMAT_FIRST;
     store->state.format = *format;
-    err = state_write(volume, &store->state);
-    err = err != 0 ? err : checkpoint_remove_runs(volume, live->dir);
+    err = state_write(fs, &store->state);
+    err = err != 0 ? err : checkpoint_remove_runs(fs, live->dir);
     store->failed = err != 0;
     return err;
 }

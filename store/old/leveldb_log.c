@@ -15,7 +15,7 @@ enum {
 
 enum { TYPE_NONE, TYPE_FULL, TYPE_FIRST, TYPE_MIDDLE, TYPE_LAST };
 
-struct reader {
+struct leveldb_log_reader {
     const struct leveldb_log *log;
     /* The contents of the file, which is no larger than LevelDB's write
      * buffer. */
@@ -23,7 +23,7 @@ struct reader {
     struct buf record; /* The fragments of the current record read so far. */
     /* True between a TYPE_FIRST fragment and the matching TYPE_LAST. */
     bool inside;
-    uint64_t whole; /* The file offset after the last complete record. */
+    uint64_t complete_end; /* The file offset after the last complete record. */
 };
 
 struct fragment {
@@ -32,21 +32,21 @@ struct fragment {
     uint64_t next; /* The file offset of the next fragment. */
 };
 
-enum fragment_status { LOOK_GOOD, LOOK_END, LOOK_BAD };
+enum fragment_status { FRAGMENT_VALID, FRAGMENT_END, FRAGMENT_INVALID };
 
-static int read_whole(const struct leveldb_log *log, struct buf *file)
+static int read_entire_file(const struct leveldb_log *log, struct buf *file)
 {
     uint64_t size;
     size_t len = 0;
     int fd;
-    int err = file_open(log->volume, log->path, O_RDONLY, &fd);
+    int err = file_open(log->fs, log->path, O_RDONLY, &fd);
 
     if (err != 0) {
         return err;
     }
-    err = file_size(log->volume, fd, log->path, &size);
+    err = file_size(log->fs, fd, log->path, &size);
     if (err == 0 && size > 0) {
-        err = file_read(log->volume, fd, log->path,
+        err = file_read(log->fs, fd, log->path,
                         buf_extend(file, (size_t)size), (size_t)size, 0, &len);
         file->len = len;
     }
@@ -60,7 +60,7 @@ uint32_t leveldb_load32(const uint8_t *p)
            (uint32_t)p[3] << 24;
 }
 
-bool leveldb_crc_fits(struct slice bytes, uint32_t masked)
+bool leveldb_crc_matches(struct slice bytes, uint32_t masked)
 {
     uint32_t crc = crc32c(0, bytes);
 
@@ -79,7 +79,7 @@ static enum fragment_status read_fragment(const struct buf *file, uint64_t at,
     if (at >= file->len) {
         /* Return early, because the buffer of an empty file has no valid
          * pointer. */
-        return LOOK_END;
+        return FRAGMENT_END;
     }
     p = file->data + at;
     fragment->next = block_end;
@@ -87,29 +87,29 @@ static enum fragment_status read_fragment(const struct buf *file, uint64_t at,
     if (block_end - at < HEADER) {
         for (uint64_t i = at; i < block_end && i < file->len; i++) {
             if (file->data[i] != 0) {
-                return LOOK_BAD;
+                return FRAGMENT_INVALID;
             }
         }
-        return LOOK_GOOD;
+        return FRAGMENT_VALID;
     }
     if (file->len - at < HEADER) {
-        return LOOK_BAD;
+        return FRAGMENT_INVALID;
     }
     len = p[4] | (size_t)p[5] << 8;
     fragment->type = p[6];
     if (fragment->type < TYPE_FULL || fragment->type > TYPE_LAST ||
         HEADER + len > block_end - at || HEADER + len > file->len - at ||
-        !leveldb_crc_fits(slice_make(p + 6, 1 + len), leveldb_load32(p))) {
-        return LOOK_BAD;
+        !leveldb_crc_matches(slice_make(p + 6, 1 + len), leveldb_load32(p))) {
+        return FRAGMENT_INVALID;
     }
     fragment->bytes = slice_make(p + HEADER, len);
     fragment->next = at + HEADER + len;
-    return LOOK_GOOD;
+    return FRAGMENT_VALID;
 }
 
 /* Adds a fragment to the current record, and passes a completed record to the
  * callback. Sets *bad if the fragment is out of sequence. */
-static int take(struct reader *reader, const struct fragment *fragment,
+static int append_fragment(struct leveldb_log_reader *reader, const struct fragment *fragment,
                 bool *bad)
 {
     bool begins = fragment->type == TYPE_FULL || fragment->type == TYPE_FIRST;
@@ -127,7 +127,7 @@ static int take(struct reader *reader, const struct fragment *fragment,
     if (!ends) {
         return 0;
     }
-    reader->whole = fragment->next;
+    reader->complete_end = fragment->next;
     return reader->log->found == NULL
                ? 0
                : reader->log->found(reader->log->arg,
@@ -138,7 +138,7 @@ static int take(struct reader *reader, const struct fragment *fragment,
  * Further fragments of a torn record may follow, but a first fragment cannot.
  * The search starts where the invalid fragment claims to end, because its
  * length may be correct. */
-static bool begins_later(const struct reader *reader, uint64_t bad_at)
+static bool has_later_record(const struct leveldb_log_reader *reader, uint64_t bad_at)
 {
     const struct buf *file = &reader->file;
     uint64_t block = bad_at - bad_at % BLOCK;
@@ -153,7 +153,7 @@ static bool begins_later(const struct reader *reader, uint64_t bad_at)
     while (at < file->len) {
         struct fragment fragment;
 
-        if (read_fragment(file, at, &fragment) != LOOK_GOOD) {
+        if (read_fragment(file, at, &fragment) != FRAGMENT_VALID) {
             at = at - at % BLOCK + BLOCK;
             continue;
         }
@@ -168,7 +168,7 @@ static bool begins_later(const struct reader *reader, uint64_t bad_at)
 /* Verifies all records and detects a torn tail. Each write was synced before
  * the next one, so only the last record can be torn. An invalid record that is
  * followed by another record is reported as corruption. */
-static int scan(struct reader *reader, struct leveldb_tail *tail)
+static int scan_records(struct leveldb_log_reader *reader, struct leveldb_tail *tail)
 {
     const struct leveldb_log *log = reader->log;
     uint64_t at = 0;
@@ -180,15 +180,15 @@ static int scan(struct reader *reader, struct leveldb_tail *tail)
         enum fragment_status found =
             read_fragment(&reader->file, at, &fragment);
 
-        if (found == LOOK_END) {
+        if (found == FRAGMENT_END) {
             break;
         }
-        if (found == LOOK_BAD) {
+        if (found == FRAGMENT_INVALID) {
             bad = true;
             break;
         }
         if (fragment.type != TYPE_NONE) {
-            err = take(reader, &fragment, &bad);
+            err = append_fragment(reader, &fragment, &bad);
         }
         if (!bad) {
             at = fragment.next;
@@ -197,29 +197,29 @@ static int scan(struct reader *reader, struct leveldb_tail *tail)
     if (err != 0) {
         return err;
     }
-    if (bad && (!log->last || begins_later(reader, at))) {
-        return volume_damage(log->volume, log->path, at,
+    if (bad && (!log->last || has_later_record(reader, at))) {
+        return store_fs_report_corruption(log->fs, log->path, at,
                              "LevelDB record fails its checksum");
     }
     if (!bad && reader->inside && !log->last) {
-        return volume_damage(log->volume, log->path, reader->whole,
+        return store_fs_report_corruption(log->fs, log->path, reader->complete_end,
                              "LevelDB record cut short");
     }
     if (bad || reader->inside || at < reader->file.len) {
         tail->torn = true;
-        tail->offset = reader->whole;
+        tail->offset = reader->complete_end;
     }
     return 0;
 }
 
 int leveldb_log_scan(const struct leveldb_log *log, struct leveldb_tail *tail)
 {
-    struct reader reader = {.log = log};
-    int err = read_whole(log, &reader.file);
+    struct leveldb_log_reader reader = {.log = log};
+    int err = read_entire_file(log, &reader.file);
 
     tail->torn = false;
     if (err == 0) {
-        err = scan(&reader, tail);
+        err = scan_records(&reader, tail);
     }
     buf_finish(&reader.file);
     buf_finish(&reader.record);

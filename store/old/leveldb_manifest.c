@@ -17,7 +17,7 @@ enum {
     TAG_PREV_LOG = 9,
 };
 
-static bool skip_bytes(struct slice *edit)
+static bool skip_length_prefixed(struct slice *edit)
 {
     uint64_t len;
 
@@ -28,7 +28,7 @@ static bool skip_bytes(struct slice *edit)
     return true;
 }
 
-static bool take_new_file(struct leveldb_version *version, struct slice *edit)
+static bool parse_new_file(struct leveldb_version *version, struct slice *edit)
 {
     uint64_t level;
     uint64_t number;
@@ -37,7 +37,7 @@ static bool take_new_file(struct leveldb_version *version, struct slice *edit)
     struct leveldb_table *table;
 
     if (!parse_varint(edit, &level) || !parse_varint(edit, &number) ||
-        !parse_varint(edit, &size) || !skip_bytes(edit) || !skip_bytes(edit)) {
+        !parse_varint(edit, &size) || !skip_length_prefixed(edit) || !skip_length_prefixed(edit)) {
         return false;
     }
     /* Tables can be tracked by number alone, because an edit that moves a table
@@ -52,7 +52,7 @@ static bool take_new_file(struct leveldb_version *version, struct slice *edit)
     return true;
 }
 
-static bool take_deleted_file(struct leveldb_version *version,
+static bool parse_deleted_file(struct leveldb_version *version,
                               struct slice *edit)
 {
     uint64_t level;
@@ -70,14 +70,14 @@ static bool take_deleted_file(struct leveldb_version *version,
     return true;
 }
 
-static bool take_tag(struct leveldb_version *version, uint64_t tag,
+static bool parse_edit_field(struct leveldb_version *version, uint64_t tag,
                      struct slice *edit)
 {
     uint64_t number;
 
     switch (tag) {
         case TAG_COMPARATOR:
-            return skip_bytes(edit);
+            return skip_length_prefixed(edit);
         case TAG_LOG_NUMBER:
             version->has_log = true;
             return parse_varint(edit, &version->log_number);
@@ -90,39 +90,39 @@ static bool take_tag(struct leveldb_version *version, uint64_t tag,
             version->has_sequence = true;
             return parse_varint(edit, &number);
         case TAG_COMPACT_POINTER:
-            return parse_varint(edit, &number) && skip_bytes(edit);
+            return parse_varint(edit, &number) && skip_length_prefixed(edit);
         case TAG_DELETED_FILE:
-            return take_deleted_file(version, edit);
+            return parse_deleted_file(version, edit);
         case TAG_NEW_FILE:
-            return take_new_file(version, edit);
+            return parse_new_file(version, edit);
         default:
             return false;
     }
 }
 
-static int take_edit(void *arg, struct slice edit)
+static int apply_version_edit(void *arg, struct slice edit)
 {
     struct leveldb_version *version = arg;
 
     while (edit.len > 0) {
         uint64_t tag;
 
-        if (!parse_varint(&edit, &tag) || !take_tag(version, tag, &edit)) {
+        if (!parse_varint(&edit, &tag) || !parse_edit_field(version, tag, &edit)) {
             return ERR_MALFORMED;
         }
     }
     return 0;
 }
 
-int leveldb_version_load(struct volume *volume, const char *path,
+int leveldb_version_load(struct store_fs *fs, const char *path,
                          struct leveldb_version *version,
                          struct leveldb_tail *tail)
 {
     struct leveldb_log log = {
-        .volume = volume,
+        .fs = fs,
         .path = path,
         .last = true,
-        .found = take_edit,
+        .found = apply_version_edit,
         .arg = version,
     };
     int err;
@@ -131,12 +131,12 @@ int leveldb_version_load(struct volume *volume, const char *path,
     map_init(&version->tables, 0);
     err = leveldb_log_scan(&log, tail);
     if (err == ERR_MALFORMED) {
-        return volume_damage(volume, path, 0,
+        return store_fs_report_corruption(fs, path, 0,
                              "LevelDB manifest does not parse");
     }
     if (err == 0 &&
         (!version->has_log || !version->has_next || !version->has_sequence)) {
-        return volume_damage(volume, path, tail->torn ? tail->offset : 0,
+        return store_fs_report_corruption(fs, path, tail->torn ? tail->offset : 0,
                              "LevelDB manifest is incomplete");
     }
     return err;

@@ -18,7 +18,7 @@ enum { NAME_SIZE = 64 };
 
 /* Handles a missing CURRENT file. Reports corruption if dir contains tables.
  * Otherwise there never was a database. */
-static int no_current(struct volume *volume, const char *dir,
+static int handle_missing_current_file(struct store_fs *fs, const char *dir,
                       struct leveldb_scan *scan)
 {
     const char *name;
@@ -26,16 +26,16 @@ static int no_current(struct volume *volume, const char *dir,
     bool tables = false;
 
     if (listing == NULL) {
-        return errno == ENOENT ? 0 : volume_fail(volume, "open", dir);
+        return errno == ENOENT ? 0 : store_fs_report_errno(fs, "open", dir);
     }
-    while ((name = file_next(&listing)) != NULL) {
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
         size_t len = strlen(name);
 
         tables = tables || (len > 4 && strcmp(name + len - 4, ".ldb") == 0);
     }
     if (tables) {
-        volume_path(scan->manifest.path, dir, "CURRENT");
-        return volume_damage(volume, scan->manifest.path, 0,
+        store_fs_join_path(scan->manifest.path, dir, "CURRENT");
+        return store_fs_report_corruption(fs, scan->manifest.path, 0,
                              "LevelDB's root is missing");
     }
     return 0;
@@ -43,10 +43,10 @@ static int no_current(struct volume *volume, const char *dir,
 
 /* Writes the path of the current manifest to `manifest`. The CURRENT file
  * contains the manifest's name followed by a newline. */
-static int current_manifest(struct volume *volume, const char *dir,
+static int find_current_manifest(struct store_fs *fs, const char *dir,
                             char *manifest)
 {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     char text[NAME_SIZE] = {0};
     char again[NAME_SIZE];
     unsigned long long number = 0;
@@ -54,12 +54,12 @@ static int current_manifest(struct volume *volume, const char *dir,
     int fd;
     int err;
 
-    volume_path(path, dir, "CURRENT");
-    err = file_open(volume, path, O_RDONLY, &fd);
+    store_fs_join_path(path, dir, "CURRENT");
+    err = file_open(fs, path, O_RDONLY, &fd);
     if (err != 0) {
         return err;
     }
-    err = file_read(volume, fd, path, text, sizeof(text) - 1, 0, &len);
+    err = file_read(fs, fd, path, text, sizeof(text) - 1, 0, &len);
     (void)close(fd); /* Nothing was written, so ignore errors. */
     if (err != 0) {
         return err;
@@ -69,18 +69,18 @@ static int current_manifest(struct volume *volume, const char *dir,
     }
     (void)snprintf(again, sizeof(again), "MANIFEST-%06llu\n", number);
     if (strcmp(text, again) != 0) {
-        return volume_damage(volume, path, 0, "names no LevelDB manifest");
+        return store_fs_report_corruption(fs, path, 0, "names no LevelDB manifest");
     }
     again[strlen(again) - 1] = '\0';
-    volume_path(manifest, dir, again);
+    store_fs_join_path(manifest, dir, again);
     if (access(manifest, F_OK) != 0) {
-        return volume_damage(volume, path, 0,
+        return store_fs_report_corruption(fs, path, 0,
                              "names a missing LevelDB manifest");
     }
     return 0;
 }
 
-static int scan_tables(struct volume *volume, const char *dir,
+static int scan_tables(struct store_fs *fs, const char *dir,
                        const struct leveldb_version *version)
 {
     struct buf file = {0};
@@ -90,17 +90,17 @@ static int scan_tables(struct volume *volume, const char *dir,
          link = map_next(&version->tables, link)) {
         struct leveldb_table *table =
             MAP_ENTRY(link, struct leveldb_table, link);
-        char path[VOLUME_PATH_SIZE];
+        char path[STORE_PATH_SIZE];
         char name[NAME_SIZE];
         int err;
 
         (void)snprintf(name, sizeof(name), "%06" PRIu64 ".ldb",
                        link->key.number);
-        volume_path(path, dir, name);
-        err = leveldb_table_scan(volume, path, table->size, &file);
+        store_fs_join_path(path, dir, name);
+        err = leveldb_table_scan(fs, path, table->size, &file);
         if (err != 0) {
             first_err = first_err == 0 ? err : first_err;
-            if (err != ERR_CORRUPT || volume->found == NULL) {
+            if (err != ERR_CORRUPT || fs->found == NULL) {
                 break;
             }
         }
@@ -117,16 +117,16 @@ static int compare_numbers(const void *a, const void *b)
     return left < right ? -1 : left > right;
 }
 
-static int list_logs(struct volume *volume, const char *dir, uint64_t from,
+static int list_logs(struct store_fs *fs, const char *dir, uint64_t from,
                      uint64_t prev, struct buf *numbers)
 {
     const char *name;
     DIR *listing = opendir(dir);
 
     if (listing == NULL) {
-        return volume_fail(volume, "open", dir);
+        return store_fs_report_errno(fs, "open", dir);
     }
-    while ((name = file_next(&listing)) != NULL) {
+    while ((name = file_next_dir_entry(&listing)) != NULL) {
         char *end;
         uint64_t number = strtoull(name, &end, 10);
 
@@ -144,28 +144,28 @@ static int list_logs(struct volume *volume, const char *dir, uint64_t from,
 
 /* Verifies the log files that LevelDB needs for recovery, oldest first. Only
  * the last one may have a torn tail. */
-static int scan_logs(struct volume *volume, const char *dir,
+static int scan_logs(struct store_fs *fs, const char *dir,
                      const struct leveldb_version *version,
                      struct leveldb_tail *tail)
 {
     struct buf numbers = {0};
-    int first_err = list_logs(volume, dir, version->log_number,
+    int first_err = list_logs(fs, dir, version->log_number,
                               version->prev_log_number, &numbers);
     size_t count = numbers.len / sizeof(uint64_t);
 
     for (size_t i = 0; i < count && first_err != ERR_IO; i++) {
         struct leveldb_log log = {
-            .volume = volume, .path = tail->path, .last = i + 1 == count};
+            .fs = fs, .path = tail->path, .last = i + 1 == count};
         uint64_t number;
         char name[NAME_SIZE];
         int err;
 
         memcpy(&number, numbers.data + i * sizeof(number), sizeof(number));
         (void)snprintf(name, sizeof(name), "%06" PRIu64 ".log", number);
-        volume_path(tail->path, dir, name);
+        store_fs_join_path(tail->path, dir, name);
         err = leveldb_log_scan(&log, tail);
         first_err = first_err == 0 ? err : first_err;
-        if (err != 0 && volume->found == NULL) {
+        if (err != 0 && fs->found == NULL) {
             break;
         }
     }
@@ -173,44 +173,44 @@ static int scan_logs(struct volume *volume, const char *dir,
     return first_err;
 }
 
-int leveldb_scan(struct volume *volume, const char *dir,
+int leveldb_scan(struct store_fs *fs, const char *dir,
                  struct leveldb_scan *scan)
 {
     struct leveldb_version version;
-    char current[VOLUME_PATH_SIZE];
+    char current[STORE_PATH_SIZE];
     int err;
 
     *scan = (struct leveldb_scan){0};
-    volume_path(current, dir, "CURRENT");
+    store_fs_join_path(current, dir, "CURRENT");
     if (access(current, F_OK) != 0) {
-        return no_current(volume, dir, scan);
+        return handle_missing_current_file(fs, dir, scan);
     }
     scan->exists = true;
-    err = current_manifest(volume, dir, scan->manifest.path);
+    err = find_current_manifest(fs, dir, scan->manifest.path);
     if (err != 0) {
         return err;
     }
-    err = leveldb_version_load(volume, scan->manifest.path, &version,
+    err = leveldb_version_load(fs, scan->manifest.path, &version,
                                &scan->manifest);
     if (err == 0) {
-        err = scan_tables(volume, dir, &version);
+        err = scan_tables(fs, dir, &version);
     }
     if (err == 0) {
-        err = scan_logs(volume, dir, &version, &scan->log);
+        err = scan_logs(fs, dir, &version, &scan->log);
     }
     if (err == ERR_CORRUPT && scan->manifest.torn) {
         /* The other files do not match the manifest without its last edit, so
          * that edit must have been durable. Report the manifest as the root
          * cause. */
-        volume->err = 0;
-        (void)volume_damage(volume, scan->manifest.path, scan->manifest.offset,
+        fs->err = 0;
+        (void)store_fs_report_corruption(fs, scan->manifest.path, scan->manifest.offset,
                             "LevelDB manifest ends in a bad record");
     }
     leveldb_version_finish(&version);
     return err;
 }
 
-static int cut(struct volume *volume, const struct leveldb_tail *tail)
+static int truncate_torn_tail(struct store_fs *fs, const struct leveldb_tail *tail)
 {
     int fd;
     int err;
@@ -218,23 +218,23 @@ static int cut(struct volume *volume, const struct leveldb_tail *tail)
     if (!tail->torn) {
         return 0;
     }
-    err = file_open(volume, tail->path, O_WRONLY, &fd);
+    err = file_open(fs, tail->path, O_WRONLY, &fd);
     if (err != 0) {
         return err;
     }
     if (ftruncate(fd, (off_t)tail->offset) != 0) {
-        err = volume_fail(volume, "truncate", tail->path);
+        err = store_fs_report_errno(fs, "truncate", tail->path);
     }
     if (err == 0) {
-        err = file_sync_all(volume, fd, tail->path);
+        err = file_sync_all(fs, fd, tail->path);
     }
     (void)close(fd); /* The file is synced or has already failed. */
     return err;
 }
 
-int leveldb_cut(struct volume *volume, const struct leveldb_scan *scan)
+int leveldb_truncate_torn_tails(struct store_fs *fs, const struct leveldb_scan *scan)
 {
-    int err = cut(volume, &scan->manifest);
+    int err = truncate_torn_tail(fs, &scan->manifest);
 
-    return err != 0 ? err : cut(volume, &scan->log);
+    return err != 0 ? err : truncate_torn_tail(fs, &scan->log);
 }

@@ -16,7 +16,7 @@
 /* Describes whether a file ends in an incomplete write, and where to truncate
  * it. */
 struct leveldb_tail {
-    char path[VOLUME_PATH_SIZE];
+    char path[STORE_PATH_SIZE];
     bool torn;
     uint64_t offset;
 };
@@ -27,19 +27,19 @@ struct leveldb_scan {
 };
 
 /* Verifies the LevelDB database in dir, or sets scan->exists to false if there
- * is none. Returns ERR_CORRUPT after reporting corruption with volume_damage(),
+ * is none. Returns ERR_CORRUPT after reporting corruption with store_fs_report_corruption(),
  * or ERR_IO. */
-int leveldb_scan(struct volume *volume, const char *dir,
+int leveldb_scan(struct store_fs *fs, const char *dir,
                  struct leveldb_scan *scan);
 /* Truncates the torn tails that the scan found, because LevelDB refuses to open
  * some files that have one. */
-int leveldb_cut(struct volume *volume, const struct leveldb_scan *scan);
+int leveldb_truncate_torn_tails(struct store_fs *fs, const struct leveldb_scan *scan);
 
 /* ---- leveldb_log.c: verifies a log file, which stores records in 32 kB
  * blocks. */
 typedef int leveldb_record_fn(void *arg, struct slice record);
 struct leveldb_log {
-    struct volume *volume;
+    struct store_fs *fs;
     const char *path;
     /* True for the newest log or manifest, which may have a torn tail. */
     bool last;
@@ -61,18 +61,18 @@ struct leveldb_version {
 };
 /* Reads a manifest and applies all its edits to `version`. Reports corruption
  * and returns ERR_CORRUPT if an edit is invalid. */
-int leveldb_version_load(struct volume *volume, const char *path,
+int leveldb_version_load(struct store_fs *fs, const char *path,
                          struct leveldb_version *version,
                          struct leveldb_tail *tail);
 void leveldb_version_finish(struct leveldb_version *version);
 
 /* ---- leveldb_table.c: verifies one table file, using `file` as a scratch
  * buffer. */
-int leveldb_table_scan(struct volume *volume, const char *path, uint64_t size,
+int leveldb_table_scan(struct store_fs *fs, const char *path, uint64_t size,
                        struct buf *file);
 
 /* Helpers for LevelDB's little-endian integers and masked CRCs. */
 uint32_t leveldb_load32(const uint8_t *p);
-bool leveldb_crc_fits(struct slice bytes, uint32_t masked);
+bool leveldb_crc_matches(struct slice bytes, uint32_t masked);
 
 #endif

@@ -18,7 +18,7 @@ static const uint8_t magic[8] = {0x57, 0xfb, 0x80, 0x8b,
                                  0x24, 0x75, 0x47, 0xdb};
 
 struct table {
-    struct volume *volume;
+    struct store_fs *fs;
     const char *path;
     struct slice file;
     uint64_t next;    /* The offset at which the next data block must begin. */
@@ -29,7 +29,7 @@ struct handle {
     uint64_t offset, size; /* The size excludes the block's trailer. */
 };
 
-static int read_table(struct volume *volume, const char *path, uint64_t size,
+static int read_table(struct store_fs *fs, const char *path, uint64_t size,
                       struct buf *file)
 {
     uint64_t found;
@@ -38,20 +38,20 @@ static int read_table(struct volume *volume, const char *path, uint64_t size,
     int err;
 
     if (access(path, F_OK) != 0) {
-        return volume_damage(volume, path, 0, "LevelDB table is missing");
+        return store_fs_report_corruption(fs, path, 0, "LevelDB table is missing");
     }
-    err = file_open(volume, path, O_RDONLY, &fd);
+    err = file_open(fs, path, O_RDONLY, &fd);
     if (err != 0) {
         return err;
     }
-    err = file_size(volume, fd, path, &found);
+    err = file_size(fs, fd, path, &found);
     if (err == 0 && (found != size || size < FOOTER)) {
-        err = volume_damage(volume, path, found < size ? found : size,
+        err = store_fs_report_corruption(fs, path, found < size ? found : size,
                             "LevelDB table has the wrong length");
     }
     if (err == 0) {
         buf_clear(file);
-        err = file_read(volume, fd, path, buf_extend(file, (size_t)size),
+        err = file_read(fs, fd, path, buf_extend(file, (size_t)size),
                         (size_t)size, 0, &len);
         file->len = err == 0 ? len : 0;
     }
@@ -65,20 +65,20 @@ static int check_block(const struct table *table, const struct handle *handle,
     const uint8_t *p = table->file.ptr + handle->offset;
     size_t size = (size_t)handle->size;
 
-    if (!leveldb_crc_fits(slice_make(p, size + 1),
+    if (!leveldb_crc_matches(slice_make(p, size + 1),
                           leveldb_load32(p + size + 1))) {
-        return volume_damage(table->volume, table->path, handle->offset,
+        return store_fs_report_corruption(table->fs, table->path, handle->offset,
                              "LevelDB block fails its checksum");
     }
     if (p[size] != 0) {
-        return volume_damage(table->volume, table->path, handle->offset + size,
+        return store_fs_report_corruption(table->fs, table->path, handle->offset + size,
                              "LevelDB block is compressed, and ours never are");
     }
     *bytes = slice_make(p, size);
     return 0;
 }
 
-static bool take_handle(struct slice *from, struct handle *handle)
+static bool parse_block_handle(struct slice *from, struct handle *handle)
 {
     return parse_varint(from, &handle->offset) &&
            parse_varint(from, &handle->size) &&
@@ -107,7 +107,7 @@ static bool next_entry(struct slice *block, struct slice *value)
 
 /* Verifies every data block that the index block lists. Continues after a
  * corrupt block when called for corral-dump --verify. */
-static int check_index(struct table *table, struct slice index)
+static int check_indexed_blocks(struct table *table, struct slice index)
 {
     struct slice value;
     struct slice bytes = {0};
@@ -116,13 +116,13 @@ static int check_index(struct table *table, struct slice index)
     int first_err = 0;
 
     if (index.len < 4) {
-        return volume_damage(table->volume, table->path, 0,
+        return store_fs_report_corruption(table->fs, table->path, 0,
                              "LevelDB table has no index");
     }
     restarts = leveldb_load32(index.ptr + index.len - 4);
     array = 4 + (size_t)restarts * 4;
     if (array > index.len) {
-        return volume_damage(table->volume, table->path, 0,
+        return store_fs_report_corruption(table->fs, table->path, 0,
                              "LevelDB table has no index");
     }
     index.len -= array;
@@ -130,14 +130,14 @@ static int check_index(struct table *table, struct slice index)
         struct handle handle = {0};
         int err;
 
-        if (!next_entry(&index, &value) || !take_handle(&value, &handle) ||
+        if (!next_entry(&index, &value) || !parse_block_handle(&value, &handle) ||
             handle.offset != table->next || handle.offset > table->meta_at ||
             handle.size + BLOCK_TRAILER > table->meta_at - handle.offset) {
-            return volume_damage(table->volume, table->path, table->next,
+            return store_fs_report_corruption(table->fs, table->path, table->next,
                                  "LevelDB index names no block here");
         }
         err = check_block(table, &handle, &bytes);
-        if (err != 0 && (first_err = err, table->volume->found == NULL)) {
+        if (err != 0 && (first_err = err, table->fs->found == NULL)) {
             return err;
         }
         table->next = handle.offset + handle.size + BLOCK_TRAILER;
@@ -148,7 +148,7 @@ static int check_index(struct table *table, struct slice index)
 /* Verifies a table, which consists of data blocks, the metaindex block, the
  * index block and the footer. The blocks must be contiguous, so that every byte
  * before the footer is covered by a checksum. */
-static int scan(struct table *table)
+static int verify_table(struct table *table)
 {
     uint64_t footer_at = table->file.len - FOOTER;
     struct slice footer = slice_after(table->file, (size_t)footer_at);
@@ -159,12 +159,12 @@ static int scan(struct table *table)
     int err;
 
     if (memcmp(footer.ptr + HANDLES, magic, sizeof(magic)) != 0 ||
-        !take_handle(&handles, &meta) || !take_handle(&handles, &index) ||
+        !parse_block_handle(&handles, &meta) || !parse_block_handle(&handles, &index) ||
         !slice_is_zero(handles) || index.offset > footer_at ||
         index.size > footer_at - index.offset ||
         index.offset + index.size + BLOCK_TRAILER != footer_at ||
         meta.offset + meta.size + BLOCK_TRAILER != index.offset) {
-        return volume_damage(table->volume, table->path, footer_at,
+        return store_fs_report_corruption(table->fs, table->path, footer_at,
                              "LevelDB table has no valid footer");
     }
     table->meta_at = meta.offset;
@@ -173,24 +173,24 @@ static int scan(struct table *table)
         err = check_block(table, &index, &bytes);
     }
     if (err == 0) {
-        err = check_index(table, bytes);
+        err = check_indexed_blocks(table, bytes);
     }
     if (err == 0 && table->next != meta.offset) {
-        err = volume_damage(table->volume, table->path, table->next,
+        err = store_fs_report_corruption(table->fs, table->path, table->next,
                             "LevelDB table has bytes that belong to no block");
     }
     return err;
 }
 
-int leveldb_table_scan(struct volume *volume, const char *path, uint64_t size,
+int leveldb_table_scan(struct store_fs *fs, const char *path, uint64_t size,
                        struct buf *file)
 {
-    struct table table = {.volume = volume, .path = path};
-    int err = read_table(volume, path, size, file);
+    struct table table = {.fs = fs, .path = path};
+    int err = read_table(fs, path, size, file);
 
     if (err != 0) {
         return err;
     }
     table.file = buf_bytes(file);
-    return scan(&table);
+    return verify_table(&table);
 }

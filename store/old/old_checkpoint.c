@@ -19,7 +19,7 @@
 
 #define LIST_BYTES ((size_t)1 << 20)
 
-static bool has_prefix(const leveldb_iterator_t *at, const uint8_t *first)
+static bool key_has_prefix(const leveldb_iterator_t *at, const uint8_t *first)
 {
     size_t len;
     const char *key;
@@ -33,7 +33,7 @@ static bool has_prefix(const leveldb_iterator_t *at, const uint8_t *first)
 
 /* Verifies the record at the iterator, and appends it to list with the
  * generation removed from its key. */
-static int put(struct volume *volume, const leveldb_iterator_t *at,
+static int append_converted_record(struct store_fs *fs, const leveldb_iterator_t *at,
                const char *dir, struct buf *list)
 {
     size_t key_len;
@@ -48,8 +48,8 @@ static int put(struct volume *volume, const leveldb_iterator_t *at,
     buf_append(&plain, slice_make(key, 1));
     buf_append(&plain,
                slice_make(key + OLD_KEY_HEADER, key_len - OLD_KEY_HEADER));
-    if (record_open(buf_bytes(&plain), sealed, &inside) != 0) {
-        err = volume_damage(volume, dir, 0,
+    if (record_verify_value(buf_bytes(&plain), sealed, &inside) != 0) {
+        err = store_fs_report_corruption(fs, dir, 0,
                             "a record of the checkpoint fails its checksum");
     } else {
         record_put_raw(list, buf_bytes(&plain), sealed);
@@ -58,7 +58,7 @@ static int put(struct volume *volume, const leveldb_iterator_t *at,
     return err;
 }
 
-static int marker_in(const struct buf *list, struct marker_record *marker)
+static int parse_marker(const struct buf *list, struct marker_record *marker)
 {
     struct slice rest = buf_bytes(list);
     struct record_entry entry;
@@ -67,7 +67,7 @@ static int marker_in(const struct buf *list, struct marker_record *marker)
                                            : record_get_marker(&entry, marker);
 }
 
-int old_checkpoint_fail(struct volume *volume, const char *dir, char *text)
+int old_checkpoint_report_error(struct store_fs *fs, const char *dir, char *text)
 {
     int err;
 
@@ -75,15 +75,15 @@ int old_checkpoint_fail(struct volume *volume, const char *dir, char *text)
         strstr(text, errno_text(EDQUOT)) != NULL) {
         err = ERR_BUSY;
     } else if (strncmp(text, "Corruption", 10) == 0) {
-        err = volume_damage(volume, dir, 0, text);
+        err = store_fs_report_corruption(fs, dir, 0, text);
     } else {
-        err = volume_fail_text(volume, dir, text);
+        err = store_fs_report_error(fs, dir, text);
     }
     leveldb_free(text);
     return err;
 }
 
-static int read_all(struct checkpoint *into, leveldb_t *db, const char *dir,
+static int convert_all_records(struct checkpoint *into, leveldb_t *db, const char *dir,
                     uint32_t generation)
 {
     static const uint8_t kinds[] = {'c', 'm', 'n', 's'};
@@ -102,25 +102,25 @@ static int read_all(struct checkpoint *into, leveldb_t *db, const char *dir,
 
         bytes_store32(first + 1, generation);
         leveldb_iter_seek(at, (const char *)first, sizeof(first));
-        while (err == 0 && has_prefix(at, first)) {
-            err = put(into->volume, at, dir, &list);
+        while (err == 0 && key_has_prefix(at, first)) {
+            err = append_converted_record(into->fs, at, dir, &list);
             if (err == 0 && kinds[i] == 'm') {
-                err = marker_in(&list, &marker);
+                err = parse_marker(&list, &marker);
             }
             if (err == 0 && list.len >= LIST_BYTES) {
-                err = checkpoint_stage(into, buf_bytes(&list));
+                err = checkpoint_stage_records(into, buf_bytes(&list));
                 buf_clear(&list);
             }
             leveldb_iter_next(at);
         }
         if (err == 0) {
-            err = checkpoint_stage(into, buf_bytes(&list));
+            err = checkpoint_stage_records(into, buf_bytes(&list));
         }
         buf_finish(&list);
     }
     leveldb_iter_get_error(at, &text);
     if (text != NULL) {
-        err = old_checkpoint_fail(into->volume, dir, text);
+        err = old_checkpoint_report_error(into->fs, dir, text);
     }
     leveldb_iter_destroy(at);
     leveldb_readoptions_destroy(options);
@@ -130,27 +130,27 @@ static int read_all(struct checkpoint *into, leveldb_t *db, const char *dir,
     return err != 0 ? err : checkpoint_stage_end(into, marker.zxid);
 }
 
-static int copy_file(struct volume *volume, const char *from, const char *to)
+static int copy_file(struct store_fs *fs, const char *from, const char *to)
 {
     uint8_t bytes[16384];
     uint64_t at = 0;
     size_t len = 0;
     int in;
     int out;
-    int err = file_open(volume, from, O_RDONLY, &in);
+    int err = file_open(fs, from, O_RDONLY, &in);
 
     if (err != 0) {
         return err;
     }
-    err = file_open(volume, to, O_WRONLY | O_CREAT | O_EXCL, &out);
+    err = file_open(fs, to, O_WRONLY | O_CREAT | O_EXCL, &out);
     if (err != 0) {
         (void)close(in); /* Nothing was written, so ignore errors. */
         return err;
     }
     do {
-        err = file_read(volume, in, from, bytes, sizeof(bytes), at, &len);
+        err = file_read(fs, in, from, bytes, sizeof(bytes), at, &len);
         if (err == 0) {
-            err = file_write(volume, out, to, slice_make(bytes, len), at);
+            err = file_write(fs, out, to, slice_make(bytes, len), at);
         }
         at += len;
     } while (err == 0 && len == sizeof(bytes));
@@ -159,7 +159,7 @@ static int copy_file(struct volume *volume, const char *from, const char *to)
     return err;
 }
 
-static bool ends_in(const char *name, const char *end)
+static bool ends_with(const char *name, const char *end)
 {
     size_t len = strlen(name);
     size_t tail = strlen(end);
@@ -169,60 +169,60 @@ static bool ends_in(const char *name, const char *end)
 
 /* Copies one file of the database. Tables are immutable, so a symbolic link is
  * used instead if the file system supports it. */
-static int copy_entry(struct volume *volume, const char *from, const char *to)
+static int copy_or_link_file(struct store_fs *fs, const char *from, const char *to)
 {
-    if (ends_in(from, ".ldb") && symlink(from, to) == 0) {
+    if (ends_with(from, ".ldb") && symlink(from, to) == 0) {
         return 0;
     }
-    return copy_file(volume, from, to);
+    return copy_file(fs, from, to);
 }
 
 /* Copies the database to the directory `to`, and truncates any torn tails in
  * the copy. */
-static int copy(struct volume *volume, const char *from, const char *to)
+static int copy_database(struct store_fs *fs, const char *from, const char *to)
 {
-    char source[VOLUME_PATH_SIZE];
-    char target[VOLUME_PATH_SIZE];
-    char real[VOLUME_PATH_SIZE];
+    char source[STORE_PATH_SIZE];
+    char target[STORE_PATH_SIZE];
+    char real[STORE_PATH_SIZE];
     struct leveldb_scan scan;
     const char *name;
     DIR *dir;
     int err = 0;
 
     if (realpath(from, real) == NULL) {
-        return volume_fail(volume, "open", from);
+        return store_fs_report_errno(fs, "open", from);
     }
-    err = file_make_dir(volume, to);
+    err = file_make_dir(fs, to);
     if (err != 0) {
         return err;
     }
     dir = opendir(real);
     if (dir == NULL) {
-        return volume_fail(volume, "open", from);
+        return store_fs_report_errno(fs, "open", from);
     }
-    while ((name = file_next(&dir)) != NULL) {
+    while ((name = file_next_dir_entry(&dir)) != NULL) {
         if (err == 0 && (strcmp(name, "CURRENT") == 0 ||
                          strncmp(name, "MANIFEST-", 9) == 0 ||
-                         ends_in(name, ".log") || ends_in(name, ".ldb"))) {
-            volume_path(source, real, name);
-            volume_path(target, to, name);
-            err = copy_entry(volume, source, target);
+                         ends_with(name, ".log") || ends_with(name, ".ldb"))) {
+            store_fs_join_path(source, real, name);
+            store_fs_join_path(target, to, name);
+            err = copy_or_link_file(fs, source, target);
         }
     }
     if (err == 0) {
-        err = leveldb_scan(volume, to, &scan);
+        err = leveldb_scan(fs, to, &scan);
     }
-    return err != 0 ? err : leveldb_cut(volume, &scan);
+    return err != 0 ? err : leveldb_truncate_torn_tails(fs, &scan);
 }
 
-int old_checkpoint_convert(struct volume *volume, const char *from,
+int old_checkpoint_convert(struct store_fs *fs, const char *from,
                            const char *to, uint32_t generation)
 {
-    struct checkpoint into = {.volume = volume};
+    struct checkpoint into = {.fs = fs};
     leveldb_options_t *options;
     leveldb_t *db;
     char *text = NULL;
-    int err = copy(volume, from, to);
+    int err = copy_database(fs, from, to);
 
     if (err != 0) {
         return err;
@@ -231,13 +231,13 @@ int old_checkpoint_convert(struct volume *volume, const char *from,
     leveldb_options_set_paranoid_checks(options, 1);
     db = leveldb_open(options, to, &text);
     if (text != NULL) {
-        err = old_checkpoint_fail(volume, to, text);
+        err = old_checkpoint_report_error(fs, to, text);
     } else {
-        err = checkpoint_stage_into(&into, to, generation);
+        err = checkpoint_stage_begin_in_dir(&into, to, generation);
         if (err == 0) {
-            err = read_all(&into, db, to, generation);
+            err = convert_all_records(&into, db, to, generation);
         }
-        checkpoint_stage_drop(&into);
+        checkpoint_stage_abort(&into);
         leveldb_close(db);
     }
     leveldb_options_destroy(options);

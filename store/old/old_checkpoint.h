@@ -12,11 +12,11 @@ enum { OLD_KEY_HEADER = 5 };
 /* Converts the database in `from` to a base run in the new directory `to`,
  * without modifying `from`. The database must have passed leveldb_scan().
  * Returns ERR_BUSY if the disk is full. */
-int old_checkpoint_convert(struct volume *volume, const char *from,
+int old_checkpoint_convert(struct store_fs *fs, const char *from,
                            const char *to, uint32_t generation);
 /* Converts a LevelDB error message to an error code, and frees `text`. Returns
  * ERR_BUSY for a full disk. Otherwise records the message and returns
  * ERR_CORRUPT or ERR_IO. */
-int old_checkpoint_fail(struct volume *volume, const char *dir, char *text);
+int old_checkpoint_report_error(struct store_fs *fs, const char *dir, char *text);
 
 #endif

@@ -132,13 +132,13 @@ static void put_snapshot(struct buf *out)
     struct znode_record node = {.acl = acl, .acl_count = 1};
     struct apache_writer *writer = apache_writer_create();
 
-    apache_writer_acl(writer, acl, 1);
+    apache_writer_add_acl(writer, acl, 1);
     apache_writer_begin(writer, &session, 1, out);
     node.path = SLICE_LITERAL("/");
-    apache_writer_node(writer, &node, out);
+    apache_writer_add_znode(writer, &node, out);
     node.path = SLICE_LITERAL("/a");
     node.data = SLICE_LITERAL("data");
-    apache_writer_node(writer, &node, out);
+    apache_writer_add_znode(writer, &node, out);
     apache_writer_end(writer, out);
     apache_writer_destroy(writer);
 }

@@ -45,7 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
         config_print(&again, &second);
         CHECK(slice_equal(buf_bytes(&first), buf_bytes(&second)));
     }
-    (void)config_word_allowed(&config, "ruok");
+    (void)config_four_letter_allowed(&config, "ruok");
     buf_finish(&first);
     buf_finish(&second);
     config_finish(&config);

@@ -71,7 +71,7 @@ static void check_records(struct slice left, struct arena *arena)
             struct slice sealed =
                 slice_make(entry.value.ptr, entry.value.len + 4);
 
-            if (record_open(entry.key, sealed, &value) == 0) {
+            if (record_verify_value(entry.key, sealed, &value) == 0) {
                 CHECK(value.ptr == entry.value.ptr);
                 CHECK(value.len == entry.value.len);
             }

@@ -40,7 +40,7 @@ static void check_prefixes(struct slice bytes, uint32_t size_max, size_t used,
         enum frame_status status = frame_next(slice_make(bytes.ptr, len),
                                               size_max, &frame, &frame_used);
 
-        CHECK(status == (len < used ? FRAME_MORE : FRAME_WHOLE));
+        CHECK(status == (len < used ? FRAME_MORE : FRAME_COMPLETE));
         CHECK(len < used || frame_used == used);
     }
 }
@@ -69,7 +69,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
         enum frame_status status = frame_next(left, size_max, &frame, &used);
         struct zk_request_header header;
 
-        if (status != FRAME_WHOLE) {
+        if (status != FRAME_COMPLETE) {
             CHECK(status == FRAME_TOO_BIG || left.len < 4 + (size_t)size_max);
             return 0;
         }

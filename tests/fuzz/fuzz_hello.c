@@ -18,7 +18,7 @@ static void check_hello(const struct hello *hello, struct arena *arena)
     CHECK(hello->version_min >= 1);
     CHECK(hello->version_min <= hello->version_max);
     CHECK(hello->link == HELLO_ELECTION || hello->link == HELLO_QUORUM);
-    CHECK(hello_version(hello, hello) == hello->version_max);
+    CHECK(hello_common_version(hello, hello) == hello->version_max);
     hello_encode(hello, &out);
     CHECK(out.len <= 4 + HELLO_SIZE_MAX);
     CHECK(bytes_load32(out.data) == out.len - 4);

@@ -28,12 +28,12 @@ static void check_chunks(struct slice bytes, size_t cut)
 {
     struct http_chunks whole = {0}, parts = {0};
     struct buf once = {0}, twice = {0};
-    ssize_t all = http_chunks_take(&whole, bytes, &once);
+    ssize_t all = http_chunks_decode(&whole, bytes, &once);
     ssize_t first =
-        http_chunks_take(&parts, slice_make(bytes.ptr, cut), &twice);
+        http_chunks_decode(&parts, slice_make(bytes.ptr, cut), &twice);
     ssize_t second =
         first < 0 ? first
-                  : http_chunks_take(&parts, slice_after(bytes, (size_t)first),
+                  : http_chunks_decode(&parts, slice_after(bytes, (size_t)first),
                                      &twice);
 
     CHECK((all < 0) == (second < 0));

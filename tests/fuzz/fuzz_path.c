@@ -92,9 +92,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     struct slice parent, name, numbered;
 
     CHECK(valid == is_valid(path));
-    CHECK(!valid || path_is_plausible(path));
+    CHECK(!valid || path_is_loosely_valid(path));
     check_sequential(path);
-    if (!path_is_plausible(path)) {
+    if (!path_is_loosely_valid(path)) {
         return 0;
     }
     parent = path_parent(path);

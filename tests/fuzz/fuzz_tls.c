@@ -49,7 +49,7 @@ static void send_to_server(struct slice bytes)
     stream = tls_stream_create(server(), fds[0], NULL);
     result = tls_handshake(stream);
     CHECK(result == ERR_BUSY || result == ERR_CLOSED); /* nobody has a key */
-    CHECK(result == ERR_BUSY || strlen(tls_reason(stream)) > 0);
+    CHECK(result == ERR_BUSY || strlen(tls_error_message(stream)) > 0);
     CHECK(tls_recv(stream, got, sizeof(got)) <= 0);
     tls_stream_destroy(stream);
     CHECK(close(fds[0]) == 0 && close(fds[1]) == 0);
@@ -83,7 +83,7 @@ static void read_names(struct slice bytes)
 
     if (certificate != NULL) {
         CHECK(tls_id_rule_create(TLS_URI, NULL, "//(.*)", 1, &rule, &id) == 0);
-        id_find(certificate, rule, &id);
+        id_from_certificate(certificate, rule, &id);
         CHECK(id.len == 0 || memchr(id.data, '\0', id.len) == NULL);
         tls_id_rule_destroy(rule);
         X509_free(certificate);

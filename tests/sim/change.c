@@ -68,7 +68,7 @@ static bool is_named(const struct sim *sim, unsigned by, unsigned id)
     unsigned number = sim->servers[id].number;
     size_t index = zab == NULL ? SIZE_MAX : zab_member_index(zab, number);
 
-    return index != SIZE_MAX && zab_member_named(zab, index) &&
+    return index != SIZE_MAX && zab_member_is_listed(zab, index) &&
            change_machine(sim, number) == id;
 }
 

@@ -286,7 +286,7 @@ static void look_at_store(struct checker *c, unsigned server,
                          server, (unsigned long long)op->zxid);
             }
             checker_log_append(c, server, view, op, now_ms);
-            if (members_in(blob_bytes(op->payload))) {
+            if (members_payload_has_record(blob_bytes(op->payload))) {
                 s->ruled = op->zxid;
                 s->ruled_step = s->steps;
             }

@@ -34,8 +34,8 @@ static zxid_t awaited(struct checker *c, const struct zab *zab,
     zxid_t known =
         learner->voter ? learner->sync.committed_sent : learner->sync.sent;
 
-    for (size_t i = zab->history.count; i > 0; i--) {
-        const struct proposal *next = history_at(&zab->history, i - 1);
+    for (size_t i = zab->proposal_cache.count; i > 0; i--) {
+        const struct proposal *next = proposal_cache_at(&zab->proposal_cache, i - 1);
         struct txn txn;
 
         if (next->zxid <= known) {

@@ -33,7 +33,7 @@ void checker_members_proposed(struct checker *c, zxid_t zxid,
 {
     struct roll roll = {.zxid = zxid};
 
-    if (!members_in(payload)) {
+    if (!members_payload_has_record(payload)) {
         return;
     }
     if (members_decode(payload, c->rolls_arena, &roll.members) != 0) {

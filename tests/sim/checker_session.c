@@ -91,7 +91,7 @@ static void take_list(struct checker *c, unsigned server,
     const struct peer_msg *msg = input->message;
     bool reclaim = msg->type == PEER_RECLAIM;
     bool owned = reclaim || msg->status.owned;
-    size_t size = reclaim ? PEER_RECLAIM_SIZE : peer_status_size(msg);
+    size_t size = reclaim ? PEER_RECLAIM_SIZE : peer_status_entry_size(msg);
 
     for (uint32_t i = 0; i < msg->payloads_count; i++) {
         struct slice list = blob_bytes(msg->payloads[i]);

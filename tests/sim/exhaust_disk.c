@@ -41,7 +41,7 @@ struct blob *disk_payload(uint16_t number)
 
 uint16_t disk_number(const struct blob *payload)
 {
-    if (members_in(blob_bytes(payload))) {
+    if (members_payload_has_record(blob_bytes(payload))) {
         struct blob *joint = disk_payload(JOINT);
         bool is_joint = slice_equal(blob_bytes(joint), blob_bytes(payload));
 

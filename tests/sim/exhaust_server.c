@@ -169,7 +169,7 @@ static struct server_info describe(const struct server *server)
             zab_can_change_members(server->zab) &&
             zab_can_commit_with(server->zab,
                                 &(struct member_list){successors, 2});
-        info.must_end_change = zab_must_end_change(server->zab);
+        info.must_end_change = zab_must_finalize_members(server->zab);
         info.role = zab_role(server->zab);
         info.leader_id = zab_leader_id(server->zab);
         info.epoch = zab_epoch(server->zab);

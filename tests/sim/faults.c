@@ -334,7 +334,7 @@ static bool is_whole(const void *context, unsigned id, bool wiped)
     return !wiped && id != but->id &&
            change_machine(but->sim, server->number) == id &&
            disk_whole(server->disk) && change_may_lead(server) &&
-           (zab == NULL || !zab_recovering(zab));
+           (zab == NULL || !zab_is_recovering(zab));
 }
 
 bool faults_may_lose(const struct sim *sim, unsigned id)

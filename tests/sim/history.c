@@ -252,7 +252,7 @@ void histories_tick(struct histories *all)
     if (history_draw(all, 2) == 0) {
         expect(all, id, mirror_idle(&all->mirrors[id]));
         history_advance_on(all, server);
-        (void)history_work(all->mirrors[id].history);
+        (void)history_do_background_work(all->mirrors[id].history);
     }
     if (can_be_asked(server) && history_draw(all, 4) == 0) {
         ask_one(all, server);

@@ -68,7 +68,7 @@ void question_fail(const struct question *q, const char *format, ...)
 static void ask(struct question *q)
 {
     struct mirror *mirror = mirror_of(q);
-    struct history_question question = {.auth = q->identity->auth,
+    struct history_client_query question = {.auth = q->identity->auth,
                                         .auth_count = 2,
                                         .now = q->now->zxid,
                                         .administers =
@@ -83,7 +83,7 @@ static void ask(struct question *q)
     memcpy(question.cluster_id, mirror->cluster_id, sizeof(mirror->cluster_id));
     for (unsigned tries = 0; tries < TRIES_MAX; tries++) {
         history_advance_on(q->all, q->server);
-        if (history_answer(mirror->history, &question, &packet)) {
+        if (history_answer_query(mirror->history, &question, &packet)) {
             CHECK(client_reply_decode(
                       arena_copy(q->all->arena,
                                  slice_after(buf_bytes(&packet), 4)),

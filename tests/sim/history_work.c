@@ -188,10 +188,10 @@ static void propose(struct replica *r, void *context)
     struct txn txn;
     size_t failed;
 
-    propose_context(r, &origin, &prep);
+    propose_init_context(r, &origin, &prep);
     if (prep_request(r->prep, &request, &prep, all->arena, &txn, &failed) ==
         ZK_OK) {
-        txn.who = propose_who(r, &origin);
+        txn.who = propose_encode_author(r, &origin);
         propose_txn(r, &txn);
     }
 }
@@ -202,7 +202,7 @@ void history_write(struct histories *all)
     const struct replica *r = leader->replica;
 
     if (!all->sim->calm && r != NULL && !leader->paused && !leader->fatal &&
-        propose_takes_requests(r) && !r->delivery.active && !r->load.active &&
+        propose_accepts_requests(r) && !r->delivery.active && !r->load.active &&
         history_draw(all, 2) == 0) {
         server_call(all->sim, leader, propose, all);
     }

@@ -22,7 +22,7 @@ bool mirror_start(struct mirror *mirror)
                    sizeof(mirror->wrong)) != 0) {
         return false;
     }
-    memcpy(mirror->cluster_id, store_durable(mirror->store)->cluster_id,
+    memcpy(mirror->cluster_id, store_durable_state(mirror->store)->cluster_id,
            sizeof(mirror->cluster_id));
     mirror->history = history_open(
         &(struct history_options){.data_dir = mirror->dir,
@@ -88,7 +88,7 @@ bool mirror_take(struct mirror *mirror, const struct store_op *op,
 
 bool mirror_idle(struct mirror *mirror)
 {
-    if (store_idle(mirror->store) == 0) {
+    if (store_run_idle_tasks(mirror->store) == 0) {
         return true;
     }
     (void)snprintf(mirror->wrong, sizeof(mirror->wrong), "%.500s",

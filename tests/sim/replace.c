@@ -15,7 +15,7 @@ static bool can_replace(const struct server *server)
            !r->load.active && !r->delivery.active &&
            r->route.queue.count == 0 &&
            r->zxid_delivered != 0 && /* there is one to replace */
-           zab_logged(r->zab) == r->zxid_delivered;
+           zab_last_logged_zxid(r->zab) == r->zxid_delivered;
 }
 
 /* Returns the tree as it will be loaded. */

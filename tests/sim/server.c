@@ -60,7 +60,7 @@ bool server_is_fed(const struct server *server)
 
     return server->fed &&
            (zab == NULL ||
-            !zab_member_votes(zab, zab_member_index(zab, server->number)));
+            !zab_member_is_voter(zab, zab_member_index(zab, server->number)));
 }
 
 size_t server_members(const struct server *server)
@@ -76,7 +76,7 @@ unsigned server_member(const struct server *server, size_t index)
 void server_add_marks(const struct server *server, uint64_t *marks)
 {
     if (server->replica != NULL) {
-        const uint64_t *own = zab_marks(server_zab(server));
+        const uint64_t *own = zab_coverage_marks(server_zab(server));
 
         for (int i = 0; i < ZAB_MARKS_COUNT; i++) {
             marks[i] += own[i];
@@ -193,7 +193,7 @@ static bool carry_out_one(struct sim *sim, struct server *server, size_t index)
                     EVENT_SASL, server->id, e->token.len > 0, e->conn_id);
             }
             break;
-        case REPLICA_ASK_HISTORY: /* simulated clients do not */
+        case REPLICA_QUERY_HISTORY: /* simulated clients do not */
             UNREACHABLE();
         case REPLICA_FATAL:
             return false;
@@ -389,7 +389,7 @@ void server_call(struct sim *sim, struct server *server,
 
 static void give(struct replica *r, void *input)
 {
-    replica_zab(r, input);
+    replica_step_zab(r, input);
 }
 
 void server_give(struct sim *sim, struct server *server,
@@ -616,7 +616,7 @@ static void authenticated(struct sim *sim, struct server *server,
                                   .conn_id = event->stamp};
 
     input.authenticated.outcome =
-        event->part == 1 ? REPLICA_SASL_DONE : REPLICA_SASL_GOES_ON;
+        event->part == 1 ? REPLICA_SASL_DONE : REPLICA_SASL_CONTINUE;
     input.authenticated.token = SLICE_LITERAL("token");
     input.authenticated.id = SLICE_LITERAL("user");
     server_input(sim, server, &input);

@@ -102,7 +102,7 @@ static uint64_t input_hash(const struct replica_input *input)
         case REPLICA_RESET_CONN_STATS:
         case REPLICA_AUTHENTICATED:
         case REPLICA_HISTORY_ANSWER:
-        case REPLICA_HISTORY_NEWS:
+        case REPLICA_HISTORY_CHANGES:
         case REPLICA_DIVERGED:
             return input->conn_id;
     }
@@ -182,7 +182,7 @@ static void input_line(struct sim *sim, const struct server *server,
         case REPLICA_RESET_CONN_STATS:
         case REPLICA_AUTHENTICATED:
         case REPLICA_HISTORY_ANSWER:
-        case REPLICA_HISTORY_NEWS:
+        case REPLICA_HISTORY_CHANGES:
         case REPLICA_DIVERGED:
             break;
     }
@@ -278,7 +278,7 @@ static void effect_line(struct sim *sim, const struct server *server,
                        conn);
             break;
         case REPLICA_AUTHENTICATE:
-        case REPLICA_ASK_HISTORY:
+        case REPLICA_QUERY_HISTORY:
         case REPLICA_AUDIT: /* the audit log is off */
             break;
         case REPLICA_LOG:

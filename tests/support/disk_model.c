@@ -165,7 +165,7 @@ static struct store_members kept_members(const struct disk_model *model)
     }
     record = MAP_ENTRY(link, struct record, link);
     entry.key = record->key;
-    CHECK(record_open(entry.key, record->sealed, &entry.value) == 0);
+    CHECK(record_verify_value(entry.key, record->sealed, &entry.value) == 0);
     arena = arena_create(1024);
     CHECK(record_get_members(&entry, arena, &kept) == 0);
     members.zxid = kept.zxid;
@@ -187,7 +187,7 @@ static void find_members(struct disk_model *model)
         const struct log_record *record = &model->log[i];
 
         if (record->zxid > model->checkpoint &&
-            members_in(blob_bytes(record->payload))) {
+            members_payload_has_record(blob_bytes(record->payload))) {
             note_members(model, (struct store_members){
                                     record->zxid, blob_ref(record->payload)});
         }
@@ -347,7 +347,7 @@ static int records_check(struct slice list, zxid_t *marker)
         if (slice_is_absent(entry.value)) {
             continue;
         }
-        if (record_open(entry.key,
+        if (record_verify_value(entry.key,
                         slice_make(entry.value.ptr, entry.value.len + CRC_SIZE),
                         &value) != 0) {
             return ERR_CORRUPT;

@@ -227,7 +227,7 @@ static bool take_frames(struct fake *fake, struct fake_conn *conn)
         return false;
     }
     while (goes_on &&
-           frame_next(left, FRAME_MAX, &frame, &used) == FRAME_WHOLE) {
+           frame_next(left, FRAME_MAX, &frame, &used) == FRAME_COMPLETE) {
         arena_reset(fake->arena);
         goes_on = conn->greeted ? answer(fake, conn, frame)
                                 : greet(fake, conn, frame);

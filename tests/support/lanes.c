@@ -64,7 +64,7 @@ static uint64_t next_fence(const struct lanes *lanes)
         for (size_t n = 0; n < lanes->lane[i].count; n++) {
             const struct waiting *waiting = ring_at(&lanes->lane[i], n);
 
-            if (store_op_is_fence(waiting->op.type)) {
+            if (store_op_is_barrier(waiting->op.type)) {
                 fence = waiting->order < fence ? waiting->order : fence;
                 break;
             }

@@ -345,6 +345,6 @@ bool peer_msg_is_equal(const struct peer_msg *a, const struct peer_msg *b)
         a->observer != b->observer || !payloads_are_equal(a, b)) {
         return false;
     }
-    return peer_msg_is_replicas(a->type) ? replicas_are_equal(a, b)
+    return peer_msg_is_for_replica(a->type) ? replicas_are_equal(a, b)
                                          : zabs_are_equal(a, b);
 }

@@ -39,7 +39,7 @@ static const char *state_name(enum peer_state state)
 
 static void put_vote(struct line *line, const struct peer_msg *msg)
 {
-    line_put(line, " for=%" PRIu64 " round=%" PRIu64 " %s%s%s",
+    line_printf(line, " for=%" PRIu64 " round=%" PRIu64 " %s%s%s",
              msg->vote.candidate, msg->vote.round, state_name(msg->vote.state),
              msg->vote.recovering ? " recovering" : "",
              msg->vote.no_log ? " no-log" : "");
@@ -52,33 +52,33 @@ static void put_zabs(struct line *line, const struct peer_msg *msg)
             put_vote(line, msg);
             break;
         case PEER_FOLLOWER_INFO:
-            line_put(line, " current=%" PRIu32 "%s%s",
+            line_printf(line, " current=%" PRIu32 "%s%s",
                      msg->follower_info.epoch_current,
                      msg->follower_info.voting ? " voting" : "",
                      msg->follower_info.joining ? " joining" : "");
             break;
         case PEER_ACK_EPOCH:
-            line_put(line, " current=%" PRIu32 " checkpoint=" ZXID,
+            line_printf(line, " current=%" PRIu32 " checkpoint=" ZXID,
                      msg->ack_epoch.epoch_current,
                      ZXID_ARGS(msg->ack_epoch.checkpoint));
-            line_put(line, " ends=%" PRIu32 "%s%s",
+            line_printf(line, " ends=%" PRIu32 "%s%s",
                      msg->ack_epoch.epoch_ends_count,
                      msg->ack_epoch.counted ? " counted" : "",
                      msg->ack_epoch.whole ? " whole" : "");
             break;
         case PEER_SNAP_CHUNK:
         case PEER_SNAP_ACK:
-            line_put(line, " number=%" PRIu32 "%s", msg->snap.number,
+            line_printf(line, " number=%" PRIu32 "%s", msg->snap.number,
                      msg->snap.last ? " last" : "");
             break;
         case PEER_PING:
         case PEER_PONG:
             if (msg->ping.number != 0) {
-                line_put(line, " round=%" PRIu64, msg->ping.number);
+                line_printf(line, " round=%" PRIu64, msg->ping.number);
             }
             break;
         case PEER_RESIGN:
-            line_put(line, " successor=%" PRIu64, msg->resign.successor);
+            line_printf(line, " successor=%" PRIu64, msg->resign.successor);
             break;
         default:
             break;
@@ -89,62 +89,62 @@ static void put_replicas(struct line *line, const struct peer_msg *msg)
 {
     switch ((int)msg->type) {
         case PEER_REQUEST:
-            line_put(line, " session=" SESSION " attachment=%" PRIu64,
+            line_printf(line, " session=" SESSION " attachment=%" PRIu64,
                      msg->request.session_id, msg->request.attachment);
-            line_put(line, " request=%" PRIu64, msg->request.origin_request);
+            line_printf(line, " request=%" PRIu64, msg->request.origin_request);
             break;
         case PEER_OPEN_SESSION:
-            line_put(line, " timeout=%" PRId32 " request=%" PRIu64,
+            line_printf(line, " timeout=%" PRId32 " request=%" PRIu64,
                      msg->open_session.timeout_ms,
                      msg->open_session.origin_request);
             if (msg->open_session.session_id != 0) {
-                line_put(line, " session=" SESSION,
+                line_printf(line, " session=" SESSION,
                          msg->open_session.session_id);
             }
             break;
         case PEER_SYNC_REQUEST:
-            line_put(line, " session=" SESSION " attachment=%" PRIu64,
+            line_printf(line, " session=" SESSION " attachment=%" PRIu64,
                      msg->sync_request.session_id,
                      msg->sync_request.attachment);
-            line_put(line, " request=%" PRIu64,
+            line_printf(line, " request=%" PRIu64,
                      msg->sync_request.origin_request);
             break;
         case PEER_REFUSED:
-            line_put(line, " code=%" PRId32 " request=%" PRIu64,
+            line_printf(line, " code=%" PRId32 " request=%" PRIu64,
                      msg->refused.code, msg->refused.origin_request);
             if (msg->refused.parts_count > 0) {
-                line_put(line, " part=%" PRIu32 "/%" PRIu32,
+                line_printf(line, " part=%" PRIu32 "/%" PRIu32,
                          msg->refused.part_failed, msg->refused.parts_count);
             }
             break;
         case PEER_SYNC_REPLY:
-            line_put(line, " request=%" PRIu64, msg->sync_reply.origin_request);
+            line_printf(line, " request=%" PRIu64, msg->sync_reply.origin_request);
             break;
         case PEER_REVALIDATE:
-            line_put(line, " session=" SESSION " timeout=%" PRId32,
+            line_printf(line, " session=" SESSION " timeout=%" PRId32,
                      msg->revalidate.session_id, msg->revalidate.timeout_ms);
-            line_put(line, " request=%" PRIu64, msg->revalidate.origin_request);
+            line_printf(line, " request=%" PRIu64, msg->revalidate.origin_request);
             break;
         case PEER_REVALIDATE_REPLY:
-            line_put(line, " session=" SESSION " timeout=%" PRId32,
+            line_printf(line, " session=" SESSION " timeout=%" PRId32,
                      msg->revalidate_reply.session_id,
                      msg->revalidate_reply.timeout_ms);
-            line_put(line, " request=%" PRIu64 " %s",
+            line_printf(line, " request=%" PRIu64 " %s",
                      msg->revalidate_reply.origin_request,
                      msg->revalidate_reply.ok ? "ok" : "not-ok");
             break;
         case PEER_SESSION_MOVED:
-            line_put(line, " session=" SESSION " attachment=%" PRIu64,
+            line_printf(line, " session=" SESSION " attachment=%" PRIu64,
                      msg->session_moved.session_id,
                      msg->session_moved.attachment);
             break;
         case PEER_STATUS:
-            line_put(line, "%s%s%s", msg->status.disk_low ? " disk-low" : "",
+            line_printf(line, "%s%s%s", msg->status.disk_low ? " disk-low" : "",
                      msg->status.lazy ? " lazy" : "",
                      msg->status.owned ? " owned" : "");
             break;
         case PEER_DIGEST:
-            line_put(line, " tree=%016" PRIx64 " sessions=%016" PRIx64,
+            line_printf(line, " tree=%016" PRIx64 " sessions=%016" PRIx64,
                      msg->digest.tree, msg->digest.sessions);
             break;
         default:
@@ -163,9 +163,9 @@ static void put_payloads(struct line *line, const struct peer_msg *msg)
         bytes += blob_bytes(msg->payloads[i]).len;
     }
     if (msg->payloads_count > 1) {
-        line_put(line, " payloads=%" PRIu32, msg->payloads_count);
+        line_printf(line, " payloads=%" PRIu32, msg->payloads_count);
     }
-    line_put(line, " bytes=%zu", bytes);
+    line_printf(line, " bytes=%zu", bytes);
 }
 
 size_t peer_msg_format(const struct peer_msg *msg, char *text, size_t size)
@@ -173,17 +173,17 @@ size_t peer_msg_format(const struct peer_msg *msg, char *text, size_t size)
     struct line line = {.size = size};
 
     line.text = text;
-    line_put(&line, "%s", peer_msg_name(msg->type));
+    line_printf(&line, "%s", peer_msg_name(msg->type));
     if (msg->epoch != 0) {
-        line_put(&line, " epoch=%" PRIu32, msg->epoch);
+        line_printf(&line, " epoch=%" PRIu32, msg->epoch);
     }
     if (msg->zxid != 0) {
-        line_put(&line, " zxid=" ZXID, ZXID_ARGS(msg->zxid));
+        line_printf(&line, " zxid=" ZXID, ZXID_ARGS(msg->zxid));
     }
     if (msg->observer != 0) {
-        line_put(&line, " observer=%" PRIu64, msg->observer);
+        line_printf(&line, " observer=%" PRIu64, msg->observer);
     }
-    if (peer_msg_is_replicas(msg->type)) {
+    if (peer_msg_is_for_replica(msg->type)) {
         put_replicas(&line, msg);
     } else {
         put_zabs(&line, msg);

@@ -37,7 +37,7 @@ static void mix_own(uint64_t *hash, const struct zab *zab)
     mix(hash, zab->leader_id);
     mix(hash, (uint64_t)zab->leader.replacing << 2 |
                   (uint64_t)zab->resigning << 1 | zab->data_lost);
-    mix(hash, zab->link.from_feeder);
+    mix(hash, zab->link.via_observer_master);
     mix(hash, (uint64_t)zab->epochs.accepted << 32 | zab->epochs.current);
     mix(hash, (uint64_t)zab->requested.accepted << 32 | zab->requested.current);
     mix(hash, zab->cluster_id[0]);
@@ -48,7 +48,7 @@ static void mix_own(uint64_t *hash, const struct zab *zab)
     mix(hash, zab->committed);
     mix(hash, zab->stored);
     mix(hash, zab->logged);
-    mix(hash, zab->history.before);
+    mix(hash, zab->proposal_cache.before);
     for (size_t i = 0; i < zab->log.epoch_ends_count; i++) {
         mix(hash, zab->log.epoch_ends[i]);
     }
@@ -101,13 +101,13 @@ static void mix_peer(uint64_t *hash, const struct zab *zab,
         mix(hash, peer->vote.round);
         mix(hash, peer->vote.state);
     }
-    mix_left(hash, zab, peer->shunned_until);
+    mix_left(hash, zab, peer->backoff_until);
     mix(hash, peer->failures);
     mix(hash, peer->sync.stage);
     if (peer->sync.stage == LEARNER_NONE) {
         return;
     }
-    mix(hash, (uint64_t)peer->snap.has_long << 6 |
+    mix(hash, (uint64_t)peer->snap.has_large_record << 6 |
                   (uint64_t)peer->sync.fresh << 5 |
                   (uint64_t)peer->sync.voting << 4 |
                   (uint64_t)peer->sync.in_place << 3 |
@@ -124,7 +124,7 @@ static void mix_peer(uint64_t *hash, const struct zab *zab,
     mix(hash, peer->sync.acked);
     mix(hash, peer->sync.committed_sent);
     mix(hash, peer->sync.last);
-    mix(hash, peer->sync.piece);
+    mix(hash, peer->sync.batch_start);
     mix(hash, peer->sync.read_seq != 0);
     mix(hash, (uint64_t)peer->snap.sent << 32 | peer->snap.acked);
     mix(hash, peer->snap.zxid);
@@ -157,7 +157,7 @@ static void mix_leader(uint64_t *hash, const struct zab *zab)
     for (size_t i = 0; i < barriers->count; i++) {
         const struct zab_barrier *barrier = ring_at(barriers, i);
 
-        mix(hash, barrier->place);
+        mix(hash, barrier->zxid);
         mix(hash, barrier->round - zab->rounds.done);
     }
 }

@@ -13,7 +13,7 @@
 static void put_payload(struct line *line, const struct blob *payload)
 {
     if (payload != NULL) {
-        line_put(line, " bytes=%zu", blob_bytes(payload).len);
+        line_printf(line, " bytes=%zu", blob_bytes(payload).len);
     }
 }
 
@@ -36,20 +36,20 @@ static void put_result(struct line *line, const struct store_result *result)
     bool is_read =
         result->type == STORE_READ_LOG || result->type == STORE_READ_SNAP;
 
-    line_put(line, "%s seq=%" PRIu64, store_name(result->type), result->seq);
+    line_printf(line, "%s seq=%" PRIu64, store_name(result->type), result->seq);
     if (is_read) {
-        line_put(line, " reader=%" PRIu64, result->reader_id);
+        line_printf(line, " reader=%" PRIu64, result->reader_id);
     }
     if (result->err != 0) {
-        line_put(line, " err=\"%s\"", err_text(result->err));
+        line_printf(line, " err=\"%s\"", err_text(result->err));
         return;
     }
     if (is_read) {
-        line_put(line, " to " ZXID, ZXID_ARGS(result->zxid));
+        line_printf(line, " to " ZXID, ZXID_ARGS(result->zxid));
         put_payload(line, result->payload);
     }
     if (result->last) {
-        line_put(line, " last");
+        line_printf(line, " last");
     }
 }
 
@@ -64,7 +64,7 @@ static void put_message(struct line *line, const struct peer_msg *message)
 static void put_why(struct line *line, const char *why)
 {
     if (why != NULL) {
-        line_put(line, ": %s", why);
+        line_printf(line, ": %s", why);
     }
 }
 
@@ -86,68 +86,68 @@ size_t zab_input_format(const struct zab_input *in, char *text, size_t size)
     line.text = text;
     switch (in->type) {
         case ZAB_IN_TICK:
-            line_put(&line, "tick");
+            line_printf(&line, "tick");
             if (in->ticks_late > 0) {
-                line_put(&line, " late=%" PRIu32, in->ticks_late);
+                line_printf(&line, " late=%" PRIu32, in->ticks_late);
             }
             break;
         case ZAB_IN_MESSAGE:
-            line_put(&line, "recv ");
+            line_printf(&line, "recv ");
             put_message(&line, in->message);
-            line_put(&line, " from %s %" PRIu64, link_name(in->link),
+            line_printf(&line, " from %s %" PRIu64, link_name(in->link),
                      in->peer_id);
             break;
         case ZAB_IN_PEER_UP:
-            line_put(&line, "up %s %" PRIu64, link_name(in->link), in->peer_id);
+            line_printf(&line, "up %s %" PRIu64, link_name(in->link), in->peer_id);
             break;
         case ZAB_IN_PEER_DOWN:
-            line_put(&line, "down %s %" PRIu64, link_name(in->link),
+            line_printf(&line, "down %s %" PRIu64, link_name(in->link),
                      in->peer_id);
             break;
         case ZAB_IN_PROPOSE:
-            line_put(&line, "propose");
+            line_printf(&line, "propose");
             put_payload(&line, in->proposal);
             break;
         case ZAB_IN_STORED:
-            line_put(&line, "stored %" PRIu64, in->stored_seq);
+            line_printf(&line, "stored %" PRIu64, in->stored_seq);
             break;
         case ZAB_IN_RESULT:
             put_result(&line, in->result);
             break;
         case ZAB_IN_BARRIER:
-            line_put(&line, "barrier %" PRIu64, in->barrier);
+            line_printf(&line, "barrier %" PRIu64, in->barrier);
             break;
-        case ZAB_IN_LAZY:
-            line_put(&line, "%s %" PRIu64, in->lazy ? "lazy" : "not lazy",
+        case ZAB_IN_ALLOW_COMMIT_DELAY:
+            line_printf(&line, "%s %" PRIu64, in->lazy ? "lazy" : "not lazy",
                      in->peer_id);
             break;
-        case ZAB_IN_COMMITS:
-            line_put(&line, "commits");
+        case ZAB_IN_FLUSH_COMMITS:
+            line_printf(&line, "commits");
             break;
         case ZAB_IN_PURGED:
-            line_put(&line, "purged " ZXID, ZXID_ARGS(in->purged));
+            line_printf(&line, "purged " ZXID, ZXID_ARGS(in->purged));
             break;
         case ZAB_IN_CHECKPOINT:
-            line_put(&line, "checkpoint " ZXID " records=%" PRIu64,
+            line_printf(&line, "checkpoint " ZXID " records=%" PRIu64,
                      ZXID_ARGS(in->checkpoint.zxid), in->checkpoint.records);
             break;
         case ZAB_IN_RESIGN:
-            line_put(&line, "resign");
+            line_printf(&line, "resign");
             break;
         case ZAB_IN_REPLACE:
-            line_put(&line, "replace");
+            line_printf(&line, "replace");
             break;
         case ZAB_IN_RAISE:
-            line_put(&line, "raise %" PRIu32, in->epoch);
+            line_printf(&line, "raise %" PRIu32, in->epoch);
             break;
         case ZAB_IN_ORACLE:
-            line_put(&line, "oracle %s", in->oracle ? "yes" : "no");
+            line_printf(&line, "oracle %s", in->oracle ? "yes" : "no");
             break;
         case ZAB_IN_DIVERGED:
-            line_put(&line, "diverged");
+            line_printf(&line, "diverged");
             break;
-        case ZAB_IN_BROKEN:
-            line_put(&line, "broken %s %" PRIu64, link_name(in->link),
+        case ZAB_IN_PROTOCOL_ERROR:
+            line_printf(&line, "broken %s %" PRIu64, link_name(in->link),
                      in->peer_id);
             put_why(&line, in->why);
             break;
@@ -157,33 +157,33 @@ size_t zab_input_format(const struct zab_input *in, char *text, size_t size)
 
 static void put_store(struct line *line, const struct store_op *op)
 {
-    line_put(line, "store %s seq=%" PRIu64, store_name(op->type), op->seq);
+    line_printf(line, "store %s seq=%" PRIu64, store_name(op->type), op->seq);
     switch (op->type) {
         case STORE_EPOCHS:
-            line_put(line, " accepted=%" PRIu32 " current=%" PRIu32,
+            line_printf(line, " accepted=%" PRIu32 " current=%" PRIu32,
                      op->epoch_accepted, op->epoch_current);
             break;
         case STORE_APPEND:
-            line_put(line, " " ZXID " committed=" ZXID, ZXID_ARGS(op->zxid),
+            line_printf(line, " " ZXID " committed=" ZXID, ZXID_ARGS(op->zxid),
                      ZXID_ARGS(op->zxid_committed));
             break;
         case STORE_TRUNCATE:
         case STORE_READ_LOG:
-            line_put(line, " after " ZXID, ZXID_ARGS(op->zxid));
+            line_printf(line, " after " ZXID, ZXID_ARGS(op->zxid));
             break;
         case STORE_PURGE:
         case STORE_CHECKPOINT:
         case STORE_SNAP_BEGIN:
         case STORE_SNAP_CHUNK:
         case STORE_SNAP_END:
-            line_put(line, " " ZXID, ZXID_ARGS(op->zxid));
+            line_printf(line, " " ZXID, ZXID_ARGS(op->zxid));
             break;
         case STORE_READ_SNAP:
         case STORE_READ_CLOSE:
             break;
     }
     if (op->reader_id != 0) {
-        line_put(line, " reader=%" PRIu64, op->reader_id);
+        line_printf(line, " reader=%" PRIu64, op->reader_id);
     }
     put_payload(line, op->payload);
 }
@@ -195,47 +195,47 @@ size_t zab_effect_format(const struct zab_effect *e, char *text, size_t size)
     line.text = text;
     switch (e->type) {
         case ZAB_SEND:
-            line_put(&line, "send ");
+            line_printf(&line, "send ");
             put_message(&line, &e->message);
-            line_put(&line, " to %s %#" PRIx64, link_name(e->link), e->peers);
+            line_printf(&line, " to %s %#" PRIx64, link_name(e->link), e->peers);
             break;
         case ZAB_STORE:
             put_store(&line, &e->store);
             break;
         case ZAB_DELIVER:
-            line_put(&line, "deliver " ZXID, ZXID_ARGS(e->deliver.zxid));
+            line_printf(&line, "deliver " ZXID, ZXID_ARGS(e->deliver.zxid));
             put_payload(&line, e->deliver.payload);
             break;
         case ZAB_BARRIER_DONE:
-            line_put(&line, "barrier done %" PRIu64, e->barrier);
+            line_printf(&line, "barrier done %" PRIu64, e->barrier);
             break;
         case ZAB_MEMBERS:
-            line_put(&line, "members %#" PRIx64, e->peers);
+            line_printf(&line, "members %#" PRIx64, e->peers);
             break;
         case ZAB_TREE_BEGIN:
-            line_put(&line, "tree begin");
+            line_printf(&line, "tree begin");
             break;
         case ZAB_TREE_CHUNK:
-            line_put(&line, "tree chunk");
+            line_printf(&line, "tree chunk");
             put_payload(&line, e->deliver.payload);
             break;
         case ZAB_TREE_END:
-            line_put(&line, "tree end " ZXID, ZXID_ARGS(e->deliver.zxid));
+            line_printf(&line, "tree end " ZXID, ZXID_ARGS(e->deliver.zxid));
             break;
         case ZAB_ROLE:
-            line_put(&line, "role");
+            line_printf(&line, "role");
             put_why(&line, e->why);
             break;
         case ZAB_CONNECT:
-            line_put(&line, "connect %#" PRIx64, e->peers);
+            line_printf(&line, "connect %#" PRIx64, e->peers);
             put_why(&line, e->why);
             break;
         case ZAB_DROP_PEER:
-            line_put(&line, "drop %s %#" PRIx64, link_name(e->link), e->peers);
+            line_printf(&line, "drop %s %#" PRIx64, link_name(e->link), e->peers);
             put_why(&line, e->why);
             break;
         case ZAB_FATAL:
-            line_put(&line, e->damage ? "damaged" : "fatal");
+            line_printf(&line, e->damage ? "damaged" : "fatal");
             put_why(&line, e->why);
             break;
     }

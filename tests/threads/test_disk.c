@@ -107,7 +107,7 @@ void store_finish_checkpoint(struct store *store, const struct store_op *op,
     CHECK(pthread_mutex_unlock(&store->mutex) == 0);
 }
 
-int store_idle(struct store *store)
+int store_run_idle_tasks(struct store *store)
 {
     CHECK(pthread_mutex_lock(&store->mutex) == 0);
     store->idles++;
@@ -116,7 +116,7 @@ int store_idle(struct store *store)
 }
 
 /* Also under load, but never while an op runs beside. */
-int store_tidy(struct store *store)
+int store_do_maintenance(struct store *store)
 {
     CHECK(pthread_mutex_lock(&store->mutex) == 0);
     CHECK(!store->beside);
@@ -131,7 +131,7 @@ void store_space(struct store *store, struct store_space *space)
     *space = (struct store_space){.free_bytes = 7, .low = true};
 }
 
-bool store_space_is_old(const struct store *store)
+bool store_space_is_stale(const struct store *store)
 {
     (void)store;
     return false;
@@ -143,7 +143,7 @@ const char *store_failure(const struct store *store)
     return "the disk is made of cheese";
 }
 
-int store_mark_damaged(struct store *store)
+int store_mark_corrupt(struct store *store)
 {
     store->marked_behind = store->count;
     return 0;
@@ -261,11 +261,11 @@ static void submit(struct rig *rig, enum store_op_type type, uint64_t seq)
 /* One round of the loop. */
 static void run_round(struct rig *rig)
 {
-    bool sleeps = disk_may_sleep(rig->disk, NULL, NULL);
+    bool sleeps = disk_prepare_loop_sleep(rig->disk, NULL, NULL);
 
     CHECK(event_base_loop(rig->base,
                           EVLOOP_ONCE | (sleeps ? 0 : EVLOOP_NONBLOCK)) == 0);
-    disk_take(rig->disk);
+    disk_collect_results(rig->disk);
 }
 
 static void run_some(struct rig *rig, size_t answers)
@@ -303,7 +303,7 @@ static void answers_come_in_order_under_load(void)
             ops[n].payload = append ? blob_copy(SLICE_LITERAL("abc")) : NULL;
         }
         disk_submit(rig.disk, ops, EACH);
-        disk_take(rig.disk);
+        disk_collect_results(rig.disk);
     }
     run_until(&rig, (size_t)ROUNDS * EACH);
     CHECK(rig.log_seq == log);
@@ -399,7 +399,7 @@ static void a_slow_op_is_not_starved(void)
         if (disk_queued(rig.disk) < 2 && seq < 90000) {
             submit(&rig, STORE_APPEND, ++seq);
         }
-        disk_take(rig.disk);
+        disk_collect_results(rig.disk);
         CHECK(clock_monotonic_ms() - began_ms < 20000);
     }
     run_until(&rig, seq + 1);
@@ -473,7 +473,7 @@ static void the_loop_sleeps_on_until_an_append_needs_it(void)
     struct rig rig;
 
     rig_init(&rig);
-    CHECK(disk_may_sleep(rig.disk, on_appended, &rig));
+    CHECK(disk_prepare_loop_sleep(rig.disk, on_appended, &rig));
     for (uint64_t seq = 1; seq <= 3; seq++) {
         struct store_op op = {.type = STORE_APPEND, .seq = seq, .zxid = seq};
 
@@ -482,7 +482,7 @@ static void the_loop_sleeps_on_until_an_append_needs_it(void)
     }
     CHECK(event_base_loop(rig.base, EVLOOP_ONCE) == 0);
     CHECK(rig.answers == 0);
-    disk_take(rig.disk);
+    disk_collect_results(rig.disk);
     CHECK(rig.answers == 3);
     CHECK(rig.appended == 3);
     rig_finish(&rig);
@@ -511,7 +511,7 @@ static void damage_is_marked_when_all_else_is_done(void)
     rig_init(&rig);
     submit(&rig, STORE_APPEND, 1);
     submit(&rig, STORE_CHECKPOINT, 1);
-    disk_damaged(rig.disk);
+    disk_mark_corrupt(rig.disk);
     submit(&rig, STORE_APPEND, 2);
     disk_stop(rig.disk);
     CHECK(rig.store->marked_behind == 3);

@@ -65,7 +65,7 @@ static void *receive(void *arg)
             for (size_t i = 0; i < batch->count; i++) {
                 check(&batch->messages[i], number++);
             }
-            channel_give_back(&channel, batch);
+            channel_return_batch(&channel, batch);
             batch = next;
         }
     }

@@ -57,10 +57,10 @@ static void go_on(struct loop *loop, struct client *client,
                          input->authenticated.token.len, &token, &len);
 
     CHECK(err == GSASL_NEEDS_MORE);
-    sasl_take(loop->sasl, input->conn_id, slice_make(token, len));
+    sasl_submit_token(loop->sasl, input->conn_id, slice_make(token, len));
     gsasl_free(token);
     if (client->hangs_up) {
-        sasl_take(loop->sasl, input->conn_id, (struct slice){NULL, 0});
+        sasl_submit_token(loop->sasl, input->conn_id, (struct slice){NULL, 0});
         client->state = GONE;
         loop->gone++;
     }
@@ -76,7 +76,7 @@ void loop_input(struct loop *loop, struct replica_input *input)
     }
     CHECK(client->state == WAITS);
     switch (input->authenticated.outcome) {
-        case REPLICA_SASL_GOES_ON:
+        case REPLICA_SASL_CONTINUE:
             go_on(loop, client, input);
             break;
         case REPLICA_SASL_DONE:
@@ -118,7 +118,7 @@ static void log_in(Gsasl *gsasl, int until)
         CHECK(gsasl_client_start(gsasl, "DIGEST-MD5", &client->session) ==
               GSASL_OK);
         gsasl_session_hook_set(client->session, client);
-        sasl_take(loop.sasl, id, SLICE_LITERAL(""));
+        sasl_submit_token(loop.sasl, id, SLICE_LITERAL(""));
     }
     while (loop.known + loop.refused + loop.gone < until) {
         CHECK(event_base_loop(base, EVLOOP_ONCE) == 0);

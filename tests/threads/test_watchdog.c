@@ -25,11 +25,11 @@
 static atomic_bool disk_busy;
 static atomic_int disk_tid; /* of the thread that plays it */
 
-void disk_pulse(struct disk *disk, enum disk_thread thread,
-                struct disk_pulse *pulse)
+void disk_get_progress(struct disk *disk, enum disk_thread thread,
+                struct disk_progress *pulse)
 {
     (void)disk;
-    *pulse = (struct disk_pulse){.busy = disk_busy && thread == DISK_CHECKPOINT,
+    *pulse = (struct disk_progress){.busy = disk_busy && thread == DISK_CHECKPOINT,
                                  .tid = disk_tid};
 }
 
@@ -46,14 +46,14 @@ static void run_loop(struct watchdog *watchdog, int64_t ms)
     int64_t until_ms = clock_monotonic_ms() + ms;
 
     while (clock_monotonic_ms() < until_ms) {
-        watchdog_loop_moved(watchdog);
+        watchdog_note_loop_progress(watchdog);
         rest();
     }
 }
 
 static struct watchdog *start(bool fatal)
 {
-    /* Never looked into: disk_pulse() is ours. */
+    /* Never looked into: disk_get_progress() is ours. */
     static char disk;
 
     return watchdog_start((struct disk *)(void *)&disk, LIMIT_MS, fatal);
@@ -229,7 +229,7 @@ static void standalone_goes_on_with_a_slow_disk(void)
     disk_busy = true;
     watchdog = start(false);
     for (int64_t end = clock_monotonic_ms() + 60000;
-         watchdog_stalls(watchdog) < 2;) {
+         watchdog_stall_count(watchdog) < 2;) {
         CHECK(clock_monotonic_ms() < end);
         run_loop(watchdog, LIMIT_MS);
     }

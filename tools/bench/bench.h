@@ -24,7 +24,7 @@ struct bench_hist {
 };
 void bench_hist_clear(struct bench_hist *hist);
 void bench_hist_add(struct bench_hist *hist, uint64_t ns);
-uint64_t bench_hist_at(const struct bench_hist *hist, double percentile);
+uint64_t bench_hist_percentile(const struct bench_hist *hist, double percentile);
 
 uint64_t bench_now_ns(void); /* reads the monotonic clock */
 
@@ -82,8 +82,8 @@ struct secure;
 enum bench_state {
     BENCH_CLOSED,
     BENCH_CONNECTING,
-    BENCH_SECURING, /* performing the TLS handshake */
-    BENCH_SHAKING,
+    BENCH_TLS_HANDSHAKE, /* performing the TLS handshake */
+    BENCH_HANDSHAKE,
     BENCH_LOGIN, /* authenticating with SASL */
     BENCH_OPEN
 };
@@ -236,20 +236,20 @@ void bench_print_json(const struct bench_options *options,
 void bench_print_text(const struct bench_options *options,
                       const struct bench_result *result);
 
-/* Keys are znodes with paths such as "<path>/d000/k0000000". bench_key() and
- * bench_parent() format a path in the text buffer and return a slice of that
+/* Keys are znodes with paths such as "<path>/d000/k0000000". bench_key_path() and
+ * bench_parent_path() format a path in the text buffer and return a slice of that
  * buffer. */
 #define BENCH_PATH_MAX 512
-struct slice bench_key(const struct bench_options *options, uint64_t key,
+struct slice bench_key_path(const struct bench_options *options, uint64_t key,
                        char text[BENCH_PATH_MAX]);
-struct slice bench_parent(const struct bench_options *options, uint64_t parent,
+struct slice bench_parent_path(const struct bench_options *options, uint64_t parent,
                           char text[BENCH_PATH_MAX]);
 
 /* Creates the root and parent znodes if they are missing, and also all keys if
  * the last argument is true. Returns 0, or 1 after printing an error. */
-int bench_prepare(const struct bench_options *options, struct event_base *base,
-                  bool whole);
+int bench_create_znodes(const struct bench_options *options, struct event_base *base,
+                  bool create_keys);
 /* Deletes the keys and their parent znodes. */
-int bench_clean(const struct bench_options *options, struct event_base *base);
+int bench_delete_znodes(const struct bench_options *options, struct event_base *base);
 
 #endif

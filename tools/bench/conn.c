@@ -69,7 +69,7 @@ void bench_conn_destroy(struct bench_conn *conn)
 
 /* Spreads connections to a loopback server over the source addresses 127.0.0.2
  * and up, so that there can be more connections than one address has ports. */
-static void choose_source(int fd, const struct sockaddr_storage *server)
+static void bind_source_address(int fd, const struct sockaddr_storage *server)
 {
     struct sockaddr_in source;
     int on = 1;
@@ -97,7 +97,7 @@ static void arm_write(struct bench_conn *conn)
     }
 }
 
-static void fail(struct bench_conn *conn)
+static void fail_connection(struct bench_conn *conn)
 {
     bench_conn_close(conn);
     conn->events->closed(conn);
@@ -106,7 +106,7 @@ static void fail(struct bench_conn *conn)
 void bench_conn_flush(struct bench_conn *conn)
 {
     if (conn->state == BENCH_CLOSED || conn->state == BENCH_CONNECTING ||
-        conn->state == BENCH_SECURING || conn->write_armed) {
+        conn->state == BENCH_TLS_HANDSHAKE || conn->write_armed) {
         return;
     }
     while (conn->out_sent < conn->out.len) {
@@ -121,7 +121,7 @@ void bench_conn_flush(struct bench_conn *conn)
             return;
         }
         if (n <= 0) {
-            fail(conn);
+            fail_connection(conn);
             return;
         }
         conn->out_sent += (size_t)n;
@@ -134,17 +134,17 @@ void bench_conn_flush(struct bench_conn *conn)
 }
 
 /* Continues the TLS handshake. */
-static void secure(struct bench_conn *conn)
+static void continue_tls_handshake(struct bench_conn *conn)
 {
     int err = tls_handshake(conn->stream.tls);
 
     if (err == 0) {
-        conn->state = BENCH_SHAKING;
+        conn->state = BENCH_HANDSHAKE;
         bench_conn_flush(conn);
     } else if (err != ERR_BUSY) {
         (void)fprintf(stderr, "corral-bench: %s: TLS: %s\n", conn->server->name,
-                      tls_reason(conn->stream.tls));
-        fail(conn);
+                      tls_error_message(conn->stream.tls));
+        fail_connection(conn);
     } else if (tls_has_output(conn->stream.tls)) {
         arm_write(conn);
     }
@@ -158,26 +158,26 @@ static void on_write(evutil_socket_t fd, short what, void *arg)
     conn->write_armed = false;
     if (conn->state == BENCH_CONNECTING) {
         if (socket_error(fd) != 0) {
-            fail(conn);
+            fail_connection(conn);
             return;
         }
-        conn->state = BENCH_SHAKING;
+        conn->state = BENCH_HANDSHAKE;
         if (conn->server->access->secure != NULL) {
-            conn->state = BENCH_SECURING;
+            conn->state = BENCH_TLS_HANDSHAKE;
             conn->stream.tls =
-                secure_stream(conn->server->access->secure, conn->stream.fd,
+                secure_create_stream(conn->server->access->secure, conn->stream.fd,
                               conn->server->host);
         }
     }
-    if (conn->state == BENCH_SECURING) {
-        secure(conn);
+    if (conn->state == BENCH_TLS_HANDSHAKE) {
+        continue_tls_handshake(conn);
         return;
     }
     if (stream_flush(&conn->stream) != 0) {
         if (errno == EAGAIN) {
             arm_write(conn);
         } else {
-            fail(conn);
+            fail_connection(conn);
         }
         return;
     }
@@ -195,7 +195,7 @@ static void send_digest(struct bench_conn *conn, const char *digest)
     client_request_encode(&request, &conn->out);
 }
 
-static void logged_in(struct bench_conn *conn)
+static void finish_authentication(struct bench_conn *conn)
 {
     sasl_destroy(conn->sasl);
     conn->sasl = NULL;
@@ -214,15 +214,15 @@ static void step_sasl(struct bench_conn *conn)
         sasl_encode_request(conn->sasl, conn->next_xid++, &conn->out);
         bench_conn_flush(conn);
     } else if (status == SASL_DONE) {
-        logged_in(conn);
+        finish_authentication(conn);
     } else {
         (void)fprintf(stderr, "corral-bench: SASL: %s\n",
                       sasl_reason(conn->sasl));
-        fail(conn);
+        fail_connection(conn);
     }
 }
 
-static void take_hello(struct bench_conn *conn, struct slice frame)
+static void handle_handshake_reply(struct bench_conn *conn, struct slice frame)
 {
     struct zk_connect_response response = {.timeout = -1};
     bool read_only;
@@ -231,7 +231,7 @@ static void take_hello(struct bench_conn *conn, struct slice frame)
         response.timeout <= 0 ||
         response.password.len != sizeof(conn->password)) {
         conn->expired = response.timeout == 0;
-        fail(conn);
+        fail_connection(conn);
         return;
     }
     memcpy(conn->password, response.password.ptr, sizeof(conn->password));
@@ -243,26 +243,26 @@ static void take_hello(struct bench_conn *conn, struct slice frame)
         step_sasl(conn);
         return;
     }
-    logged_in(conn);
+    finish_authentication(conn);
 }
 
-static void take_token(struct bench_conn *conn, struct slice frame)
+static void handle_sasl_reply(struct bench_conn *conn, struct slice frame)
 {
     enum sasl_status status = sasl_handle_reply(conn->sasl, frame);
 
     if (status == SASL_CONTINUE) {
         step_sasl(conn);
     } else if (status == SASL_DONE) {
-        logged_in(conn);
+        finish_authentication(conn);
     } else {
         (void)fprintf(stderr, "corral-bench: SASL was refused\n");
-        fail(conn);
+        fail_connection(conn);
     }
 }
 
 /* Tracks the highest zxid as a real client does, and counts regressions. A zxid
  * of -1 means that the reply has none. */
-static void see_zxid(struct bench_conn *conn, zxid_t zxid)
+static void track_zxid(struct bench_conn *conn, zxid_t zxid)
 {
     if ((int64_t)zxid <= 0) {
         return;
@@ -274,22 +274,22 @@ static void see_zxid(struct bench_conn *conn, zxid_t zxid)
     conn->zxid = zxid;
 }
 
-static void take_frame(struct bench_conn *conn, struct slice frame)
+static void handle_frame(struct bench_conn *conn, struct slice frame)
 {
     struct zk_reply_header header;
     const struct bench_pending *oldest = ring_first(&conn->pending);
     uint64_t started_ns;
 
-    if (conn->state == BENCH_SHAKING) {
-        take_hello(conn, frame);
+    if (conn->state == BENCH_HANDSHAKE) {
+        handle_handshake_reply(conn, frame);
         return;
     }
     if (conn->state == BENCH_LOGIN) {
-        take_token(conn, frame);
+        handle_sasl_reply(conn, frame);
         return;
     }
     if (frame.len < ZK_REPLY_HEADER_SIZE) {
-        fail(conn);
+        fail_connection(conn);
         return;
     }
     header.xid = (int32_t)bytes_load32(frame.ptr);
@@ -307,19 +307,19 @@ static void take_frame(struct bench_conn *conn, struct slice frame)
     if (oldest == NULL || oldest->xid != header.xid) {
         (void)fprintf(stderr, "corral-bench: xid %d answered out of turn\n",
                       header.xid);
-        fail(conn);
+        fail_connection(conn);
         return;
     }
-    see_zxid(conn, header.zxid);
+    track_zxid(conn, header.zxid);
     started_ns = oldest->started_ns;
     ring_pop(&conn->pending);
     conn->events->reply(conn, &header, slice_after(frame, ZK_REPLY_HEADER_SIZE),
                         started_ns);
 }
 
-static void take_frames(struct bench_conn *conn)
+static void handle_buffered_frames(struct bench_conn *conn)
 {
-    while (conn->state >= BENCH_SHAKING) {
+    while (conn->state >= BENCH_HANDSHAKE) {
         struct slice left = slice_make(conn->in.data + conn->in_used,
                                        conn->in.len - conn->in_used);
         struct slice frame;
@@ -327,14 +327,14 @@ static void take_frames(struct bench_conn *conn)
         enum frame_status status = frame_next(left, FRAME_MAX, &frame, &used);
 
         if (status == FRAME_TOO_BIG) {
-            fail(conn);
+            fail_connection(conn);
             return;
         }
         if (status == FRAME_MORE) {
             break;
         }
         conn->in_used += used;
-        take_frame(conn, frame);
+        handle_frame(conn, frame);
     }
     if (conn->in_used == conn->in.len) {
         conn->in_used = 0;
@@ -358,8 +358,8 @@ static void on_read(evutil_socket_t fd, short what, void *arg)
     if (conn->state == BENCH_CONNECTING) {
         return;
     }
-    if (conn->state == BENCH_SECURING) {
-        secure(conn);
+    if (conn->state == BENCH_TLS_HANDSHAKE) {
+        continue_tls_handshake(conn);
         return;
     }
     n = stream_recv(&conn->stream, chunk, sizeof(chunk));
@@ -367,7 +367,7 @@ static void on_read(evutil_socket_t fd, short what, void *arg)
         return;
     }
     if (n <= 0) {
-        fail(conn);
+        fail_connection(conn);
         return;
     }
     conn->reads++;
@@ -378,7 +378,7 @@ static void on_read(evutil_socket_t fd, short what, void *arg)
         conn->in_used = 0;
     }
     buf_append(&conn->in, slice_make(chunk, (size_t)n));
-    take_frames(conn);
+    handle_buffered_frames(conn);
     if (conn->state == BENCH_OPEN) {
         bench_conn_flush(conn);
     }
@@ -409,7 +409,7 @@ void bench_conn_open(struct bench_conn *conn, const struct bench_server *server,
         return;
     }
     conn->stream.fd = fd;
-    choose_source(fd, &server->address);
+    bind_source_address(fd, &server->address);
     if (connect(fd, (const struct sockaddr *)&server->address,
                 server->address_size) != 0 &&
         errno != EINPROGRESS) {

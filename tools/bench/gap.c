@@ -26,7 +26,7 @@
 #define SHOWN_NS 50000000u
 #define STAT_VERSION_AT 32 /* offset of version in a Stat */
 
-struct item {
+struct pending_write {
     uint64_t due_ns, value;
 };
 
@@ -36,9 +36,9 @@ struct writer {
     struct event *retry;
     uint64_t key, server, step;
     uint64_t tried;        /* servers tried since the last connection */
-    struct ring items;     /* due but unacknowledged writes (struct item) */
+    struct ring items;     /* due but unacknowledged writes (struct pending_write) */
     size_t sent;           /* items sent on the current connection */
-    uint64_t maybe;        /* unanswered writes that may have been applied */
+    uint64_t maybe_applied;        /* unanswered writes that may have been applied */
     uint64_t value;        /* the most recently queued number */
     uint64_t acknowledged; /* the most recently acknowledged number */
     int64_t version;       /* version of that write, or -1 if none */
@@ -73,22 +73,22 @@ struct gap {
 
 /* ---- Marks, which divide the results into intervals */
 
-static struct bench_mark *mark(struct gap *gap)
+static struct bench_mark *current_mark(struct gap *gap)
 {
     return &gap->figures->marks[gap->figures->marks_count - 1];
 }
 
-static void note_gap(struct gap *gap, uint64_t gap_ns)
+static void update_longest_gap(struct gap *gap, uint64_t gap_ns)
 {
-    if (gap_ns > mark(gap)->longest_ns) {
-        mark(gap)->longest_ns = gap_ns;
+    if (gap_ns > current_mark(gap)->longest_ns) {
+        current_mark(gap)->longest_ns = gap_ns;
     }
     if (gap_ns > gap->figures->longest_ns) {
         gap->figures->longest_ns = gap_ns;
     }
 }
 
-static void new_mark(struct gap *gap, const char *name, size_t len)
+static void start_new_mark(struct gap *gap, const char *name, size_t len)
 {
     struct bench_gap *figures = gap->figures;
     uint64_t now = bench_now_ns();
@@ -96,7 +96,7 @@ static void new_mark(struct gap *gap, const char *name, size_t len)
 
     if (figures->marks_count > 0) {
         /* An ongoing gap counts for both the old and the new interval. */
-        note_gap(gap, now - gap->last_ack_ns);
+        update_longest_gap(gap, now - gap->last_ack_ns);
     }
     figures->marks =
         mem_grow(figures->marks, &figures->marks_capacity,
@@ -113,7 +113,7 @@ static void new_mark(struct gap *gap, const char *name, size_t len)
     }
 }
 
-static void gap_ends(struct gap *gap, uint64_t now)
+static void end_current_gap(struct gap *gap, uint64_t now)
 {
     uint64_t gap_ns = now - gap->last_ack_ns;
 
@@ -121,7 +121,7 @@ static void gap_ends(struct gap *gap, uint64_t now)
         return;
     }
     gap->last_ack_ns = now;
-    note_gap(gap, gap_ns);
+    update_longest_gap(gap, gap_ns);
     if (gap_ns > SHOWN_NS && gap->options->progress) {
         (void)fprintf(stderr, "%9.3f s  nothing acknowledged for %.1f ms\n",
                       (double)(now - gap->result->started_ns) / 1e9,
@@ -137,7 +137,7 @@ static void count_unanswered(struct gap *gap, uint64_t now)
         const struct writer *writer = &gap->writers[i];
 
         for (size_t j = 0; j < writer->items.count; j++) {
-            const struct item *item = ring_at(&writer->items, j);
+            const struct pending_write *item = ring_at(&writer->items, j);
 
             bench_hist_add(gap->result->hist, now - item->due_ns);
         }
@@ -145,7 +145,7 @@ static void count_unanswered(struct gap *gap, uint64_t now)
 }
 
 /* Reads a key back after a sync. */
-static void verify(struct writer *writer)
+static void request_read_back(struct writer *writer)
 {
     struct client_request sync = {.op = ZK_OP_SYNC};
     struct client_request get = {.op = ZK_OP_GET_DATA};
@@ -155,20 +155,20 @@ static void verify(struct writer *writer)
         return;
     }
     writer->verifying = true;
-    sync.path.path = bench_key(writer->gap->options, writer->key, path);
+    sync.path.path = bench_key_path(writer->gap->options, writer->key, path);
     get.path_watch.path = sync.path.path;
     bench_conn_send(writer->conn, &sync, 0);
     bench_conn_send(writer->conn, &get, 0);
     bench_conn_flush(writer->conn);
 }
 
-static void read_back(struct gap *gap)
+static void start_verification(struct gap *gap)
 {
     gap->phase = GAP_READ;
     gap->deadline_ns =
         bench_now_ns() + 2 * (uint64_t)gap->options->timeout_ms * 1000000;
     for (uint64_t i = 0; i < gap->options->connections; i++) {
-        verify(&gap->writers[i]);
+        request_read_back(&gap->writers[i]);
     }
 }
 
@@ -181,11 +181,11 @@ static void check_drained(struct gap *gap)
     }
     if (left == 0 || bench_now_ns() > gap->deadline_ns) {
         gap->figures->unanswered = left;
-        read_back(gap);
+        start_verification(gap);
     }
 }
 
-static void drain(struct gap *gap)
+static void start_draining(struct gap *gap)
 {
     uint64_t now = bench_now_ns();
 
@@ -197,7 +197,7 @@ static void drain(struct gap *gap)
         }
         return;
     }
-    gap_ends(gap, now);
+    end_current_gap(gap, now);
     count_unanswered(gap, now);
     bench_measure_end(gap->options, gap->result);
     gap->phase = GAP_DRAINING;
@@ -220,18 +220,18 @@ static void on_input(evutil_socket_t fd, short what, void *arg)
             buf_append(&gap->line, slice_make(&chunk[i], 1));
             continue;
         }
-        new_mark(gap, (const char *)gap->line.data, gap->line.len);
+        start_new_mark(gap, (const char *)gap->line.data, gap->line.len);
         buf_clear(&gap->line);
     }
     if (n <= 0) {
         CHECK(event_del(gap->input) == 0);
-        drain(gap);
+        start_draining(gap);
     }
 }
 
 /* ---- Final verification */
 
-static void take_value(struct writer *writer,
+static void check_read_back_value(struct writer *writer,
                        const struct zk_reply_header *header, struct slice body)
 {
     struct gap *gap = writer->gap;
@@ -264,14 +264,14 @@ static void take_value(struct writer *writer,
 
 /* ---- Writing */
 
-static void push(struct writer *writer, uint64_t due_ns)
+static void queue_write(struct writer *writer, uint64_t due_ns)
 {
-    struct item *item = ring_push(&writer->items);
+    struct pending_write *item = ring_push(&writer->items);
 
-    *item = (struct item){due_ns, ++writer->value};
+    *item = (struct pending_write){due_ns, ++writer->value};
 }
 
-static void send_due(struct writer *writer)
+static void send_queued_writes(struct writer *writer)
 {
     struct gap *gap = writer->gap;
 
@@ -281,13 +281,13 @@ static void send_due(struct writer *writer)
     while (writer->sent < writer->items.count &&
            writer->sent < gap->options->depth) {
         struct client_request request = {.op = ZK_OP_SET_DATA};
-        const struct item *item = ring_at(&writer->items, writer->sent);
+        const struct pending_write *item = ring_at(&writer->items, writer->sent);
         char digits[NUMBER_SIZE + 1];
         char path[BENCH_PATH_MAX];
 
         (void)snprintf(digits, sizeof(digits), "%020" PRIu64, item->value);
         memcpy(gap->data, digits, NUMBER_SIZE);
-        request.set_data.path = bench_key(gap->options, writer->key, path);
+        request.set_data.path = bench_key_path(gap->options, writer->key, path);
         request.set_data.data = slice_make(gap->data, gap->size);
         request.set_data.version = -1;
         writer->sent++;
@@ -298,27 +298,27 @@ static void send_due(struct writer *writer)
 
 /* Checks the version that an acknowledged write created, to detect lost and
  * duplicated writes. */
-static void take_version(struct writer *writer, uint64_t value, int64_t version)
+static void check_acked_version(struct writer *writer, uint64_t value, int64_t version)
 {
     struct bench_gap *figures = writer->gap->figures;
 
     if (writer->version >= 0 && version <= writer->version) {
         figures->lost++; /* An earlier acknowledged write was lost. */
     } else if (writer->version >= 0 &&
-               version > writer->version + 1 + (int64_t)writer->maybe) {
+               version > writer->version + 1 + (int64_t)writer->maybe_applied) {
         figures->twice++;
     }
     writer->version = version;
     writer->acknowledged = value;
-    writer->maybe = 0;
+    writer->maybe_applied = 0;
 }
 
-static void take_ack(struct writer *writer,
+static void handle_write_reply(struct writer *writer,
                      const struct zk_reply_header *header, struct slice body,
                      uint64_t due_ns)
 {
     struct gap *gap = writer->gap;
-    uint64_t value = ((struct item *)ring_at(&writer->items, 0))->value;
+    uint64_t value = ((struct pending_write *)ring_at(&writer->items, 0))->value;
     uint64_t now = bench_now_ns();
 
     ring_pop(&writer->items);
@@ -327,11 +327,11 @@ static void take_ack(struct writer *writer,
         gap->figures->refused++;
         return;
     }
-    take_version(writer, value,
+    check_acked_version(writer, value,
                  (int32_t)bytes_load32(body.ptr + STAT_VERSION_AT));
     if (gap->phase == GAP_RUNNING) {
-        gap_ends(gap, now);
-        mark(gap)->acknowledged++;
+        end_current_gap(gap, now);
+        current_mark(gap)->acknowledged++;
         gap->result->done++;
         bench_hist_add(gap->result->hist, now - due_ns);
     }
@@ -339,7 +339,7 @@ static void take_ack(struct writer *writer,
 
 /* ---- Connection callbacks */
 
-static void all_open(struct gap *gap)
+static void start_warmup(struct gap *gap)
 {
     struct timeval warmup = bench_timeval(gap->options->warmup);
 
@@ -364,30 +364,30 @@ static void on_opened(struct bench_conn *conn)
     }
     if (writer->lost_ns != 0 && gap->phase >= GAP_RUNNING) {
         gap->figures->resumed++;
-        mark(gap)->resumed++;
-        mark(gap)->last_resumed_ns = now;
+        current_mark(gap)->resumed++;
+        current_mark(gap)->last_resumed_ns = now;
         bench_hist_add(gap->result->spread, now - writer->lost_ns);
     }
     writer->lost_ns = 0;
     if (gap->phase == GAP_OPENING) {
         if (gap->opened == gap->options->connections) {
-            all_open(gap);
+            start_warmup(gap);
         }
     } else if (gap->phase == GAP_READ) {
-        verify(writer);
+        request_read_back(writer);
     } else {
-        send_due(writer);
+        send_queued_writes(writer);
     }
 }
 
-static void again_in(struct writer *writer, uint64_t ms)
+static void schedule_retry(struct writer *writer, uint64_t ms)
 {
     struct timeval wait = bench_timeval((double)ms / 1e3);
 
     CHECK(event_add(writer->retry, &wait) == 0);
 }
 
-static void lost(struct writer *writer)
+static void handle_connection_loss(struct writer *writer)
 {
     struct gap *gap = writer->gap;
 
@@ -395,17 +395,17 @@ static void lost(struct writer *writer)
         writer->lost_ns = bench_now_ns();
         if (gap->phase == GAP_RUNNING) {
             gap->figures->closed++;
-            mark(gap)->closed++;
+            current_mark(gap)->closed++;
         }
     }
     gap->figures->retried += writer->sent;
-    writer->maybe += writer->sent;
+    writer->maybe_applied += writer->sent;
     writer->sent = 0;
     writer->verifying = false;
     if (writer->conn->expired) {
         gap->figures->expired++;
         if (gap->figures->marks_count > 0) {
-            mark(gap)->expired++;
+            current_mark(gap)->expired++;
         }
         writer->conn->resumes = false;
     }
@@ -416,7 +416,7 @@ static void lost(struct writer *writer)
         (void)event_base_loopbreak(gap->base);
         return;
     }
-    again_in(writer, writer->tried % gap->options->servers.count == 0
+    schedule_retry(writer, writer->tried % gap->options->servers.count == 0
                          ? ROUND_WAIT_MS
                          : 0);
 }
@@ -428,7 +428,7 @@ static void on_closed(struct bench_conn *conn)
     writer->server =
         (writer->server + writer->step) % writer->gap->options->servers.count;
     writer->tried++;
-    lost(writer);
+    handle_connection_loss(writer);
 }
 
 static void on_reply(struct bench_conn *conn,
@@ -446,11 +446,11 @@ static void on_reply(struct bench_conn *conn,
         return;
     }
     if (writer->verifying) {
-        take_value(writer, header, body);
+        check_read_back_value(writer, header, body);
         return;
     }
-    take_ack(writer, header, body, started_ns);
-    send_due(writer);
+    handle_write_reply(writer, header, body, started_ns);
+    send_queued_writes(writer);
 }
 
 /* ---- Timers */
@@ -461,7 +461,7 @@ static void open_writer(struct writer *writer)
 
     /* Like ZooKeeper's clients, skip a server that does not answer the
      * handshake within its share of the session timeout. */
-    again_in(writer, (uint64_t)options->timeout_ms / options->servers.count);
+    schedule_retry(writer, (uint64_t)options->timeout_ms / options->servers.count);
     bench_conn_open(writer->conn, &options->servers.items[writer->server],
                     options->timeout_ms);
 }
@@ -480,7 +480,7 @@ static void on_retry(evutil_socket_t fd, short what, void *arg)
     on_closed(writer->conn);
 }
 
-static void on_due(evutil_socket_t fd, short what, void *arg)
+static void on_write_due(evutil_socket_t fd, short what, void *arg)
 {
     struct gap *gap = arg;
     const struct bench_options *options = gap->options;
@@ -499,8 +499,8 @@ static void on_due(evutil_socket_t fd, short what, void *arg)
         struct writer *writer =
             &gap->writers[gap->due_sent++ % options->connections];
 
-        push(writer, next);
-        send_due(writer);
+        queue_write(writer, next);
+        send_queued_writes(writer);
     }
     wait = bench_timeval((double)(next - now) / 1e9);
     CHECK(event_add(gap->due, &wait) == 0);
@@ -514,13 +514,13 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     if (gap->phase == GAP_RUNNING) {
-        drain(gap);
+        start_draining(gap);
         return;
     }
     gap->phase = GAP_RUNNING;
     bench_measure_begin(gap->options, gap->result);
     gap->last_ack_ns = gap->result->started_ns;
-    new_mark(gap, "start", 5);
+    start_new_mark(gap, "start", 5);
     if (!gap->options->marks) {
         CHECK(event_add(gap->timer, &seconds) == 0);
         return;
@@ -539,7 +539,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 
 /* Sends a ping after a third of the session timeout without a reply, and
  * disconnects after two thirds, as ZooKeeper's clients do. */
-static void look_after(struct writer *writer, uint64_t now)
+static void ping_or_time_out(struct writer *writer, uint64_t now)
 {
     struct bench_conn *conn = writer->conn;
     uint64_t third_ns = (uint64_t)writer->gap->options->timeout_ms * 333333;
@@ -570,7 +570,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     for (uint64_t i = 0; i < gap->options->connections; i++) {
-        look_after(&gap->writers[i], now);
+        ping_or_time_out(&gap->writers[i], now);
     }
     if (gap->phase == GAP_DRAINING) {
         check_drained(gap);
@@ -581,7 +581,7 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
 
 /* ---- Setup and teardown */
 
-static void open_all(struct gap *gap)
+static void open_all_writers(struct gap *gap)
 {
     static const struct bench_events events = {on_opened, on_reply, NULL,
                                                on_closed};
@@ -591,7 +591,7 @@ static void open_all(struct gap *gap)
     for (uint64_t i = 0; i < options->connections; i++) {
         struct writer *writer = &gap->writers[i];
 
-        ring_init(&writer->items, sizeof(struct item));
+        ring_init(&writer->items, sizeof(struct pending_write));
         writer->gap = gap;
         writer->key = i;
         writer->version = -1;
@@ -648,12 +648,12 @@ int bench_gap_run(const struct bench_options *options, struct event_base *base,
     }
     gap.data = mem_zalloc(gap.size);
     gap.timer = event_new(base, -1, 0, on_timer, &gap);
-    gap.due = event_new(base, -1, 0, on_due, &gap);
+    gap.due = event_new(base, -1, 0, on_write_due, &gap);
     gap.tick = event_new(base, -1, EV_PERSIST, on_tick, &gap);
     gap.input =
         event_new(base, STDIN_FILENO, EV_READ | EV_PERSIST, on_input, &gap);
     CHECK(event_add(gap.tick, &tick) == 0);
-    open_all(&gap);
+    open_all_writers(&gap);
     if (!gap.failed) {
         (void)event_base_dispatch(base);
     }

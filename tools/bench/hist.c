@@ -16,7 +16,7 @@ void bench_hist_clear(struct bench_hist *hist)
 /* Returns the bucket for a value. Each value below STEPS has its own bucket.
  * For larger values, the seven bits after the highest set bit select a bucket
  * within that power of two. */
-static size_t place_of(uint64_t ns)
+static size_t bucket_index(uint64_t ns)
 {
     unsigned high;
 
@@ -29,10 +29,10 @@ static size_t place_of(uint64_t ns)
 
 /* Returns the highest value in a bucket, so that percentiles are never
  * underestimated. */
-static uint64_t value_of(size_t place)
+static uint64_t bucket_upper_bound(size_t bucket)
 {
-    uint64_t doubling = place / STEPS;
-    uint64_t step = place % STEPS;
+    uint64_t doubling = bucket / STEPS;
+    uint64_t step = bucket % STEPS;
 
     if (doubling == 0) {
         return step;
@@ -42,7 +42,7 @@ static uint64_t value_of(size_t place)
 
 void bench_hist_add(struct bench_hist *hist, uint64_t ns)
 {
-    hist->counts[place_of(ns)]++;
+    hist->counts[bucket_index(ns)]++;
     hist->total++;
     hist->sum += (double)ns;
     if (ns > hist->max) {
@@ -53,7 +53,7 @@ void bench_hist_add(struct bench_hist *hist, uint64_t ns)
     }
 }
 
-uint64_t bench_hist_at(const struct bench_hist *hist, double percentile)
+uint64_t bench_hist_percentile(const struct bench_hist *hist, double percentile)
 {
     double wanted = (double)hist->total * percentile / 100.0;
     uint64_t seen = 0;
@@ -64,7 +64,7 @@ uint64_t bench_hist_at(const struct bench_hist *hist, double percentile)
     for (size_t i = 0; i < ARRAY_SIZE(hist->counts); i++) {
         seen += hist->counts[i];
         if (seen > 0 && (double)seen >= wanted) {
-            uint64_t value = value_of(i);
+            uint64_t value = bucket_upper_bound(i);
 
             return value < hist->max ? value : hist->max;
         }

@@ -24,7 +24,7 @@ struct fill {
     bool failed;
 };
 
-static void fill_more(struct bench_conn *conn)
+static void send_more_requests(struct bench_conn *conn)
 {
     struct fill *fill = conn->owner;
 
@@ -41,7 +41,7 @@ static void fill_more(struct bench_conn *conn)
     bench_conn_flush(conn);
 }
 
-static void fill_reply(struct bench_conn *conn,
+static void on_fill_reply(struct bench_conn *conn,
                        const struct zk_reply_header *header, struct slice body,
                        uint64_t started_ns)
 {
@@ -60,11 +60,11 @@ static void fill_reply(struct bench_conn *conn,
         return;
     }
     if (conn->pending.count < FILL_DEPTH / 2) {
-        fill_more(conn);
+        send_more_requests(conn);
     }
 }
 
-static void fill_closed(struct bench_conn *conn)
+static void on_fill_closed(struct bench_conn *conn)
 {
     struct fill *fill = conn->owner;
 
@@ -73,10 +73,10 @@ static void fill_closed(struct bench_conn *conn)
     (void)event_base_loopbreak(fill->base);
 }
 
-static int fill_run(struct fill *fill, make_fn *make, uint64_t count)
+static int run_request_batch(struct fill *fill, make_fn *make, uint64_t count)
 {
-    static const struct bench_events events = {fill_more, fill_reply, NULL,
-                                               fill_closed};
+    static const struct bench_events events = {send_more_requests, on_fill_reply, NULL,
+                                               on_fill_closed};
     const struct bench_servers *servers = &fill->options->servers;
     struct bench_conn *conns[FILL_CONNECTIONS];
 
@@ -100,7 +100,7 @@ static int fill_run(struct fill *fill, make_fn *make, uint64_t count)
     return fill->failed ? 1 : 0;
 }
 
-struct slice bench_parent(const struct bench_options *options, uint64_t parent,
+struct slice bench_parent_path(const struct bench_options *options, uint64_t parent,
                           char text[BENCH_PATH_MAX])
 {
     int len =
@@ -109,11 +109,11 @@ struct slice bench_parent(const struct bench_options *options, uint64_t parent,
     return slice_make(text, (size_t)len);
 }
 
-struct slice bench_key(const struct bench_options *options, uint64_t key,
+struct slice bench_key_path(const struct bench_options *options, uint64_t key,
                        char text[BENCH_PATH_MAX])
 {
     struct slice parent =
-        bench_parent(options, key / options->per_parent, text);
+        bench_parent_path(options, key / options->per_parent, text);
     /* Avoid printf(), because this code runs for every request. */
     char *at = text + parent.len;
 
@@ -140,7 +140,7 @@ void bench_make_create(struct client_request *request, struct slice path,
     request->create.acl_count = 1;
 }
 
-static void make_root(const struct bench_options *options, uint64_t number,
+static void build_create_ancestor_request(const struct bench_options *options, uint64_t number,
                       char text[BENCH_PATH_MAX], struct client_request *request)
 {
     /* Find the ancestor of the root path whose depth is number + 1. */
@@ -156,36 +156,36 @@ static void make_root(const struct bench_options *options, uint64_t number,
                       SLICE_LITERAL(""));
 }
 
-static void make_parent(const struct bench_options *options, uint64_t number,
+static void build_create_parent_request(const struct bench_options *options, uint64_t number,
                         char text[BENCH_PATH_MAX],
                         struct client_request *request)
 {
-    bench_make_create(request, bench_parent(options, number, text),
+    bench_make_create(request, bench_parent_path(options, number, text),
                       SLICE_LITERAL(""));
 }
 
-static void make_key(const struct bench_options *options, uint64_t number,
+static void build_create_key_request(const struct bench_options *options, uint64_t number,
                      char text[BENCH_PATH_MAX], struct client_request *request)
 {
-    bench_make_create(request, bench_key(options, number, text),
+    bench_make_create(request, bench_key_path(options, number, text),
                       SLICE_LITERAL(""));
 }
 
-static void delete_key(const struct bench_options *options, uint64_t number,
+static void build_delete_key_request(const struct bench_options *options, uint64_t number,
                        char text[BENCH_PATH_MAX],
                        struct client_request *request)
 {
     request->op = ZK_OP_DELETE;
-    request->path_version.path = bench_key(options, number, text);
+    request->path_version.path = bench_key_path(options, number, text);
     request->path_version.version = -1;
 }
 
-static void delete_parent(const struct bench_options *options, uint64_t number,
+static void build_delete_parent_request(const struct bench_options *options, uint64_t number,
                           char text[BENCH_PATH_MAX],
                           struct client_request *request)
 {
     request->op = ZK_OP_DELETE;
-    request->path_version.path = bench_parent(options, number, text);
+    request->path_version.path = bench_parent_path(options, number, text);
     request->path_version.version = -1;
 }
 
@@ -194,8 +194,8 @@ static uint64_t parents_count(const struct bench_options *options)
     return (options->keys + options->per_parent - 1) / options->per_parent;
 }
 
-int bench_prepare(const struct bench_options *options, struct event_base *base,
-                  bool whole)
+int bench_create_znodes(const struct bench_options *options, struct event_base *base,
+                  bool create_keys)
 {
     struct fill fill = {
         .options = options, .base = base, .tolerated = ZK_NODE_EXISTS};
@@ -205,24 +205,24 @@ int bench_prepare(const struct bench_options *options, struct event_base *base,
     for (const char *at = options->path; *at != '\0'; at++) {
         ancestors += *at == '/';
     }
-    failed = fill_run(&fill, make_root, ancestors);
+    failed = run_request_batch(&fill, build_create_ancestor_request, ancestors);
     if (failed == 0) {
-        failed = fill_run(&fill, make_parent, parents_count(options));
+        failed = run_request_batch(&fill, build_create_parent_request, parents_count(options));
     }
-    if (failed == 0 && whole) {
+    if (failed == 0 && create_keys) {
         fill.data = mem_zalloc(options->size);
-        failed = fill_run(&fill, make_key, options->keys);
+        failed = run_request_batch(&fill, build_create_key_request, options->keys);
         mem_free(fill.data);
     }
     return failed;
 }
 
-int bench_clean(const struct bench_options *options, struct event_base *base)
+int bench_delete_znodes(const struct bench_options *options, struct event_base *base)
 {
     struct fill fill = {
         .options = options, .base = base, .tolerated = ZK_NO_NODE};
-    int failed = fill_run(&fill, delete_key, options->keys);
+    int failed = run_request_batch(&fill, build_delete_key_request, options->keys);
 
     return failed != 0 ? failed
-                       : fill_run(&fill, delete_parent, parents_count(options));
+                       : run_request_batch(&fill, build_delete_parent_request, parents_count(options));
 }

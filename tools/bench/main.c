@@ -123,18 +123,18 @@ static const struct parameter {
 enum {
     PARAMETERS = ARRAY_SIZE(parameters),
     /* Base values for the codes of long options. getopt_long() returns the base
-     * plus either an index into parameters or an enum access_option. */
+     * plus either an index into parameters or an enum security_option. */
     CODE_PARAMETER = 256,
     CODE_ACCESS = 1024
 };
 
-static _Noreturn void complain(const char *what, const char *value)
+static _Noreturn void exit_with_usage_error(const char *what, const char *value)
 {
     (void)fprintf(stderr, "corral-bench: %s: %s\n", what, value);
     exit(2);
 }
 
-static uint64_t number(const char *text, double min, double max)
+static uint64_t parse_integer(const char *text, double min, double max)
 {
     char *end;
     unsigned long long value;
@@ -143,23 +143,23 @@ static uint64_t number(const char *text, double min, double max)
     value = strtoull(text, &end, 10);
     if (errno != 0 || end == text || *end != '\0' || (double)value < min ||
         (double)value > max) {
-        complain("not a number in range", text);
+        exit_with_usage_error("not a number in range", text);
     }
     return value;
 }
 
-static double real(const char *text, double min, double max)
+static double parse_double(const char *text, double min, double max)
 {
     char *end;
     double value = strtod(text, &end);
 
     if (end == text || *end != '\0' || !(value >= min && value <= max)) {
-        complain("not a number in range", text);
+        exit_with_usage_error("not a number in range", text);
     }
     return value;
 }
 
-static enum bench_to whom(const char *text)
+static enum bench_to parse_target_role(const char *text)
 {
     static const char *const names[] = {"all", "leader", "followers",
                                         "observers", "first"};
@@ -169,10 +169,10 @@ static enum bench_to whom(const char *text)
             return (enum bench_to)i;
         }
     }
-    complain("all, leader, followers, observers or first", text);
+    exit_with_usage_error("all, leader, followers, observers or first", text);
 }
 
-static void take_pids(struct bench_pids *pids, const char *text)
+static void parse_pids(struct bench_pids *pids, const char *text)
 {
     char *list = mem_copy_text(text);
     char *rest = NULL;
@@ -181,42 +181,42 @@ static void take_pids(struct bench_pids *pids, const char *text)
     for (char *pid = strtok_r(list, ",", &rest); pid != NULL;
          pid = strtok_r(NULL, ",", &rest)) {
         if (pids->count == BENCH_PIDS_MAX) {
-            complain("too many processes", text);
+            exit_with_usage_error("too many processes", text);
         }
-        pids->items[pids->count++] = (long)number(pid, 1, INT32_MAX);
+        pids->items[pids->count++] = (long)parse_integer(pid, 1, INT32_MAX);
     }
     mem_free(list);
 }
 
-static void take_parameter(struct bench_options *options,
+static void apply_option(struct bench_options *options,
                            const struct parameter *parameter)
 {
     void *to = (char *)options + parameter->at;
 
     switch (parameter->kind) {
         case NUMBER:
-            *(uint64_t *)to = number(optarg, parameter->min, parameter->max);
+            *(uint64_t *)to = parse_integer(optarg, parameter->min, parameter->max);
             break;
         case REAL:
-            *(double *)to = real(optarg, parameter->min, parameter->max);
+            *(double *)to = parse_double(optarg, parameter->min, parameter->max);
             break;
         case SWITCH:
             *(bool *)to = parameter->min != 0;
             break;
         case MS:
             *(int32_t *)to =
-                (int32_t)number(optarg, parameter->min, parameter->max);
+                (int32_t)parse_integer(optarg, parameter->min, parameter->max);
             break;
         case TO:
-            options->to = whom(optarg);
+            options->to = parse_target_role(optarg);
             break;
         case PIDS:
-            take_pids(&options->pids, optarg);
+            parse_pids(&options->pids, optarg);
             break;
         case PATH:
             if (optarg[0] != '/' || strlen(optarg) > BENCH_PATH_MAX - 64 ||
                 optarg[1] == '\0') {
-                complain("not a usable path", optarg);
+                exit_with_usage_error("not a usable path", optarg);
             }
             options->path = optarg;
             break;
@@ -232,7 +232,7 @@ static void take_parameter(struct bench_options *options,
     }
 }
 
-static void take_options(struct bench_options *options, struct access *access,
+static void parse_options(struct bench_options *options, struct security_options *access,
                          int argc, char **argv)
 {
     char letters[2 * PARAMETERS + 1] = "";
@@ -265,9 +265,9 @@ static void take_options(struct bench_options *options, struct access *access,
         int index = code - CODE_PARAMETER;
 
         if (code >= CODE_ACCESS) {
-            if (!access_set(access, (enum access_option)(code - CODE_ACCESS),
+            if (!security_set_option(access, (enum security_option)(code - CODE_ACCESS),
                             optarg)) {
-                complain("TLS and SASL", access->why);
+                exit_with_usage_error("TLS and SASL", access->why);
             }
             continue;
         }
@@ -278,20 +278,20 @@ static void take_options(struct bench_options *options, struct access *access,
             (void)fputs(usage, stderr);
             exit(2);
         }
-        take_parameter(options, &parameters[index]);
+        apply_option(options, &parameters[index]);
     }
 }
 
-static void make_access(struct access *given, struct bench_access *access)
+static void set_up_tls_and_sasl(struct security_options *given, struct bench_access *access)
 {
     struct corral_options options;
 
-    access_ask(given);
-    options = access_options(given);
+    security_prompt_for_password(given);
+    options = security_client_options(given);
 
     if (secure_create(&options, &access->secure) != CORRAL_OK ||
         sasl_user_create(&options, &access->user) != CORRAL_OK) {
-        complain("cannot connect so", corral_reason());
+        exit_with_usage_error("cannot connect so", corral_reason());
     }
 }
 
@@ -312,15 +312,15 @@ int main(int argc, char **argv)
                                     .timeout_ms = 30000,
                                     .progress = true};
     struct bench_result result = {.cpu_s = -1};
-    struct access given = {.tls_chosen = false};
+    struct security_options given = {.tls_chosen = false};
     struct bench_access access = {.secure = NULL};
     struct rlimit files;
     int code;
 
-    if (!access_take_environment(&given)) {
-        complain("TLS and SASL", given.why);
+    if (!security_read_environment(&given)) {
+        exit_with_usage_error("TLS and SASL", given.why);
     }
-    take_options(&options, &given, argc, argv);
+    parse_options(&options, &given, argc, argv);
     if (optind != argc - 1) {
         (void)fputs(usage, stderr);
         return 2;
@@ -331,7 +331,7 @@ int main(int argc, char **argv)
         options.rate = options.rate > 0 ? options.rate : 1000;
     }
     (void)signal(SIGPIPE, SIG_IGN);
-    make_access(&given, &access);
+    set_up_tls_and_sasl(&given, &access);
     access.digest = options.digest;
     if (bench_servers_find(&options.servers, options.hosts, options.to,
                            &access) != 0) {
@@ -364,6 +364,6 @@ int main(int argc, char **argv)
     bench_servers_finish(&options.servers);
     secure_release(access.secure);
     sasl_user_destroy(access.user);
-    access_finish(&given);
+    security_options_finish(&given);
     return code;
 }

@@ -18,7 +18,7 @@
 
 struct run;
 
-struct work {
+struct workload {
     const char *name;
     /* Builds the next request, or returns false if there are no more. NULL for
      * the special workloads (see kind). */
@@ -31,12 +31,12 @@ struct work {
         KIND_FILL,
         KIND_GAP,
     } kind;
-    bool whole_keys; /* create all keys before the run */
+    bool needs_keys; /* create all keys before the run */
 };
 
 struct run {
     const struct bench_options *options;
-    const struct work *work;
+    const struct workload *work;
     struct event_base *base;
     struct event *timer, *second, *due, *pings;
     struct bench_conn **conns;
@@ -53,66 +53,66 @@ struct run {
 
 /* ---- Requests */
 
-static struct slice some_key(struct run *run, size_t text)
+static struct slice random_key_path(struct run *run, size_t text)
 {
-    return bench_key(run->options, prng_below(&run->prng, run->options->keys),
+    return bench_key_path(run->options, prng_below(&run->prng, run->options->keys),
                      run->texts[text]);
 }
 
-static bool make_get(struct run *run, struct client_request *request)
+static bool build_get_request(struct run *run, struct client_request *request)
 {
     request->op = ZK_OP_GET_DATA;
-    request->path_watch.path = some_key(run, 0);
+    request->path_watch.path = random_key_path(run, 0);
     request->path_watch.watch = false;
     return true;
 }
 
-static bool make_set(struct run *run, struct client_request *request)
+static bool build_set_request(struct run *run, struct client_request *request)
 {
     request->op = ZK_OP_SET_DATA;
-    request->set_data.path = some_key(run, 0);
+    request->set_data.path = random_key_path(run, 0);
     request->set_data.data = slice_make(run->data, run->options->size);
     request->set_data.version = -1;
     return true;
 }
 
-static bool make_mixed(struct run *run, struct client_request *request)
+static bool build_mixed_request(struct run *run, struct client_request *request)
 {
     return prng_below(&run->prng, 100) < run->options->reads_percent
-               ? make_get(run, request)
-               : make_set(run, request);
+               ? build_get_request(run, request)
+               : build_set_request(run, request);
 }
 
-static bool make_create(struct run *run, struct client_request *request)
+static bool build_create_request(struct run *run, struct client_request *request)
 {
     if (run->counter == run->options->keys) {
         return false;
     }
     bench_make_create(request,
-                      bench_key(run->options, run->counter++, run->texts[0]),
+                      bench_key_path(run->options, run->counter++, run->texts[0]),
                       slice_make(run->data, run->options->size));
     return true;
 }
 
-static bool make_delete(struct run *run, struct client_request *request)
+static bool build_delete_request(struct run *run, struct client_request *request)
 {
     if (run->counter == run->options->keys) {
         return false;
     }
     request->op = ZK_OP_DELETE;
     request->path_version.path =
-        bench_key(run->options, run->counter++, run->texts[0]);
+        bench_key_path(run->options, run->counter++, run->texts[0]);
     request->path_version.version = -1;
     return true;
 }
 
-static bool make_multi(struct run *run, struct client_request *request)
+static bool build_multi_request(struct run *run, struct client_request *request)
 {
     for (size_t i = 0; i < run->options->multi_ops; i++) {
         struct client_request *part = &run->parts[i];
 
         part->op = ZK_OP_SET_DATA;
-        part->set_data.path = some_key(run, i);
+        part->set_data.path = random_key_path(run, i);
         part->set_data.data = slice_make(run->data, run->options->size);
         part->set_data.version = -1;
     }
@@ -122,13 +122,13 @@ static bool make_multi(struct run *run, struct client_request *request)
     return true;
 }
 
-static const struct work works[] = {
-    {"get", make_get, KIND_REQUESTS, true},
-    {"set", make_set, KIND_REQUESTS, true},
-    {"mixed", make_mixed, KIND_REQUESTS, true},
-    {"create", make_create, KIND_REQUESTS, false},
-    {"delete", make_delete, KIND_REQUESTS, true},
-    {"multi", make_multi, KIND_REQUESTS, true},
+static const struct workload workloads[] = {
+    {"get", build_get_request, KIND_REQUESTS, true},
+    {"set", build_set_request, KIND_REQUESTS, true},
+    {"mixed", build_mixed_request, KIND_REQUESTS, true},
+    {"create", build_create_request, KIND_REQUESTS, false},
+    {"delete", build_delete_request, KIND_REQUESTS, true},
+    {"multi", build_multi_request, KIND_REQUESTS, true},
     {"connect", NULL, KIND_CONNECT, false},
     {"watch", NULL, KIND_WATCH, true},
     {"idle", NULL, KIND_IDLE, false},
@@ -136,7 +136,7 @@ static const struct work works[] = {
     {"gap", NULL, KIND_GAP, true},
 };
 
-static void send_one(struct run *run, struct bench_conn *conn, uint64_t since)
+static void send_next_request(struct run *run, struct bench_conn *conn, uint64_t since)
 {
     struct client_request request = {0};
 
@@ -148,7 +148,7 @@ static void send_one(struct run *run, struct bench_conn *conn, uint64_t since)
     bench_conn_send(conn, &request, since);
 }
 
-static void finish(struct run *run)
+static void finish_run(struct run *run)
 {
     if (!run->measuring) {
         return;
@@ -159,7 +159,7 @@ static void finish(struct run *run)
     (void)event_base_loopbreak(run->base);
 }
 
-static void done_one(struct run *run, uint64_t started_ns, uint64_t now,
+static void record_completion(struct run *run, uint64_t started_ns, uint64_t now,
                      int32_t err)
 {
     if (!run->measuring) {
@@ -170,23 +170,23 @@ static void done_one(struct run *run, uint64_t started_ns, uint64_t now,
     run->result->errors += err != 0;
     if (run->options->requests != 0 &&
         run->result->done >= run->options->requests) {
-        finish(run);
+        finish_run(run);
     }
 }
 
-static bool has_rate(const struct run *run)
+static bool supports_fixed_rate(const struct run *run)
 {
     return run->work->kind == KIND_REQUESTS || run->work->kind == KIND_CONNECT;
 }
 
 /* ---- Connection callbacks */
 
-static void all_open(struct run *run)
+static void start_warmup(struct run *run)
 {
     struct timeval warmup = bench_timeval(run->options->warmup);
 
     CHECK(event_add(run->timer, &warmup) == 0);
-    if (run->options->rate > 0 && has_rate(run)) {
+    if (run->options->rate > 0 && supports_fixed_rate(run)) {
         run->due_next = bench_now_ns();
         event_active(run->due, EV_TIMEOUT, 0);
     }
@@ -207,20 +207,20 @@ static void on_opened(struct bench_conn *conn)
     if (run->work->kind == KIND_WATCH && conn != run->conns[0]) {
         struct client_request request = {.op = ZK_OP_ADD_WATCH};
 
-        request.path_type.path = bench_key(run->options, 0, run->texts[0]);
+        request.path_type.path = bench_key_path(run->options, 0, run->texts[0]);
         request.path_type.type = ZK_ADD_WATCH_PERSISTENT;
         bench_conn_send(conn, &request, 0);
         bench_conn_flush(conn);
         return;
     }
     if (run->open == run->options->connections) {
-        all_open(run);
+        start_warmup(run);
     }
     if (run->work->kind == KIND_REQUESTS && run->options->rate <= 0) {
         uint64_t now = bench_now_ns();
 
         for (uint64_t i = 0; i < run->options->depth && !run->stopping; i++) {
-            send_one(run, conn, now);
+            send_next_request(run, conn, now);
         }
         bench_conn_flush(conn);
     }
@@ -235,41 +235,41 @@ static void on_reply(struct bench_conn *conn,
 
     (void)body;
     if (run->work->kind == KIND_CONNECT) {
-        done_one(run, started_ns, now, header->err);
+        record_completion(run, started_ns, now, header->err);
         /* The next connection starts when the server has closed this one. */
         return;
     }
     if (run->work->kind == KIND_WATCH) {
         if (conn != run->conns[0] && --run->round_left == 0 &&
             !run->measuring) {
-            all_open(run);
+            start_warmup(run);
         }
         return;
     }
     run->answered++;
-    done_one(run, started_ns, now, header->err);
+    record_completion(run, started_ns, now, header->err);
     if (run->options->rate <= 0 && !run->stopping) {
-        send_one(run, conn, now);
+        send_next_request(run, conn, now);
     }
     if (run->stopping && run->answered == run->sent) {
-        finish(run); /* The workload has no more requests. */
+        finish_run(run); /* The workload has no more requests. */
     }
 }
 
 /* Starts a round of the watch workload, in which one connection changes a znode
  * and all others are notified. */
-static void next_round(struct run *run)
+static void start_watch_round(struct run *run)
 {
     struct client_request request = {0};
 
     if (run->stopping) {
-        finish(run);
+        finish_run(run);
         return;
     }
     run->round_left = run->options->connections - 1;
     run->round_ns = bench_now_ns();
     request.op = ZK_OP_SET_DATA;
-    request.set_data.path = bench_key(run->options, 0, run->texts[0]);
+    request.set_data.path = bench_key_path(run->options, 0, run->texts[0]);
     request.set_data.data = slice_make(run->data, run->options->size);
     request.set_data.version = -1;
     bench_conn_send(run->conns[0], &request, run->round_ns);
@@ -288,13 +288,13 @@ static void on_watch(struct bench_conn *conn)
     run->result->done++;
     if (--run->round_left == 0) {
         bench_hist_add(run->result->spread, now - run->round_ns);
-        next_round(run);
+        start_watch_round(run);
     }
 }
 
 /* Connects to the next target server. started_ns is the time from which the
  * connect workload measures latency. */
-static void open_again(struct bench_conn *conn, uint64_t started_ns)
+static void connect_to_next_server(struct bench_conn *conn, uint64_t started_ns)
 {
     struct run *run = conn->owner;
     const struct bench_servers *servers = &run->options->servers;
@@ -311,7 +311,7 @@ static void on_closed(struct bench_conn *conn)
 
     if (run->work->kind == KIND_CONNECT && !run->failed) {
         if (!run->stopping && run->options->rate <= 0) {
-            open_again(conn, bench_now_ns());
+            connect_to_next_server(conn, bench_now_ns());
         }
         return;
     }
@@ -326,24 +326,24 @@ static void on_closed(struct bench_conn *conn)
 
 /* Starts the request or connection that is due. Returns false if a new
  * connection is due but all connections are still busy. */
-static bool do_due(struct run *run, uint64_t due)
+static bool start_due_operation(struct run *run, uint64_t due)
 {
     uint64_t count = run->options->connections;
 
     if (run->work->kind == KIND_REQUESTS) {
-        send_one(run, run->conns[run->due_sent % count], due);
+        send_next_request(run, run->conns[run->due_sent % count], due);
         return true;
     }
     for (uint64_t i = 0; i < count; i++) {
         if (run->conns[i]->state == BENCH_CLOSED) {
-            open_again(run->conns[i], due);
+            connect_to_next_server(run->conns[i], due);
             return true;
         }
     }
     return false;
 }
 
-static void on_due(evutil_socket_t fd, short what, void *arg)
+static void on_operation_due(evutil_socket_t fd, short what, void *arg)
 {
     struct run *run = arg;
     double gap_ns = 1e9 / run->options->rate;
@@ -358,7 +358,7 @@ static void on_due(evutil_socket_t fd, short what, void *arg)
         uint64_t due =
             run->due_next + (uint64_t)((double)run->due_sent * gap_ns);
 
-        if (due > now || !do_due(run, due)) {
+        if (due > now || !start_due_operation(run, due)) {
             break;
         }
         run->due_sent++;
@@ -390,7 +390,7 @@ static void start_measuring(struct run *run)
         CHECK(event_add(run->timer, &seconds) == 0);
     }
     if (run->work->kind == KIND_WATCH) {
-        next_round(run);
+        start_watch_round(run);
     }
 }
 
@@ -429,10 +429,10 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
         return;
     }
     count_unanswered(run);
-    finish(run);
+    finish_run(run);
 }
 
-static void on_second(evutil_socket_t fd, short what, void *arg)
+static void on_progress_timer(evutil_socket_t fd, short what, void *arg)
 {
     struct run *run = arg;
     uint64_t now = bench_now_ns();
@@ -446,15 +446,15 @@ static void on_second(evutil_socket_t fd, short what, void *arg)
                   (double)(now - run->result->started_ns) / 1e9,
                   (double)(run->result->done - run->last_done) /
                       ((double)(now - run->last_ns) / 1e9),
-                  (double)bench_hist_at(run->result->hist, 50) / 1e6,
-                  (double)bench_hist_at(run->result->hist, 99) / 1e6);
+                  (double)bench_hist_percentile(run->result->hist, 50) / 1e6,
+                  (double)bench_hist_percentile(run->result->hist, 99) / 1e6);
     run->last_done = run->result->done;
     run->last_ns = now;
 }
 
 /* Sends a ping on each connection every third of the session timeout, as
  * ZooKeeper's clients do. The pings are spread evenly over that period. */
-static void on_pings(evutil_socket_t fd, short what, void *arg)
+static void on_ping_timer(evutil_socket_t fd, short what, void *arg)
 {
     struct run *run = arg;
     uint64_t third_ns = (uint64_t)run->options->timeout_ms * 1000000 / 3;
@@ -477,22 +477,22 @@ static void on_pings(evutil_socket_t fd, short what, void *arg)
 
 /* ---- Setup and teardown */
 
-static const struct work *find_work(const char *name)
+static const struct workload *find_workload(const char *name)
 {
-    for (size_t i = 0; i < ARRAY_SIZE(works); i++) {
-        if (strcmp(works[i].name, name) == 0) {
-            return &works[i];
+    for (size_t i = 0; i < ARRAY_SIZE(workloads); i++) {
+        if (strcmp(workloads[i].name, name) == 0) {
+            return &workloads[i];
         }
     }
     return NULL;
 }
 
-static bool opens_when_due(const struct run *run)
+static bool connects_at_fixed_rate(const struct run *run)
 {
     return run->work->kind == KIND_CONNECT && run->options->rate > 0;
 }
 
-static void open_all(struct run *run)
+static void open_all_connections(struct run *run)
 {
     static const struct bench_events events = {on_opened, on_reply, on_watch,
                                                on_closed};
@@ -503,9 +503,9 @@ static void open_all(struct run *run)
     for (uint64_t i = 0; i < count; i++) {
         run->conns[i] = bench_conn_create(run->base, &events, run);
     }
-    for (uint64_t i = 0; i < count && !run->failed && !opens_when_due(run);
+    for (uint64_t i = 0; i < count && !run->failed && !connects_at_fixed_rate(run);
          i++) {
-        open_again(run->conns[i], bench_now_ns());
+        connect_to_next_server(run->conns[i], bench_now_ns());
         /* Pause regularly, so that the server's listen queue does not
          * overflow. */
         if (i % 50 == 49) {
@@ -513,19 +513,19 @@ static void open_all(struct run *run)
         }
     }
     if (run->work->kind == KIND_CONNECT) {
-        all_open(run);
+        start_warmup(run);
     }
 }
 
-static bool has_keys(const struct run *run)
+static bool workload_uses_keys(const struct run *run)
 {
     return run->work->kind != KIND_CONNECT && run->work->kind != KIND_IDLE;
 }
 
-static int run_fill(struct run *run)
+static int run_populate_workload(struct run *run)
 {
     bench_measure_begin(run->options, run->result);
-    if (bench_prepare(run->options, run->base, true) != 0) {
+    if (bench_create_znodes(run->options, run->base, true) != 0) {
         return 1;
     }
     run->result->done = run->options->keys;
@@ -533,15 +533,15 @@ static int run_fill(struct run *run)
     return 0;
 }
 
-static void timers(struct run *run)
+static void create_timers(struct run *run)
 {
     struct timeval second = {1, 0};
     struct timeval pings = {0, PINGS_EVERY_MS * 1000L};
 
     run->timer = event_new(run->base, -1, 0, on_timer, run);
-    run->second = event_new(run->base, -1, EV_PERSIST, on_second, run);
-    run->pings = event_new(run->base, -1, EV_PERSIST, on_pings, run);
-    run->due = event_new(run->base, -1, 0, on_due, run);
+    run->second = event_new(run->base, -1, EV_PERSIST, on_progress_timer, run);
+    run->pings = event_new(run->base, -1, EV_PERSIST, on_ping_timer, run);
+    run->due = event_new(run->base, -1, 0, on_operation_due, run);
     CHECK(event_add(run->second, &second) == 0);
     if (run->work->kind == KIND_IDLE || run->work->kind == KIND_WATCH ||
         run->options->rate > 0) {
@@ -575,7 +575,7 @@ int bench_run(const struct bench_options *options, struct bench_result *result)
     struct run run = {.options = options, .result = result};
     struct event_config *config;
 
-    run.work = find_work(options->work);
+    run.work = find_workload(options->work);
     if (run.work == NULL) {
         (void)fprintf(stderr, "corral-bench: no such workload: %s\n",
                       options->work);
@@ -595,22 +595,22 @@ int bench_run(const struct bench_options *options, struct bench_result *result)
     run.parts = MEM_ARRAY(struct client_request, options->multi_ops);
     run.texts = mem_zalloc_array(options->multi_ops + 1, BENCH_PATH_MAX);
     if (run.work->kind == KIND_FILL) {
-        run.failed = run_fill(&run) != 0;
-    } else if (has_keys(&run) && !options->filled &&
-               bench_prepare(options, run.base, run.work->whole_keys) != 0) {
+        run.failed = run_populate_workload(&run) != 0;
+    } else if (workload_uses_keys(&run) && !options->filled &&
+               bench_create_znodes(options, run.base, run.work->needs_keys) != 0) {
         run.failed = true;
     } else if (run.work->kind == KIND_GAP) {
         run.failed = bench_gap_run(options, run.base, result) != 0;
     } else {
-        timers(&run);
-        open_all(&run);
+        create_timers(&run);
+        open_all_connections(&run);
         if (!run.failed) {
             (void)event_base_dispatch(run.base);
         }
     }
     free_run(&run);
-    if (!run.failed && !options->keep && has_keys(&run)) {
-        run.failed = bench_clean(options, run.base) != 0;
+    if (!run.failed && !options->keep && workload_uses_keys(&run)) {
+        run.failed = bench_delete_znodes(options, run.base) != 0;
     }
     event_base_free(run.base);
     return run.failed ? 1 : 0;

@@ -12,7 +12,7 @@
 
 #define WORD_MS 5000
 
-static int find_address(struct bench_server *server)
+static int resolve_server_address(struct bench_server *server)
 {
     struct host_address address;
     struct hosts *hosts;
@@ -40,17 +40,17 @@ static int find_address(struct bench_server *server)
 
 /* Sends "srvr" and copies the value of its "Mode:" line into mode. Returns
  * false if there is no reply or the reply has no such line. */
-static bool ask_mode(const struct bench_server *server, char *mode, size_t size)
+static bool query_server_mode(const struct bench_server *server, char *mode, size_t size)
 {
     struct host_address address = {.addr = server->address,
                                    .len = server->address_size};
-    const struct word_server asked = {.address = &address,
+    const struct four_letter_server asked = {.address = &address,
                                       .secure = server->access->secure,
                                       .host = server->host};
     struct buf answer = {.len = 0};
     const char *why, *line;
 
-    (void)word_ask(&asked, "srvr", WORD_MS, &answer, &why);
+    (void)four_letter_send(&asked, "srvr", WORD_MS, &answer, &why);
     line = strstr(buf_text(&answer), "Mode: ");
     if (line != NULL) {
         line += strlen("Mode: ");
@@ -69,7 +69,7 @@ static bool has_role(const struct bench_server *server, enum bench_to to)
     };
     char mode[32];
 
-    return ask_mode(server, mode, sizeof(mode)) && strcmp(mode, modes[to]) == 0;
+    return query_server_mode(server, mode, sizeof(mode)) && strcmp(mode, modes[to]) == 0;
 }
 
 static bool is_target(const struct bench_servers *servers, size_t at,
@@ -90,7 +90,7 @@ static bool is_target(const struct bench_servers *servers, size_t at,
 
 /* Moves the target servers to the front of the list. Returns 0, or 1 after
  * printing an error if there are none. */
-static int choose(struct bench_servers *servers, enum bench_to to)
+static int select_target_servers(struct bench_servers *servers, enum bench_to to)
 {
     for (size_t i = 0; i < servers->count; i++) {
         if (is_target(servers, i, to)) {
@@ -122,10 +122,10 @@ int bench_servers_find(struct bench_servers *servers, const char *hosts,
         servers->items[servers->count] = (struct bench_server){
             .name = mem_copy_text(host), .access = access};
         servers->count++;
-        failed = find_address(&servers->items[servers->count - 1]);
+        failed = resolve_server_address(&servers->items[servers->count - 1]);
     }
     mem_free(list);
-    return failed != 0 ? failed : choose(servers, to);
+    return failed != 0 ? failed : select_target_servers(servers, to);
 }
 
 void bench_servers_finish(struct bench_servers *servers)
@@ -141,7 +141,7 @@ void bench_servers_finish(struct bench_servers *servers)
 
 /* Returns a process's CPU time in seconds, or -1. Uses the process's CPU clock,
  * because /proc has a resolution of only 10 ms. */
-static double cpu_of(long pid)
+static double process_cpu_seconds(long pid)
 {
     clockid_t clock;
     struct timespec time;
@@ -160,7 +160,7 @@ static double sum_cpu(const struct bench_pids *pids)
     double sum = pids->count == 0 ? -1 : 0;
 
     for (size_t i = 0; i < pids->count; i++) {
-        double seconds = cpu_of(pids->items[i]);
+        double seconds = process_cpu_seconds(pids->items[i]);
 
         if (seconds < 0) {
             return -1;

@@ -16,7 +16,7 @@
 
 /* Removes a trailing "::NUMBER" from word and returns NUMBER. Returns an empty
  * slice if word has no such suffix. */
-static struct slice take_number(struct slice *word)
+static struct slice strip_server_id(struct slice *word)
 {
     size_t at = word->len;
     struct slice number;
@@ -35,14 +35,14 @@ static struct slice take_number(struct slice *word)
 /* Converts the entries of ZOO_SERVERS, which have the form
  * HOST:PORT:PORT[:ROLE][::ID], into server.N settings. Either all entries or
  * none must have an ID. Entries without an ID are numbered from 1. */
-static void take_servers(struct settings *settings, const char *list)
+static void apply_server_list(struct settings *settings, const char *list)
 {
     const char *port = settings_find(settings, "clientPort");
     size_t count = 0, numbered = 0;
     struct slice word;
 
-    while (settings_take_word(&list, SEPARATORS, &word)) {
-        struct slice number = take_number(&word);
+    while (settings_next_token(&list, SEPARATORS, &word)) {
+        struct slice number = strip_server_id(&word);
         char *key, *value;
 
         count++;
@@ -66,12 +66,12 @@ static void take_servers(struct settings *settings, const char *list)
 
 /* Returns true if the list has more than one entry. With a single entry,
  * Bitnami's image starts a standalone server. */
-static bool has_several(const char *list)
+static bool has_multiple_servers(const char *list)
 {
     struct slice word;
     size_t count = 0;
 
-    while (settings_take_word(&list, SEPARATORS, &word)) {
+    while (settings_next_token(&list, SEPARATORS, &word)) {
         count++;
     }
     return count > 1;
@@ -79,7 +79,7 @@ static bool has_several(const char *list)
 
 /* ---- users ---- */
 
-static void put_user(struct slice name, struct slice password, struct buf *jaas)
+static void append_jaas_user(struct slice name, struct slice password, struct buf *jaas)
 {
     buf_printf(jaas, "\n    user_%.*s=\"", (int)name.len,
                (const char *)name.ptr);
@@ -94,10 +94,10 @@ static void put_user(struct slice name, struct slice password, struct buf *jaas)
 
 /* Appends a JAAS entry for each name in ZOO_SERVER_USERS, with the password at
  * the same position in ZOO_SERVER_PASSWORDS. */
-static void put_users(struct settings *settings)
+static void append_jaas_users(struct settings *settings)
 {
-    const char *names = settings_get(settings, "ZOO_SERVER_USERS", "");
-    const char *passwords = settings_get(settings, "ZOO_SERVER_PASSWORDS", "");
+    const char *names = settings_get_variable(settings, "ZOO_SERVER_USERS", "");
+    const char *passwords = settings_get_variable(settings, "ZOO_SERVER_PASSWORDS", "");
     struct slice name, password;
     bool has_name, has_password;
 
@@ -108,12 +108,12 @@ static void put_users(struct settings *settings)
         return;
     }
     for (;;) {
-        has_name = settings_take_word(&names, SEPARATORS, &name);
-        has_password = settings_take_word(&passwords, SEPARATORS, &password);
+        has_name = settings_next_token(&names, SEPARATORS, &name);
+        has_password = settings_next_token(&passwords, SEPARATORS, &password);
         if (!has_name || !has_password) {
             break;
         }
-        put_user(name, password, &settings->jaas);
+        append_jaas_user(name, password, &settings->jaas);
     }
     if (has_name || has_password) {
         settings_error(
@@ -126,14 +126,14 @@ static void put_users(struct settings *settings)
  * another variable shows that the user expects authentication. */
 static void report_missing_authentication(struct settings *settings)
 {
-    if (settings_has(settings, "ALLOW_ANONYMOUS_LOGIN") ||
-        settings_has(settings, "ZOO_SERVER_USERS")) {
+    if (settings_has_variable(settings, "ALLOW_ANONYMOUS_LOGIN") ||
+        settings_has_variable(settings, "ZOO_SERVER_USERS")) {
         settings_error(settings, mem_copy_text("ZOO_ENABLE_AUTH is not yes: if "
                                                "everybody may connect, set "
                                                "ALLOW_ANONYMOUS_LOGIN=yes"));
         return;
     }
-    settings_note(settings,
+    settings_warn(settings,
                   mem_copy_text("clients can connect without authentication "
                                 "(set ZOO_ENABLE_AUTH=yes to require it, or "
                                 "ALLOW_ANONYMOUS_LOGIN=yes to confirm)"));
@@ -141,7 +141,7 @@ static void report_missing_authentication(struct settings *settings)
 
 /* Bitnami's image sets an ACL on "/" for these users. Corral instead requires
  * every session to authenticate, which also protects the znodes below "/". */
-static void take_users(struct settings *settings)
+static void apply_client_auth(struct settings *settings)
 {
     bool open = settings_is_yes(settings, "ALLOW_ANONYMOUS_LOGIN");
 
@@ -152,7 +152,7 @@ static void take_users(struct settings *settings)
         return;
     }
     if (open) {
-        settings_note(
+        settings_warn(
             settings,
             mem_copy_text("ALLOW_ANONYMOUS_LOGIN has no effect beside "
                           "ZOO_ENABLE_AUTH: clients must log in"));
@@ -160,12 +160,12 @@ static void take_users(struct settings *settings)
     buf_append_text(&settings->jaas,
                     "Server {\n    org.apache.zookeeper.server."
                     "auth.DigestLoginModule required");
-    put_users(settings);
+    append_jaas_users(settings);
     buf_append_text(&settings->jaas, ";\n};\n");
     settings_set_text(settings, "sessionRequireClientSASLAuth", "true");
     /* Mark these variables as used, because zkCli.sh reads them. */
-    (void)settings_get(settings, "ZOO_CLIENT_USER", NULL);
-    (void)settings_get(settings, "ZOO_CLIENT_PASSWORD", NULL);
+    (void)settings_get_variable(settings, "ZOO_CLIENT_USER", NULL);
+    (void)settings_get_variable(settings, "ZOO_CLIENT_PASSWORD", NULL);
 }
 
 /* ---- quorum authentication ---- */
@@ -173,7 +173,7 @@ static void take_users(struct settings *settings)
 /* Adds a quorum secret that is derived from password, unless the secret is
  * already present. The password is hashed because it may be shorter than the
  * minimum length of a secret. */
-static void put_secret(struct settings *settings, struct slice password)
+static void add_quorum_secret(struct settings *settings, struct slice password)
 {
     struct buf text = {0}, line = {0};
     uint8_t hash[EVP_MAX_MD_SIZE];
@@ -197,7 +197,7 @@ static void put_secret(struct settings *settings, struct slice password)
 
 /* Converts the quorum SASL passwords into shared secrets. Corral's servers
  * authenticate each other with a shared secret instead of SASL. */
-static void take_quorum_users(struct settings *settings)
+static void apply_quorum_auth(struct settings *settings)
 {
     const char *own, *others;
     struct slice password;
@@ -205,26 +205,26 @@ static void take_quorum_users(struct settings *settings)
     if (!settings_is_yes(settings, "ZOO_ENABLE_QUORUM_AUTH")) {
         return;
     }
-    own = settings_get(settings, "ZOO_QUORUM_LEARNER_PASSWORD", "");
-    others = settings_get(settings, "ZOO_QUORUM_SERVER_PASSWORDS", "");
-    (void)settings_get(settings, "ZOO_QUORUM_LEARNER_USER", NULL);
-    (void)settings_get(settings, "ZOO_QUORUM_SERVER_USERS", NULL);
+    own = settings_get_variable(settings, "ZOO_QUORUM_LEARNER_PASSWORD", "");
+    others = settings_get_variable(settings, "ZOO_QUORUM_SERVER_PASSWORDS", "");
+    (void)settings_get_variable(settings, "ZOO_QUORUM_LEARNER_USER", NULL);
+    (void)settings_get_variable(settings, "ZOO_QUORUM_SERVER_USERS", NULL);
     if (*own == '\0') {
         settings_error(settings, mem_copy_text("ZOO_ENABLE_QUORUM_AUTH needs "
                                                "ZOO_QUORUM_LEARNER_PASSWORD"));
         return;
     }
-    put_secret(settings, slice_from_text(own));
-    while (settings_take_word(&others, SEPARATORS, &password)) {
-        put_secret(settings, password);
+    add_quorum_secret(settings, slice_from_text(own));
+    while (settings_next_token(&others, SEPARATORS, &password)) {
+        add_quorum_secret(settings, password);
     }
 }
 
 /* ---- TLS and other configuration keys ---- */
 
-static void take_tls(struct settings *settings)
+static void apply_tls_variables(struct settings *settings)
 {
-    static const struct settings_row clients[] = {
+    static const struct settings_mapping clients[] = {
         {"ZOO_TLS_PORT_NUMBER", "secureClientPort", "3181", false},
         {"ZOO_TLS_CLIENT_AUTH", "ssl.clientAuth", NULL, false},
         {"ZOO_TLS_CLIENT_KEYSTORE_FILE", "ssl.keyStore.location", NULL, false},
@@ -237,7 +237,7 @@ static void take_tls(struct settings *settings)
         {"ZOO_TLS_CLIENT_TRUSTSTORE_PASSWORD", "ssl.trustStore.password", NULL,
          false},
     };
-    static const struct settings_row quorum[] = {
+    static const struct settings_mapping quorum[] = {
         {"ZOO_TLS_QUORUM_ENABLE", "sslQuorum", NULL, true},
         {"ZOO_TLS_QUORUM_CLIENT_AUTH", "ssl.quorum.clientAuth", NULL, false},
         {"ZOO_TLS_QUORUM_KEYSTORE_FILE", "ssl.quorum.keyStore.location", NULL,
@@ -255,37 +255,37 @@ static void take_tls(struct settings *settings)
     };
 
     if (settings_is_yes(settings, "ZOO_TLS_CLIENT_ENABLE")) {
-        SETTINGS_TAKE_ROWS(settings, clients);
+        SETTINGS_APPLY_MAPPINGS(settings, clients);
     }
     if (settings_is_yes(settings, "ZOO_TLS_QUORUM_ENABLE")) {
-        SETTINGS_TAKE_ROWS(settings, quorum);
+        SETTINGS_APPLY_MAPPINGS(settings, quorum);
     }
 }
 
 /* Converts each variable ZOO_CFG_A_B=VALUE into the setting a.b=VALUE.
  * ZOO_CFG_EXTRA is skipped, because only the official image supports it. */
-static void take_keys(struct settings *settings)
+static void apply_zoo_cfg_variables(struct settings *settings)
 {
     static const char prefix[] = "ZOO_CFG_";
     const char *name;
     size_t at = 0;
 
-    while ((name = settings_next(settings, prefix, &at)) != NULL) {
+    while ((name = settings_next_unused_variable(settings, prefix, &at)) != NULL) {
         char *key = mem_copy_text(name + strlen(prefix));
 
         for (char *c = strchr(key, '_'); c != NULL; c = strchr(c, '_')) {
             *c = '.';
         }
         if (strcmp(key, "EXTRA") != 0) {
-            settings_take(settings, name, key);
+            settings_apply_variable(settings, name, key);
         }
         mem_free(key);
     }
 }
 
-void bitnami_take(struct settings *settings)
+void bitnami_apply_variables(struct settings *settings)
 {
-    static const struct settings_row rows[] = {
+    static const struct settings_mapping rows[] = {
         {"ZOO_DATA_LOG_DIR", "dataLogDir", NULL, false},
         {"ZOO_PORT_NUMBER", "clientPort", "2181", false},
         {"ZOO_TICK_TIME", "tickTime", "2000", false},
@@ -309,33 +309,33 @@ void bitnami_take(struct settings *settings)
         {"ZOO_ADMIN_SERVER_PORT_NUMBER", "admin.serverPort", NULL, false},
         {"ZOO_FIPS_MODE", "fips-mode", NULL, true},
     };
-    static const struct settings_row metrics[] = {
+    static const struct settings_mapping metrics[] = {
         {"ZOO_PROMETHEUS_METRICS_PORT_NUMBER", "metricsProvider.httpPort",
          "7000", false},
     };
-    const char *servers = settings_get(settings, "ZOO_SERVERS", "");
+    const char *servers = settings_get_variable(settings, "ZOO_SERVERS", "");
 
     settings->config_dir = SETTINGS_BITNAMI_CONFIG_DIR;
     settings->my_id =
-        mem_copy_text(settings_get(settings, "ZOO_SERVER_ID", "1"));
+        mem_copy_text(settings_get_variable(settings, "ZOO_SERVER_ID", "1"));
     settings_set_text(settings, "dataDir", "/bitnami/zookeeper/data");
     /* Health checks expect the admin port, which Bitnami enables by default.
      * Because it also serves the HTTP API, expose it only on request. */
-    if (!settings_has(settings, "ZOO_ENABLE_ADMIN_SERVER") &&
-        !settings_has(settings, "ZOO_CFG_admin_enableServer") &&
+    if (!settings_has_variable(settings, "ZOO_ENABLE_ADMIN_SERVER") &&
+        !settings_has_variable(settings, "ZOO_CFG_admin_enableServer") &&
         settings_find(settings, "admin.serverAddress") == NULL) {
         settings_set_text(settings, "admin.serverAddress", "127.0.0.1");
     }
-    SETTINGS_TAKE_ROWS(settings, rows);
-    settings_take_level(settings, "ZOO_LOG_LEVEL");
-    if (has_several(servers)) {
-        take_servers(settings, servers);
+    SETTINGS_APPLY_MAPPINGS(settings, rows);
+    settings_apply_log_level(settings, "ZOO_LOG_LEVEL");
+    if (has_multiple_servers(servers)) {
+        apply_server_list(settings, servers);
     }
-    take_users(settings);
-    take_quorum_users(settings);
-    take_tls(settings);
+    apply_client_auth(settings);
+    apply_quorum_auth(settings);
+    apply_tls_variables(settings);
     if (settings_is_yes(settings, "ZOO_ENABLE_PROMETHEUS_METRICS")) {
-        SETTINGS_TAKE_ROWS(settings, metrics);
+        SETTINGS_APPLY_MAPPINGS(settings, metrics);
     }
-    take_keys(settings);
+    apply_zoo_cfg_variables(settings);
 }

@@ -9,14 +9,14 @@
 
 /* Splits a variable at semicolons, commas and whitespace, and stores the items
  * as the settings PREFIX1, PREFIX2 and so on. */
-static void take_list(struct settings *settings, const char *name,
+static void apply_numbered_list(struct settings *settings, const char *name,
                       const char *prefix)
 {
-    const char *rest = settings_get(settings, name, "");
+    const char *rest = settings_get_variable(settings, name, "");
     size_t count = 0;
     struct slice item;
 
-    while (settings_take_word(&rest, ";," SETTINGS_BLANKS, &item)) {
+    while (settings_next_token(&rest, ";," SETTINGS_BLANKS, &item)) {
         char *key = text_printf("%s%zu", prefix, ++count);
 
         settings_set(settings, key, item);
@@ -28,24 +28,24 @@ static void take_list(struct settings *settings, const char *name,
 /* Applies each unused ZOOKEEPER_* variable that corresponds to a configuration
  * key. For example, ZOOKEEPER_SSL_KEYSTORE_LOCATION sets
  * ssl.keyStore.location. */
-static void take_keys(struct settings *settings)
+static void apply_prefixed_variables(struct settings *settings)
 {
     static const char prefix[] = "ZOOKEEPER_";
     const char *name;
     size_t at = 0;
 
-    while ((name = settings_next(settings, prefix, &at)) != NULL) {
-        const char *key = config_key_of_letters(name + strlen(prefix));
+    while ((name = settings_next_unused_variable(settings, prefix, &at)) != NULL) {
+        const char *key = config_key_find_loosely(name + strlen(prefix));
 
         if (key != NULL) {
-            settings_take(settings, name, key);
+            settings_apply_variable(settings, name, key);
         }
     }
 }
 
-void confluent_take(struct settings *settings)
+void confluent_apply_variables(struct settings *settings)
 {
-    static const struct settings_row rows[] = {
+    static const struct settings_mapping rows[] = {
         /* Confluent's names for these variables do not match their keys. */
         {"ZOOKEEPER_SSL_OCPS", "ssl.ocsp", NULL, false},
         {"ZOOKEEPER_SSL_QUORUM_OCPS", "ssl.quorum.ocsp", NULL, false},
@@ -57,10 +57,10 @@ void confluent_take(struct settings *settings)
      * official image's directory. */
     settings->config_dir = SETTINGS_CONFIG_DIR;
     settings->my_id =
-        mem_copy_text(settings_get(settings, "ZOOKEEPER_SERVER_ID", NULL));
+        mem_copy_text(settings_get_variable(settings, "ZOOKEEPER_SERVER_ID", NULL));
     settings_set_text(settings, "dataDir", "/var/lib/zookeeper/data");
     settings_set_text(settings, "dataLogDir", "/var/lib/zookeeper/log");
-    if (settings_has(settings, "ZOOKEEPER_SERVERS")) {
+    if (settings_has_variable(settings, "ZOOKEEPER_SERVERS")) {
         settings_set_text(settings, "initLimit", "10");
         settings_set_text(settings, "syncLimit", "5");
         if (settings->my_id == NULL) {
@@ -70,10 +70,10 @@ void confluent_take(struct settings *settings)
                                          "this server among them"));
         }
     }
-    take_list(settings, "ZOOKEEPER_SERVERS", "server.");
-    take_list(settings, "ZOOKEEPER_GROUPS", "group.");
-    take_list(settings, "ZOOKEEPER_WEIGHTS", "weight.");
-    settings_take_level(settings, "ZOOKEEPER_LOG4J_ROOT_LOGLEVEL");
-    SETTINGS_TAKE_ROWS(settings, rows);
-    take_keys(settings);
+    apply_numbered_list(settings, "ZOOKEEPER_SERVERS", "server.");
+    apply_numbered_list(settings, "ZOOKEEPER_GROUPS", "group.");
+    apply_numbered_list(settings, "ZOOKEEPER_WEIGHTS", "weight.");
+    settings_apply_log_level(settings, "ZOOKEEPER_LOG4J_ROOT_LOGLEVEL");
+    SETTINGS_APPLY_MAPPINGS(settings, rows);
+    apply_prefixed_variables(settings);
 }

@@ -13,7 +13,7 @@
 /* Returns HOST:PORT for a listener. The caller must free the result. */
 static char *local_address(const char *host, uint16_t port)
 {
-    if (host == NULL || config_is_any(host)) {
+    if (host == NULL || config_is_wildcard_address(host)) {
         host = "127.0.0.1";
     }
     return text_printf(strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host,
@@ -21,7 +21,7 @@ static char *local_address(const char *host, uint16_t port)
 }
 
 /* Sends "srvr", whose reply contains a line such as "Mode: leader". */
-static bool ask_client_port(const char *host, uint16_t port)
+static bool probe_client_port(const char *host, uint16_t port)
 {
     char *address = local_address(host, port);
     bool serving = program_succeeds((const char *[]){"corral", "--timeout",
@@ -56,7 +56,7 @@ static void use_server_certificate(const struct config_tls *tls)
 /* Returns true if /readyz reports that the server is ready. The disk check is
  * excluded, because a server with a full disk still serves reads and "srvr"
  * would also succeed. */
-static bool ask_admin_port(const struct config_admin *admin)
+static bool probe_admin_port(const struct config_admin *admin)
 {
     char *address = local_address(admin->address, admin->port);
     char *url = text_printf("%s://%s/readyz?exclude=disk",
@@ -74,14 +74,14 @@ static bool ask_admin_port(const struct config_admin *admin)
  * port if that fails. The TLS port rejects the server's own certificate if the
  * certificate is valid only for server authentication, or if a different CA
  * issues the client certificates. */
-static bool ask_tls_server(const struct config *config)
+static bool probe_tls_server(const struct config *config)
 {
     use_server_certificate(&config->client_tls);
-    if (ask_client_port(config->secure_address, config->secure_port)) {
+    if (probe_client_port(config->secure_address, config->secure_port)) {
         return true;
     }
     if (config->admin.enabled) {
-        return ask_admin_port(&config->admin);
+        return probe_admin_port(&config->admin);
     }
     (void)fputs("zkServer.sh: if the TLS port refuses the server's own "
                 "certificate, set ssl.client.keyStore.location to a client "
@@ -92,7 +92,7 @@ static bool ask_tls_server(const struct config *config)
 
 int health_check(const char *file)
 {
-    char *path = file != NULL ? mem_copy_text(file) : prepare_find();
+    char *path = file != NULL ? mem_copy_text(file) : prepare_find_config();
     struct config config = {0};
     bool serving = false;
 
@@ -100,8 +100,8 @@ int health_check(const char *file)
     if (config_read(&config, path, NULL) == 0) {
         serving =
             config.client_port_given && config.client_port != 0
-                ? ask_client_port(config.client_address, config.client_port)
-                : ask_tls_server(&config);
+                ? probe_client_port(config.client_address, config.client_port)
+                : probe_tls_server(&config);
     }
     config_finish(&config);
     mem_free(path);

@@ -8,10 +8,10 @@
 #include "base/mem.h"
 #include "tools/container/settings.h"
 
-static bool has_any(const struct settings *settings, const char *const *names)
+static bool has_any_variable(const struct settings *settings, const char *const *names)
 {
     for (; *names != NULL; names++) {
-        if (settings_has(settings, *names)) {
+        if (settings_has_variable(settings, *names)) {
             return true;
         }
     }
@@ -20,13 +20,13 @@ static bool has_any(const struct settings *settings, const char *const *names)
 
 /* Reports an error if the server ID variables of different images disagree. A
  * variable may be left over from an image that was used earlier. */
-static void check_ids(struct settings *settings)
+static void check_server_ids_agree(struct settings *settings)
 {
     static const char *const names[] = {"ZOO_MY_ID", "ZOO_SERVER_ID",
                                         "ZOOKEEPER_SERVER_ID"};
 
     for (size_t i = 0; settings->my_id != NULL && i < 3; i++) {
-        const char *id = settings_get(settings, names[i], settings->my_id);
+        const char *id = settings_get_variable(settings, names[i], settings->my_id);
 
         if (strcmp(id, settings->my_id) != 0) {
             settings_error(settings,
@@ -36,16 +36,16 @@ static void check_ids(struct settings *settings)
     }
 }
 
-enum image image_only(unsigned images)
+enum image image_if_unique(unsigned images)
 {
     return (images & (images - 1)) == 0 ? (enum image)images : IMAGE_NONE;
 }
 
 static bool has_official_id(const struct settings *settings)
 {
-    return settings_has(settings, "ZOO_MY_ID") &&
-           !settings_has(settings, "ZOO_SERVER_ID") &&
-           !settings_has(settings, "ZOOKEEPER_SERVER_ID");
+    return settings_has_variable(settings, "ZOO_MY_ID") &&
+           !settings_has_variable(settings, "ZOO_SERVER_ID") &&
+           !settings_has_variable(settings, "ZOOKEEPER_SERVER_ID");
 }
 
 /* Returns true if there are indirect signs of Bitnami's image. That image
@@ -59,18 +59,18 @@ static bool suggests_bitnami(const struct settings *settings)
                                         "ZOO_TLS_QUORUM_ENABLE",
                                         "ZOO_ENABLE_QUORUM_AUTH", NULL};
     const struct settings_input *input = settings->input;
-    const char *servers = settings_peek(settings, "ZOO_SERVERS", "");
+    const char *servers = settings_peek_variable(settings, "ZOO_SERVERS", "");
 
     if (input->official_in_use || has_official_id(settings)) {
         return false;
     }
     return input->mounted_for == IMAGE_BITNAMI ||
-           input->filled_by == IMAGE_BITNAMI || has_any(settings, names) ||
+           input->filled_by == IMAGE_BITNAMI || has_any_variable(settings, names) ||
            (strpbrk(servers, ",; ") != NULL && strchr(servers, '=') == NULL);
 }
 
 /* Returns the set of images that could start with these variables. */
-static unsigned find_possible(const struct settings *settings)
+static unsigned find_possible_images(const struct settings *settings)
 {
     static const char *const confluent[] = {"ZOOKEEPER_CLIENT_PORT",
                                             "ZOOKEEPER_SECURE_CLIENT_PORT",
@@ -80,36 +80,36 @@ static unsigned find_possible(const struct settings *settings)
                                           "ZOO_PORT_NUMBER", NULL};
     unsigned images = IMAGE_OFFICIAL;
 
-    if (has_any(settings, confluent)) {
+    if (has_any_variable(settings, confluent)) {
         images |= IMAGE_CONFLUENT;
     } else if (suggests_bitnami(settings)) {
         images |= IMAGE_BITNAMI;
     }
-    return images | (has_any(settings, bitnami) ? IMAGE_BITNAMI : 0U);
+    return images | (has_any_variable(settings, bitnami) ? IMAGE_BITNAMI : 0U);
 }
 
-static bool differs(const struct settings *settings, const char *name,
-                    const char *standard)
+static bool differs_from_default(const struct settings *settings, const char *name,
+                    const char *default_value)
 {
-    return strcasecmp(settings_peek(settings, name, standard), standard) != 0;
+    return strcasecmp(settings_peek_variable(settings, name, default_value), default_value) != 0;
 }
 
 /* Returns the set of images whose variables change the server's peers, ports or
  * users. This is strong evidence, because a variable that is left over from
  * another image usually just repeats a default. */
-static unsigned find_needed(const struct settings *settings)
+static unsigned find_required_images(const struct settings *settings)
 {
-    const char *servers = settings_peek(settings, "ZOO_SERVERS", "");
+    const char *servers = settings_peek_variable(settings, "ZOO_SERVERS", "");
     bool has_keys = strchr(servers, '=') != NULL;
     bool official = has_official_id(settings) &&
-                    (has_keys || settings_has(settings, "ZOO_DATA_DIR"));
+                    (has_keys || settings_has_variable(settings, "ZOO_DATA_DIR"));
     bool bitnami = (*servers != '\0' && !has_keys) ||
-                   differs(settings, "ZOO_ENABLE_AUTH", "no") ||
-                   differs(settings, "ZOO_PORT_NUMBER", "2181");
-    bool confluent = settings_has(settings, "ZOOKEEPER_SERVERS") ||
-                     settings_has(settings, "ZOOKEEPER_SECURE_CLIENT_PORT") ||
+                   differs_from_default(settings, "ZOO_ENABLE_AUTH", "no") ||
+                   differs_from_default(settings, "ZOO_PORT_NUMBER", "2181");
+    bool confluent = settings_has_variable(settings, "ZOOKEEPER_SERVERS") ||
+                     settings_has_variable(settings, "ZOOKEEPER_SECURE_CLIENT_PORT") ||
                      (!has_official_id(settings) &&
-                      differs(settings, "ZOOKEEPER_CLIENT_PORT", "2181"));
+                      differs_from_default(settings, "ZOOKEEPER_CLIENT_PORT", "2181"));
 
     return (official ? IMAGE_OFFICIAL : 0U) | (bitnami ? IMAGE_BITNAMI : 0U) |
            (confluent ? IMAGE_CONFLUENT : 0U);
@@ -117,13 +117,13 @@ static unsigned find_needed(const struct settings *settings)
 
 /* Chooses the image to emulate. Deployments often contain variables for several
  * images, because each image ignores the variables of the others. */
-static enum image choose(const struct settings *settings)
+static enum image choose_image(const struct settings *settings)
 {
-    unsigned possible = find_possible(settings);
+    unsigned possible = find_possible_images(settings);
     const enum image signs[] = {
         /* The most reliable evidence comes first. */
         settings->input->filled_by,
-        image_only(find_needed(settings) & possible),
+        image_if_unique(find_required_images(settings) & possible),
         settings->input->mounted_for,
         has_official_id(settings) ? IMAGE_OFFICIAL : IMAGE_NONE,
         IMAGE_CONFLUENT,
@@ -143,23 +143,23 @@ void settings_read(struct settings *settings,
 {
     enum image image;
 
-    settings_begin(settings, input);
-    settings_take_java_options(settings, "KAFKA_OPTS");
-    settings_take_java_options(settings, "SERVER_JVMFLAGS");
-    settings_take_java_options(settings, "JVMFLAGS");
-    image = choose(settings);
+    settings_init(settings, input);
+    settings_apply_java_options(settings, "KAFKA_OPTS");
+    settings_apply_java_options(settings, "SERVER_JVMFLAGS");
+    settings_apply_java_options(settings, "JVMFLAGS");
+    image = choose_image(settings);
     if (image == IMAGE_CONFLUENT) {
-        confluent_take(settings);
+        confluent_apply_variables(settings);
     } else if (image == IMAGE_BITNAMI) {
-        bitnami_take(settings);
+        bitnami_apply_variables(settings);
     } else {
-        official_take(settings);
+        official_apply_variables(settings);
     }
     /* Listen on all addresses by default, as ZooKeeper's AdminServer does. */
     if (settings_find(settings, "admin.serverAddress") == NULL) {
         settings_set_text(settings, "admin.serverAddress", "0.0.0.0");
     }
-    check_ids(settings);
-    settings_note_unused(settings);
+    check_server_ids_agree(settings);
+    settings_warn_unused(settings);
     settings->input = NULL;
 }

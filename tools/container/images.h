@@ -6,8 +6,8 @@
 
 struct settings;
 
-void official_take(struct settings *settings);
-void bitnami_take(struct settings *settings);
-void confluent_take(struct settings *settings);
+void official_apply_variables(struct settings *settings);
+void bitnami_apply_variables(struct settings *settings);
+void confluent_apply_variables(struct settings *settings);
 
 #endif

@@ -46,13 +46,13 @@ static char *choose_data_dir(const char *data_dir, const char *log_dir)
                                  VOLUMES_CONFLUENT_LOG};
     const char *available = NULL;
 
-    if (volumes_have_state(data_dir) && !is_temporary(data_dir)) {
+    if (volumes_have_corral_state(data_dir) && !is_temporary(data_dir)) {
         return NULL;
     }
     for (size_t i = 0; i < ARRAY_SIZE(homes); i++) {
         char *dir = text_printf("%s/" DATA_SUBDIRECTORY, homes[i]);
 
-        if (volumes_have_state(dir)) {
+        if (volumes_have_corral_state(dir)) {
             return dir;
         }
         mem_free(dir);
@@ -61,7 +61,7 @@ static char *choose_data_dir(const char *data_dir, const char *log_dir)
             available = homes[i];
         }
     }
-    if (available == NULL || volumes_have_state(data_dir) ||
+    if (available == NULL || volumes_have_corral_state(data_dir) ||
         !is_temporary(data_dir)) {
         return NULL;
     }
@@ -92,7 +92,7 @@ const char *layout_log_dir(const struct settings *settings)
     return dir != NULL ? dir : settings_find(settings, "dataDir");
 }
 
-void layout_choose(struct settings *settings)
+void layout_choose_directories(struct settings *settings)
 {
     char *dir = choose_data_dir(settings_find(settings, "dataDir"),
                                 layout_log_dir(settings));
@@ -128,7 +128,7 @@ void layout_link_zookeeper_data(const char *from, const char *to)
  * levels above and below the usual paths, because the user may have changed a
  * volume's mount point. If the user chose data_dir explicitly, directories that
  * contain data_dir are ignored. The caller must free the result. */
-static char *find_other_state(const char *data_dir)
+static char *find_other_corral_data(const char *data_dir)
 {
     static const char *const tops[] = {
         VOLUMES_OFFICIAL_DATA,  VOLUMES_OFFICIAL_LOG, "/bitnami",
@@ -148,7 +148,7 @@ static char *find_other_state(const char *data_dir)
         for (size_t j = 0; j < ARRAY_SIZE(below); j++) {
             char *dir = text_printf("%s%s", tops[i], below[j]);
 
-            if (volumes_have_state(dir) &&
+            if (volumes_have_corral_state(dir) &&
                 !(chosen_by_user && volumes_path_is_in(data_dir, dir))) {
                 return dir;
             }
@@ -160,17 +160,17 @@ static char *find_other_state(const char *data_dir)
 
 /* Returns true if a server has used data_dir before, in which case it contains
  * a lock file or state files. */
-static bool is_used(const char *data_dir)
+static bool is_data_dir_used(const char *data_dir)
 {
-    return has_file(data_dir, "lock") || volumes_have_state(data_dir);
+    return has_file(data_dir, "lock") || volumes_have_corral_state(data_dir);
 }
 
 /* Prints an error and returns true if data_dir is unused although another
  * directory contains Corral's data. name is the path that the message shows for
  * data_dir. */
-static bool overlooks_state(const char *data_dir, const char *name)
+static bool report_misplaced_state(const char *data_dir, const char *name)
 {
-    char *state = is_used(data_dir) ? NULL : find_other_state(data_dir);
+    char *state = is_data_dir_used(data_dir) ? NULL : find_other_corral_data(data_dir);
 
     if (state == NULL) {
         return false;
@@ -185,22 +185,22 @@ static bool overlooks_state(const char *data_dir, const char *name)
     return true;
 }
 
-bool layout_overlooks_data(const struct settings *settings,
+bool layout_report_misplaced_data(const struct settings *settings,
                            const char *named_data, const char *named_log)
 {
     const char *data_dir = settings_find(settings, "dataDir");
     char *other;
 
-    if (is_used(data_dir)) {
+    if (is_data_dir_used(data_dir)) {
         return false;
     }
-    if (overlooks_state(data_dir, named_data)) {
+    if (report_misplaced_state(data_dir, named_data)) {
         return true;
     }
-    if (volumes_have_data(named_data) || volumes_have_data(named_log)) {
+    if (volumes_have_zookeeper_data(named_data) || volumes_have_zookeeper_data(named_log)) {
         return false;
     }
-    other = volumes_find_data();
+    other = volumes_find_zookeeper_data();
     if (other == NULL) {
         return false;
     }
@@ -223,7 +223,7 @@ static void warn_if_temporary(const char *key, const char *dir)
     text = text_printf("%s %s is not on a named volume or a bind mount, so its "
                        "contents will be lost when the container is removed",
                        key, dir);
-    log_one(LOG_WARN, "container", "text", text);
+    log_single_field(LOG_WARN, "container", "text", text);
     mem_free(text);
 }
 
@@ -232,7 +232,7 @@ static void warn_if_temporary(const char *key, const char *dir)
  * written no log. */
 static bool is_log_lost(const struct config *config)
 {
-    return volumes_have_state(config->data_dir) &&
+    return volumes_have_corral_state(config->data_dir) &&
            !volumes_have_log(config->log_dir) &&
            !has_file(config->log_dir, "lock") &&
            strcmp(config->data_dir, config->log_dir) != 0;
@@ -259,7 +259,7 @@ static bool report_lost_log(const struct config *config)
         "volume ls -f dangling=true' lists these)",
         config->data_dir, config->log_dir);
     if (config->ensemble) {
-        log_one(LOG_WARN, "container", "text", text);
+        log_single_field(LOG_WARN, "container", "text", text);
     } else {
         (void)fprintf(stderr,
                       "corral-container: cannot start: %s. Mount that volume "
@@ -304,7 +304,7 @@ bool layout_check(const char *file)
         if (strcmp(config.log_dir, config.data_dir) != 0) {
             warn_if_temporary("dataLogDir", config.log_dir);
         }
-        usable = !overlooks_state(config.data_dir, config.data_dir) &&
+        usable = !report_misplaced_state(config.data_dir, config.data_dir) &&
                  (!is_log_lost(&config) || report_lost_log(&config));
     }
     config_finish(&config);

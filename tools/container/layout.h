@@ -14,7 +14,7 @@ struct settings;
 
 /* Changes dataDir and dataLogDir in the settings where necessary. Writes
  * nothing, and makes the same choice at every start. */
-void layout_choose(struct settings *settings);
+void layout_choose_directories(struct settings *settings);
 /* Returns dataLogDir, or dataDir if there is no separate log directory. */
 const char *layout_log_dir(const struct settings *settings);
 /* Creates a symbolic link in the directory "to" that points to ZooKeeper's data
@@ -23,8 +23,8 @@ void layout_link_zookeeper_data(const char *from, const char *to);
 
 /* Returns true, after printing why, if the server would start with an empty
  * tree although another directory has data. named_data and named_log are the
- * directories before layout_choose(). */
-bool layout_overlooks_data(const struct settings *settings,
+ * directories before layout_choose_directories(). */
+bool layout_report_misplaced_data(const struct settings *settings,
                            const char *named_data, const char *named_log);
 /* Warns about directories of a zoo.cfg that will not outlive the container.
  * Returns false, after printing why, if the server must not start because its

@@ -26,9 +26,9 @@ static const char usage[] =
 
 /* Prepares the container and executes corrald. If file is not NULL, it is used
  * instead of the default zoo.cfg. Returns an exit status on failure. */
-static int serve(const char *file)
+static int exec_server(const char *file)
 {
-    const char *config = prepare(true);
+    const char *config = prepare_container(true);
 
     if (config == NULL) {
         return EXIT_FAILURE;
@@ -43,7 +43,7 @@ static int serve(const char *file)
 
 /* Returns the path of the configuration file that the arguments of zkServer.sh
  * select, or NULL if they select none. The caller must free the result. */
-static char *choose_file(const char *dir, const char *name)
+static char *choose_config_file(const char *dir, const char *name)
 {
     if (name != NULL && strchr(name, '/') != NULL) {
         return mem_copy_text(name);
@@ -58,20 +58,20 @@ static char *choose_file(const char *dir, const char *name)
 }
 
 /* Emulates zkServer.sh. */
-static int act_as_server_script(const char *const *words)
+static int emulate_zkserver_script(const char *const *args)
 {
     const char *dir = NULL, *what;
     char *file;
 
-    if (words[0] != NULL && strcmp(words[0], "--config") == 0 &&
-        words[1] != NULL) {
-        dir = words[1];
-        words += 2;
+    if (args[0] != NULL && strcmp(args[0], "--config") == 0 &&
+        args[1] != NULL) {
+        dir = args[1];
+        args += 2;
     }
-    what = words[0] != NULL ? words[0] : "";
-    file = choose_file(dir, *what != '\0' ? words[1] : NULL);
+    what = args[0] != NULL ? args[0] : "";
+    file = choose_config_file(dir, *what != '\0' ? args[1] : NULL);
     if (strcmp(what, "start-foreground") == 0) {
-        return serve(file);
+        return exec_server(file);
     }
     if (strcmp(what, "status") == 0) {
         return health_check(file);
@@ -90,10 +90,10 @@ static int act_as_server_script(const char *const *words)
 
 /* Emulates zkCli.sh by executing corral. Authenticates with Bitnami's
  * ZOO_CLIENT_USER and ZOO_CLIENT_PASSWORD if both are set. */
-static int act_as_client_script(const char *const *words, size_t count)
+static int emulate_zkcli_script(const char *const *args, size_t count)
 {
-    char *user = prepare_variable("ZOO_CLIENT_USER");
-    char *password = prepare_variable("ZOO_CLIENT_PASSWORD");
+    char *user = prepare_get_variable("ZOO_CLIENT_USER");
+    char *password = prepare_get_variable("ZOO_CLIENT_PASSWORD");
     const char **all = MEM_ARRAY(const char *, count + 2);
 
     if (user != NULL && password != NULL) {
@@ -106,13 +106,13 @@ static int act_as_client_script(const char *const *words, size_t count)
     mem_free(user);
     mem_free(password);
     all[0] = "corral";
-    memcpy(all + 1, words, count * sizeof(*words));
+    memcpy(all + 1, args, count * sizeof(*args));
     return program_exec(all);
 }
 
 /* Emulates "zookeeper-shell HOST:PORT [COMMAND]", which is the equivalent of
  * zkCli.sh in Kafka and in Confluent's image. */
-static int act_as_shell_script(const char *const *words, size_t count)
+static int emulate_zookeeper_shell(const char *const *args, size_t count)
 {
     const char **all = MEM_ARRAY(const char *, count + 1);
 
@@ -122,78 +122,78 @@ static int act_as_shell_script(const char *const *words, size_t count)
         return EXIT_USAGE;
     }
     all[0] = "-server";
-    memcpy(all + 1, words, count * sizeof(*words));
-    return act_as_client_script(all, count + 1);
+    memcpy(all + 1, args, count * sizeof(*args));
+    return emulate_zkcli_script(all, count + 1);
 }
 
 /* Emulates Confluent's health check, "cub zk-ready HOST:PORT SECONDS". */
-static int act_as_utility_belt(const char *const *words, size_t count)
+static int emulate_confluent_cub(const char *const *args, size_t count)
 {
-    if (count != 3 || strcmp(words[0], "zk-ready") != 0) {
+    if (count != 3 || strcmp(args[0], "zk-ready") != 0) {
         (void)fputs("usage: cub zk-ready HOST:PORT SECONDS\n", stderr);
         return EXIT_USAGE;
     }
-    return program_exec((const char *[]){"corral", "--servers", words[1],
-                                         "--timeout", words[2], "sync", "/",
+    return program_exec((const char *[]){"corral", "--servers", args[1],
+                                         "--timeout", args[2], "sync", "/",
                                          NULL});
 }
 
-static int start(const char *const *words, size_t count)
+static int run_entrypoint(const char *const *args, size_t count)
 {
     char *config;
 
     if (count == 0) {
-        return serve(NULL);
+        return exec_server(NULL);
     }
-    if (strcmp(words[0], "--check") == 0) {
-        return prepare_check();
+    if (strcmp(args[0], "--check") == 0) {
+        return prepare_print_and_check();
     }
-    if (words[0][0] == '-') {
-        (void)fputs(usage, strcmp(words[0], "--help") == 0 ? stdout : stderr);
-        return strcmp(words[0], "--help") == 0 ? EXIT_SUCCESS : EXIT_USAGE;
+    if (args[0][0] == '-') {
+        (void)fputs(usage, strcmp(args[0], "--help") == 0 ? stdout : stderr);
+        return strcmp(args[0], "--help") == 0 ? EXIT_SUCCESS : EXIT_USAGE;
     }
-    if (strcmp(words[0], "zkServer.sh") == 0) {
-        return act_as_server_script(words + 1);
+    if (strcmp(args[0], "zkServer.sh") == 0) {
+        return emulate_zkserver_script(args + 1);
     }
-    if (strcmp(words[0], "zkCli.sh") == 0) {
-        return act_as_client_script(words + 1, count - 1);
+    if (strcmp(args[0], "zkCli.sh") == 0) {
+        return emulate_zkcli_script(args + 1, count - 1);
     }
     /* Prepare the files before running any other command, because the command
      * may be a shell script that edits them and then starts the server. */
-    config = prepare(false);
+    config = prepare_container(false);
     if (config == NULL) {
         return EXIT_FAILURE;
     }
     mem_free(config);
     (void)setenv(PREPARED_VARIABLE, "yes", 1);
-    return program_exec(words);
+    return program_exec(args);
 }
 
 int main(int argc, char **argv)
 {
-    const char *const *words = (const char *const *)(argv + 1);
+    const char *const *args = (const char *const *)(argv + 1);
     size_t count = (size_t)argc - 1;
     const char *slash = strrchr(argv[0], '/');
     const char *name = slash != NULL ? slash + 1 : argv[0];
 
     if (strcmp(name, "zkServer.sh") == 0) {
-        return act_as_server_script(words);
+        return emulate_zkserver_script(args);
     }
     if (strcmp(name, "zkCli.sh") == 0) {
-        return act_as_client_script(words, count);
+        return emulate_zkcli_script(args, count);
     }
     if (strcmp(name, "zookeeper-shell") == 0) {
-        return act_as_shell_script(words, count);
+        return emulate_zookeeper_shell(args, count);
     }
     if (strcmp(name, "cub") == 0) {
-        return act_as_utility_belt(words, count);
+        return emulate_confluent_cub(args, count);
     }
     /* These are the start scripts of Bitnami's and Confluent's images. */
     if (strcmp(name, "run.sh") == 0 || strcmp(name, "run") == 0) {
-        return serve(NULL);
+        return exec_server(NULL);
     }
     if (strcmp(name, "healthcheck.sh") == 0) { /* Bitnami's health check */
         return health_check(NULL);
     }
-    return start(words, count);
+    return run_entrypoint(args, count);
 }

@@ -6,7 +6,7 @@
 #include "tools/container/images.h"
 #include "tools/container/settings.h"
 
-static void set_pair(struct settings *settings, const char *name,
+static void apply_key_value(struct settings *settings, const char *name,
                      const char *key, struct slice value)
 {
     if (strncmp(key, "server.", strlen("server.")) == 0) {
@@ -20,26 +20,26 @@ static void set_pair(struct settings *settings, const char *name,
 /* Applies a variable that contains a list of KEY=VALUE pairs. A token without
  * "=" continues the preceding value, as in "4lw.commands.whitelist=srvr, mntr",
  * or the preceding "#" comment. */
-static void take_pairs(struct settings *settings, const char *name,
+static void apply_key_value_list(struct settings *settings, const char *name,
                        const char *separators)
 {
-    const char *rest = settings_get(settings, name, "");
-    bool remark = false;
+    const char *rest = settings_get_variable(settings, name, "");
+    bool in_comment = false;
     char *key = NULL;
     struct slice word;
 
-    while (settings_take_word(&rest, separators, &word)) {
+    while (settings_next_token(&rest, separators, &word)) {
         const uint8_t *equals = memchr(word.ptr, '=', word.len);
         size_t len = equals != NULL ? (size_t)(equals - word.ptr) : 0;
 
-        remark = word.ptr[0] == '#' || (remark && len == 0);
-        if (remark) {
+        in_comment = word.ptr[0] == '#' || (in_comment && len == 0);
+        if (in_comment) {
             continue;
         }
         if (len > 0) {
             mem_free(key);
             key = text_copy(slice_make(word.ptr, len));
-            set_pair(settings, name, key, slice_after(word, len + 1));
+            apply_key_value(settings, name, key, slice_after(word, len + 1));
         } else if (key != NULL) {
             char *value = text_printf("%s %.*s", settings_find(settings, key),
                                       (int)word.len, (const char *)word.ptr);
@@ -55,9 +55,9 @@ static void take_pairs(struct settings *settings, const char *name,
     mem_free(key);
 }
 
-void official_take(struct settings *settings)
+void official_apply_variables(struct settings *settings)
 {
-    static const struct settings_row rows[] = {
+    static const struct settings_mapping rows[] = {
         {"ZOO_DATA_DIR", "dataDir", "/data", false},
         {"ZOO_DATA_LOG_DIR", "dataLogDir", "/datalog", false},
         {"ZOO_TICK_TIME", "tickTime", "2000", false},
@@ -71,18 +71,18 @@ void official_take(struct settings *settings)
         {"ZOO_ADMINSERVER_ENABLED", "admin.enableServer", "true", true},
         {"ZOO_4LW_COMMANDS_WHITELIST", "4lw.commands.whitelist", NULL, false},
     };
-    const char *id = settings_get(settings, "ZOO_MY_ID", "1");
+    const char *id = settings_get_variable(settings, "ZOO_MY_ID", "1");
     /* ZOO_PORT is a variable of the images for ZooKeeper 3.4. */
-    const char *port = settings_get(settings, "ZOO_PORT", "2181");
-    const char *servers = settings_get(settings, "ZOO_SERVERS", "");
+    const char *port = settings_get_variable(settings, "ZOO_PORT", "2181");
+    const char *servers = settings_get_variable(settings, "ZOO_SERVERS", "");
 
     settings->config_dir =
-        settings_get(settings, "ZOO_CONF_DIR", SETTINGS_CONFIG_DIR);
+        settings_get_variable(settings, "ZOO_CONF_DIR", SETTINGS_CONFIG_DIR);
     settings->my_id = mem_copy_text(id);
-    SETTINGS_TAKE_ROWS(settings, rows);
-    settings_take_level(settings, "ZOO_LOG4J_PROP");
-    take_pairs(settings, "ZOO_SERVERS", "," SETTINGS_BLANKS);
-    take_pairs(settings, "ZOO_CFG_EXTRA", SETTINGS_BLANKS);
+    SETTINGS_APPLY_MAPPINGS(settings, rows);
+    settings_apply_log_level(settings, "ZOO_LOG4J_PROP");
+    apply_key_value_list(settings, "ZOO_SERVERS", "," SETTINGS_BLANKS);
+    apply_key_value_list(settings, "ZOO_CFG_EXTRA", SETTINGS_BLANKS);
     if (*servers == '\0' &&
         strcasecmp(settings_find(settings, "standaloneEnabled"), "false") ==
             0) { /* Configure a single-server ensemble. */

@@ -44,22 +44,22 @@ static char *read_variable_file(void *arg, const char *path, const char **why)
         buf_wipe(&text);
         return NULL;
     }
-    value = text_copy(text_without_end(buf_bytes(&text)));
+    value = text_copy(text_trim_newlines(buf_bytes(&text)));
     buf_wipe(&text);
     return value;
 }
 
-static void report(void *arg, bool error, const char *line)
+static void report_problem(void *arg, bool error, const char *line)
 {
     (void)arg;
     if (error) {
         (void)fprintf(stderr, "corral-container: %s\n", line);
     } else {
-        log_one(LOG_WARN, "container", "text", line);
+        log_single_field(LOG_WARN, "container", "text", line);
     }
 }
 
-static void report_nothing(void *arg, bool error, const char *line)
+static void ignore_problem(void *arg, bool error, const char *line)
 {
     (void)arg;
     (void)error;
@@ -73,9 +73,9 @@ static void read_variables(struct settings *settings,
         .environment = environ,
         .read_file = read_variable_file,
         .report = reporter,
-        .mounted_for = volumes_mounted_for(),
-        .filled_by = volumes_filled_by(),
-        .official_in_use = volumes_have_state(VOLUMES_OFFICIAL_DATA)};
+        .mounted_for = volumes_image_by_mounts(),
+        .filled_by = volumes_image_by_data(),
+        .official_in_use = volumes_have_corral_state(VOLUMES_OFFICIAL_DATA)};
 
     settings_read(settings, &input);
 }
@@ -86,10 +86,10 @@ static void read_variables(struct settings *settings,
 static bool read_file(const char *path, struct buf *text)
 {
     buf_clear(text);
-    return text_file_bytes(path, FILE_MAX, text) == 0;
+    return text_file_read_raw(path, FILE_MAX, text) == 0;
 }
 
-static bool is_made(const struct buf *text)
+static bool is_generated_config(const struct buf *text)
 {
     return text->len >= strlen(mark) &&
            memcmp(text->data, mark, strlen(mark)) == 0;
@@ -133,7 +133,7 @@ struct secret_file {
 /* Returns true if writing the file would overwrite a file that the user
  * created. Release 0.3.0 wrote no marker line, so a file also counts as
  * generated if the generated zoo.cfg refers to it. */
-static bool is_taken(const char *dir, const struct secret_file *file,
+static bool would_overwrite_user_file(const char *dir, const struct secret_file *file,
                      const struct buf *config)
 {
     char *path = text_printf("%s/%s", dir, file->name);
@@ -186,9 +186,9 @@ static int write_config(const struct settings *settings, const char *dir)
     if (!read_file(path, &before)) {
         buf_clear(&before);
     }
-    if ((before.len > 0 && !is_made(&before)) ||
-        is_taken(dir, &secrets[0], &before) ||
-        is_taken(dir, &secrets[1], &before)) {
+    if ((before.len > 0 && !is_generated_config(&before)) ||
+        would_overwrite_user_file(dir, &secrets[0], &before) ||
+        would_overwrite_user_file(dir, &secrets[1], &before)) {
         err = EEXIST;
     }
     if (err == 0) {
@@ -207,13 +207,13 @@ static int write_config(const struct settings *settings, const char *dir)
 
 /* Returns the path of a zoo.cfg in dir that the user has mounted or written, or
  * NULL if there is none. The caller must free the result. */
-static char *find_mounted_in(const char *dir)
+static char *find_mounted_config_in(const char *dir)
 {
     char *path = text_printf("%s/zoo.cfg", dir);
     struct buf text = {0};
     bool mounted =
         access(path, F_OK) == 0 && (getenv(PREPARED_VARIABLE) != NULL ||
-                                    !read_file(path, &text) || !is_made(&text));
+                                    !read_file(path, &text) || !is_generated_config(&text));
 
     buf_wipe(&text);
     if (!mounted) {
@@ -226,16 +226,16 @@ static char *find_mounted_in(const char *dir)
 /* Returns the path of the user's own zoo.cfg, or NULL. Also searches the other
  * image's configuration directory, in case the wrong image was detected. The
  * caller must free the result. */
-static char *find_mounted(const struct settings *settings)
+static char *find_mounted_config(const struct settings *settings)
 {
     const char *dir = settings->config_dir;
-    char *path = find_mounted_in(dir);
+    char *path = find_mounted_config_in(dir);
 
     if (path == NULL && strcmp(dir, SETTINGS_CONFIG_DIR) == 0) {
-        return find_mounted_in(SETTINGS_BITNAMI_CONFIG_DIR);
+        return find_mounted_config_in(SETTINGS_BITNAMI_CONFIG_DIR);
     }
     if (path == NULL && strcmp(dir, SETTINGS_BITNAMI_CONFIG_DIR) == 0) {
-        return find_mounted_in(SETTINGS_CONFIG_DIR);
+        return find_mounted_config_in(SETTINGS_CONFIG_DIR);
     }
     return path;
 }
@@ -243,7 +243,7 @@ static char *find_mounted(const struct settings *settings)
 /* Generates zoo.cfg in the configuration directory or, if that fails (as on a
  * read-only root file system), in the data directory. Returns the path, which
  * the caller must free, or NULL after printing an error. */
-static char *make_config(const struct settings *settings)
+static char *generate_config(const struct settings *settings)
 {
     const char *const dirs[] = {settings->config_dir,
                                 settings_find(settings, "dataDir")};
@@ -267,11 +267,11 @@ static char *make_config(const struct settings *settings)
 /* Prints an error and returns false if myid does not exist yet and the server's
  * ID is missing from the server list. A wrong ID must not be written to the
  * volume, because myid would then override the corrected variable. */
-static bool can_have_id(const struct settings *settings)
+static bool check_server_id(const struct settings *settings)
 {
     char *path = text_printf("%s/myid", settings_find(settings, "dataDir"));
     bool can = settings->my_id == NULL || access(path, F_OK) == 0 ||
-               !settings_lack_server(settings, settings->my_id);
+               !settings_server_is_missing(settings, settings->my_id);
 
     if (!can) {
         (void)fprintf(stderr,
@@ -285,7 +285,7 @@ static bool can_have_id(const struct settings *settings)
 
 /* Creates the myid file if it is missing, and warns if an existing file
  * disagrees with the variables. Returns false after printing an error. */
-static bool make_id(const struct settings *settings)
+static bool write_myid_file(const struct settings *settings)
 {
     char *path = text_printf("%s/myid", settings_find(settings, "dataDir"));
     struct buf before = {0}, text = {0};
@@ -355,11 +355,11 @@ static void make_directory(const char *path)
         (void)mkdir(part, 0777); /* The directory may already exist. */
         *slash = '/';
     }
-    (void)mkdir(part, 0777); /* can_write() reports a failure later. */
+    (void)mkdir(part, 0777); /* check_writable() reports a failure later. */
     mem_free(part);
 }
 
-static bool belongs_to(const char *path, struct user user)
+static bool is_owned_by(const char *path, struct user user)
 {
     struct stat status;
 
@@ -383,7 +383,7 @@ static int change_owner(const char *path, const struct stat *status, int type,
  * directory itself is changed last, in case the container is killed midway.
  * Errors are ignored, because the server reports any file that it cannot
  * write. */
-static void give_directory(const char *path, struct user user)
+static void chown_recursively(const char *path, struct user user)
 {
     enum { DESCRIPTORS = 8 };
 
@@ -394,16 +394,16 @@ static void give_directory(const char *path, struct user user)
     }
 }
 
-/* Switches the effective user until end_user() is called, so that new files
+/* Switches the effective user until restore_effective_user() is called, so that new files
  * belong to user. The process remains root if it is not permitted to switch. */
-static void begin_user(struct user user)
+static void set_effective_user(struct user user)
 {
     if (getuid() == 0 && setegid(user.group) == 0 && seteuid(user.id) != 0) {
         CHECK(setegid(getgid()) == 0);
     }
 }
 
-static void end_user(void)
+static void restore_effective_user(void)
 {
     if (getuid() == 0) {
         CHECK(seteuid(0) == 0);
@@ -412,7 +412,7 @@ static void end_user(void)
 }
 
 /* Drops root privileges permanently, or logs a warning if that fails. */
-static void become_user(struct user user)
+static void drop_privileges(struct user user)
 {
     if (getuid() == 0 && (setgroups(0, NULL) != 0 || setgid(user.group) != 0 ||
                           setuid(user.id) != 0)) {
@@ -423,7 +423,7 @@ static void become_user(struct user user)
     }
 }
 
-static bool can_write(const char *dir)
+static bool check_writable(const char *dir)
 {
     struct stat status = {0};
     int err;
@@ -452,33 +452,33 @@ static bool can_write(const char *dir)
 static bool write_files(const struct settings *settings, const char *log_dir,
                         char **config)
 {
-    if (!can_write(settings_find(settings, "dataDir")) || !can_write(log_dir)) {
+    if (!check_writable(settings_find(settings, "dataDir")) || !check_writable(log_dir)) {
         return false;
     }
-    if (*config == NULL && can_have_id(settings)) {
-        *config = make_config(settings);
+    if (*config == NULL && check_server_id(settings)) {
+        *config = generate_config(settings);
     }
-    return *config != NULL && make_id(settings);
+    return *config != NULL && write_myid_file(settings);
 }
 
 /* Creates a directory for the user. If it replaces another directory that has
  * ZooKeeper's files, the import must be able to read those too. */
-static void provide_directory(const char *dir, const char *replaced,
+static void set_up_directory(const char *dir, const char *replaced,
                               struct user user)
 {
     make_directory(dir);
     /* Change the ownership even if the user already owns the directory, because
      * a server that ran as root may have left files in it. */
-    give_directory(dir, user);
-    if (strcmp(dir, replaced) != 0 && volumes_have_data(replaced)) {
+    chown_recursively(dir, user);
+    if (strcmp(dir, replaced) != 0 && volumes_have_zookeeper_data(replaced)) {
         layout_link_zookeeper_data(replaced, dir);
-        give_directory(replaced, user);
+        chown_recursively(replaced, user);
     }
 }
 
 /* Creates the directories and files. *config is the path of a mounted zoo.cfg,
  * or NULL to generate one. Returns false after printing the reason. */
-static bool provide(struct settings *settings, bool serves, char **config)
+static bool set_up_files_and_user(struct settings *settings, bool serves, char **config)
 {
     char *named_data = mem_copy_text(settings_find(settings, "dataDir"));
     char *named_log = mem_copy_text(layout_log_dir(settings));
@@ -487,44 +487,44 @@ static bool provide(struct settings *settings, bool serves, char **config)
     bool done;
 
     if (*config == NULL) {
-        layout_choose(settings);
+        layout_choose_directories(settings);
     }
     data_dir = settings_find(settings, "dataDir");
     log_dir = layout_log_dir(settings);
     done = !serves || *config != NULL ||
-           !layout_overlooks_data(settings, named_data, named_log);
+           !layout_report_misplaced_data(settings, named_data, named_log);
     if (done) {
         user = choose_user(access(data_dir, F_OK) == 0 ? data_dir : named_data);
-        provide_directory(data_dir, named_data, user);
-        provide_directory(log_dir, named_log, user);
+        set_up_directory(data_dir, named_data, user);
+        set_up_directory(log_dir, named_log, user);
         /* Skip a configuration directory that the user already owns, so that
          * files mounted into it keep their owner. */
-        if (!belongs_to(settings->config_dir, user)) {
-            give_directory(settings->config_dir, user);
+        if (!is_owned_by(settings->config_dir, user)) {
+            chown_recursively(settings->config_dir, user);
         }
-        begin_user(user);
+        set_effective_user(user);
         done = write_files(settings, log_dir, config);
-        end_user();
+        restore_effective_user();
     }
     if (done && serves) {
-        become_user(user);
+        drop_privileges(user);
     }
     mem_free(named_data);
     mem_free(named_log);
     return done;
 }
 
-char *prepare(bool serves)
+char *prepare_container(bool serves)
 {
     struct settings settings;
     char *config;
     bool done;
 
-    read_variables(&settings, report_nothing);
-    config = find_mounted(&settings);
+    read_variables(&settings, ignore_problem);
+    config = find_mounted_config(&settings);
     if (config == NULL) {
         settings_finish(&settings);
-        read_variables(&settings, report);
+        read_variables(&settings, report_problem);
         if (settings.errors > 0) {
             settings_finish(&settings);
             return NULL;
@@ -535,7 +535,7 @@ char *prepare(bool serves)
                   "variables\"",
                   config);
     }
-    done = provide(&settings, serves, &config);
+    done = set_up_files_and_user(&settings, serves, &config);
     settings_finish(&settings);
     if (!done) {
         mem_free(config);
@@ -544,52 +544,52 @@ char *prepare(bool serves)
     return config;
 }
 
-char *prepare_find(void)
+char *prepare_find_config(void)
 {
     struct settings settings;
     char *path;
 
-    read_variables(&settings, report_nothing);
-    path = find_mounted(&settings);
+    read_variables(&settings, ignore_problem);
+    path = find_mounted_config(&settings);
     if (path == NULL) {
         path = text_printf("%s/zoo.cfg", settings.config_dir);
     }
     if (access(path, F_OK) != 0) {
         mem_free(path);
-        layout_choose(&settings);
+        layout_choose_directories(&settings);
         path = text_printf("%s/zoo.cfg", settings_find(&settings, "dataDir"));
     }
     settings_finish(&settings);
     return path;
 }
 
-char *prepare_variable(const char *name)
+char *prepare_get_variable(const char *name)
 {
     struct settings settings;
     char *value;
 
-    read_variables(&settings, report_nothing);
-    value = mem_copy_text(settings_peek(&settings, name, NULL));
+    read_variables(&settings, ignore_problem);
+    value = mem_copy_text(settings_peek_variable(&settings, name, NULL));
     settings_finish(&settings);
     return value;
 }
 
-int prepare_check(void)
+int prepare_print_and_check(void)
 {
     struct settings settings;
     struct config config = {0};
     struct buf text = {0};
     int status = EXIT_FAILURE;
 
-    read_variables(&settings, report);
+    read_variables(&settings, report_problem);
     if (settings.errors == 0) {
-        layout_choose(&settings);
+        layout_choose_directories(&settings);
         settings_print(&settings, settings.config_dir, (struct slice){NULL, 0},
                        &text);
         (void)fwrite(text.data, 1, text.len, stdout);
         /* Print the file before any diagnostics about it. */
         (void)fflush(stdout);
-        if (config_parse(&config, "zoo.cfg", buf_text(&text), text.len, report,
+        if (config_parse(&config, "zoo.cfg", buf_text(&text), text.len, report_problem,
                          NULL) == 0) {
             status = EXIT_SUCCESS;
         }

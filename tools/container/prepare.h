@@ -14,16 +14,16 @@
  * If serves is true and the process is root, also switches to the server's
  * user. Returns the path of zoo.cfg, which the caller must free, or NULL after
  * printing why the server cannot start. */
-char *prepare(bool serves);
+char *prepare_container(bool serves);
 /* Returns the path of the server's zoo.cfg, without writing any files. The
  * caller must free the result. */
-char *prepare_find(void);
+char *prepare_find_config(void);
 /* Returns the value of an environment variable, which may come from the file
  * named by NAME_FILE, or NULL if it is unset. The caller must free the
  * result. */
-char *prepare_variable(const char *name);
+char *prepare_get_variable(const char *name);
 /* Prints and validates the zoo.cfg that would be generated from the variables.
  * Returns the exit status. */
-int prepare_check(void);
+int prepare_print_and_check(void);
 
 #endif

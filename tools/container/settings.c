@@ -25,7 +25,7 @@ void settings_error(struct settings *settings, char *line)
     mem_free(line);
 }
 
-void settings_note(struct settings *settings, char *line)
+void settings_warn(struct settings *settings, char *line)
 {
     settings->input->report(settings->input->arg, false, line);
     mem_free(line);
@@ -33,19 +33,19 @@ void settings_note(struct settings *settings, char *line)
 
 /* ---- the environment ---- */
 
-static bool begins(const char *text, const char *prefix)
+static bool starts_with(const char *text, const char *prefix)
 {
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-static bool ends(const char *text, const char *suffix)
+static bool ends_with(const char *text, const char *suffix)
 {
     size_t len = strlen(text), end = strlen(suffix);
 
     return len >= end && strcmp(text + len - end, suffix) == 0;
 }
 
-static struct variable *find(const struct settings *settings, const char *name)
+static struct variable *find_variable(const struct settings *settings, const char *name)
 {
     for (size_t i = 0; i < settings->variables_count; i++) {
         if (strcmp(settings->variables[i].name, name) == 0) {
@@ -58,22 +58,22 @@ static struct variable *find(const struct settings *settings, const char *name)
 /* Returns true for a variable that Kubernetes injects to describe a service.
  * For example, a service named "zookeeper-client" produces
  * ZOOKEEPER_CLIENT_PORT=tcp://10.0.0.1:2181. */
-static bool is_of_kubernetes(const char *name, const char *value)
+static bool is_kubernetes_service_var(const char *name, const char *value)
 {
-    return begins(value, "tcp://") || begins(value, "udp://") ||
+    return starts_with(value, "tcp://") || starts_with(value, "udp://") ||
            strstr(name, "_SERVICE_HOST") != NULL ||
            strstr(name, "_SERVICE_PORT") != NULL ||
            strstr(name, "_TCP") != NULL || strstr(name, "_UDP") != NULL;
 }
 
-static bool is_for_servers(const char *name)
+static bool has_zookeeper_prefix(const char *name)
 {
     static const char *const prefixes[] = {
         "ZOO_",     "ZOOKEEPER_",      "ZK_", "ALLOW_ANONYMOUS_LOGIN",
         "JVMFLAGS", "SERVER_JVMFLAGS", "JMX", "KAFKA_"};
 
     for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
-        if (begins(name, prefixes[i])) {
+        if (starts_with(name, prefixes[i])) {
             return true;
         }
     }
@@ -83,7 +83,7 @@ static bool is_for_servers(const char *name)
 /* Adds or replaces a variable. Takes ownership of name and value. */
 static void add_variable(struct settings *settings, char *name, char *value)
 {
-    struct variable *before = find(settings, name);
+    struct variable *before = find_variable(settings, name);
 
     if (before != NULL) {
         mem_free(name);
@@ -101,13 +101,13 @@ static void add_variable(struct settings *settings, char *name, char *value)
 /* Returns true if the variable has the form NAME_FILE and names a file that
  * contains the value of NAME. Key store, trust store and trace file variables
  * are ordinary settings despite their suffix. */
-static bool names_file(const char *name)
+static bool is_file_reference(const char *name)
 {
-    return ends(name, "_FILE") && !ends(name, "STORE_FILE") &&
-           !ends(name, "TRACE_FILE");
+    return ends_with(name, "_FILE") && !ends_with(name, "STORE_FILE") &&
+           !ends_with(name, "TRACE_FILE");
 }
 
-static void read_variable(struct settings *settings, struct variable *variable)
+static void read_variable_from_file(struct settings *settings, struct variable *variable)
 {
     const char *why = "", *name = variable->name;
     char *text =
@@ -138,7 +138,7 @@ static struct slice unquote(const char *name, struct slice value)
     return slice_trim(slice_make(value.ptr + 1, value.len - 2));
 }
 
-void settings_begin(struct settings *settings,
+void settings_init(struct settings *settings,
                     const struct settings_input *input)
 {
     size_t count;
@@ -148,13 +148,13 @@ void settings_begin(struct settings *settings,
         const char *equals = strchr(*at, '=');
         char *name, *value;
 
-        if (equals == NULL || !is_for_servers(*at)) {
+        if (equals == NULL || !has_zookeeper_prefix(*at)) {
             continue;
         }
         name = text_copy(slice_make(*at, (size_t)(equals - *at)));
         value =
             text_copy(unquote(name, slice_trim(slice_from_text(equals + 1))));
-        if (*value != '\0' && !is_of_kubernetes(name, value)) {
+        if (*value != '\0' && !is_kubernetes_service_var(name, value)) {
             add_variable(settings, name, value);
         } else {
             mem_free(name);
@@ -164,8 +164,8 @@ void settings_begin(struct settings *settings,
     /* Save the count, because the loop appends more variables. */
     count = settings->variables_count;
     for (size_t i = 0; i < count; i++) {
-        if (names_file(settings->variables[i].name)) {
-            read_variable(settings, &settings->variables[i]);
+        if (is_file_reference(settings->variables[i].name)) {
+            read_variable_from_file(settings, &settings->variables[i]);
         }
     }
 }
@@ -188,26 +188,26 @@ void settings_finish(struct settings *settings)
     *settings = (struct settings){0};
 }
 
-bool settings_has(const struct settings *settings, const char *name)
+bool settings_has_variable(const struct settings *settings, const char *name)
 {
-    return find(settings, name) != NULL;
+    return find_variable(settings, name) != NULL;
 }
 
-const char *settings_peek(const struct settings *settings, const char *name,
-                          const char *standard)
+const char *settings_peek_variable(const struct settings *settings, const char *name,
+                          const char *default_value)
 {
-    const struct variable *variable = find(settings, name);
+    const struct variable *variable = find_variable(settings, name);
 
-    return variable != NULL ? variable->value : standard;
+    return variable != NULL ? variable->value : default_value;
 }
 
-const char *settings_get(struct settings *settings, const char *name,
-                         const char *standard)
+const char *settings_get_variable(struct settings *settings, const char *name,
+                         const char *default_value)
 {
-    struct variable *variable = find(settings, name);
+    struct variable *variable = find_variable(settings, name);
 
     if (variable == NULL) {
-        return standard;
+        return default_value;
     }
     variable->used = true;
     return variable->value;
@@ -216,7 +216,7 @@ const char *settings_get(struct settings *settings, const char *name,
 bool settings_is_yes(struct settings *settings, const char *name)
 {
     static const char *const words[] = {"no", "yes", "false", "true", "0", "1"};
-    const char *value = settings_get(settings, name, "no");
+    const char *value = settings_get_variable(settings, name, "no");
 
     for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
         if (strcasecmp(value, words[i]) == 0) {
@@ -228,30 +228,30 @@ bool settings_is_yes(struct settings *settings, const char *name)
     return false;
 }
 
-const char *settings_next(const struct settings *settings, const char *prefix,
+const char *settings_next_unused_variable(const struct settings *settings, const char *prefix,
                           size_t *at)
 {
     while (*at < settings->variables_count) {
         const struct variable *variable = &settings->variables[(*at)++];
 
-        if (!variable->used && begins(variable->name, prefix)) {
+        if (!variable->used && starts_with(variable->name, prefix)) {
             return variable->name;
         }
     }
     return NULL;
 }
 
-void settings_note_unused(struct settings *settings)
+void settings_warn_unused(struct settings *settings)
 {
     struct buf names = {0};
     const char *name;
     size_t at = 0;
 
-    while ((name = settings_next(settings, "", &at)) != NULL) {
+    while ((name = settings_next_unused_variable(settings, "", &at)) != NULL) {
         buf_printf(&names, "%s%s", names.len > 0 ? ", " : "", name);
     }
     if (names.len > 0) {
-        settings_note(settings, text_printf("these variables have no meaning "
+        settings_warn(settings, text_printf("these variables have no meaning "
                                             "here: %s",
                                             buf_text(&names)));
     }
@@ -278,7 +278,7 @@ const char *settings_find(const struct settings *settings, const char *key)
     return setting != NULL ? setting->value : NULL;
 }
 
-bool settings_lack_server(const struct settings *settings, const char *number)
+bool settings_server_is_missing(const struct settings *settings, const char *number)
 {
     static const char prefix[] = "server.";
     bool any = false;
@@ -286,7 +286,7 @@ bool settings_lack_server(const struct settings *settings, const char *number)
     for (size_t i = 0; i < settings->items_count; i++) {
         const char *key = settings->items[i].key;
 
-        if (begins(key, prefix)) {
+        if (starts_with(key, prefix)) {
             any = true;
             if (strcmp(key + strlen(prefix), number) == 0) {
                 return false;
@@ -331,9 +331,9 @@ void settings_set_server(struct settings *settings, const char *name,
     settings_set(settings, key, value);
 }
 
-void settings_take(struct settings *settings, const char *name, const char *key)
+void settings_apply_variable(struct settings *settings, const char *name, const char *key)
 {
-    const char *value = settings_get(settings, name, "");
+    const char *value = settings_get_variable(settings, name, "");
 
     if (strpbrk(value, "\r\n") != NULL) {
         settings_error(settings,
@@ -344,19 +344,19 @@ void settings_take(struct settings *settings, const char *name, const char *key)
     settings_set_text(settings, key, value);
 }
 
-void settings_take_rows(struct settings *settings,
-                        const struct settings_row *rows, size_t count)
+void settings_apply_mappings(struct settings *settings,
+                        const struct settings_mapping *rows, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        const struct settings_row *row = &rows[i];
+        const struct settings_mapping *row = &rows[i];
 
-        if (!settings_has(settings, row->name)) {
-            if (row->standard != NULL) {
-                settings_set_text(settings, row->key, row->standard);
+        if (!settings_has_variable(settings, row->name)) {
+            if (row->default_value != NULL) {
+                settings_set_text(settings, row->key, row->default_value);
             }
             continue;
         }
-        settings_take(settings, row->name, row->key);
+        settings_apply_variable(settings, row->name, row->key);
         if (row->is_switch) {
             settings_set_text(settings, row->key,
                               settings_is_yes(settings, row->name) ? "true"
@@ -365,7 +365,7 @@ void settings_take_rows(struct settings *settings,
     }
 }
 
-bool settings_take_word(const char **text, const char *separators,
+bool settings_next_token(const char **text, const char *separators,
                         struct slice *word)
 {
     *text += strspn(*text, separators);
@@ -377,12 +377,12 @@ bool settings_take_word(const char **text, const char *separators,
 /* Applies a Java system property from an environment variable. ZooKeeper reads
  * security and durability properties only if they have the prefix "zookeeper.",
  * so unsafe settings without the prefix are ignored. */
-static void take_java_property(struct settings *settings, const char *variable,
+static void apply_java_property(struct settings *settings, const char *variable,
                                const char *key, const char *value,
                                bool prefixed)
 {
     if (!prefixed && config_setting_is_unsafe(key, value)) {
-        settings_note(settings,
+        settings_warn(settings,
                       text_printf("%s: -D%s is ignored, as in ZooKeeper, "
                                   "because it could weaken security or "
                                   "durability (use -Dzookeeper.%s to apply it)",
@@ -393,24 +393,24 @@ static void take_java_property(struct settings *settings, const char *variable,
     settings_set_text(settings, key, value);
 }
 
-void settings_take_java_options(struct settings *settings, const char *name)
+void settings_apply_java_options(struct settings *settings, const char *name)
 {
-    const char *rest = settings_get(settings, name, "");
+    const char *rest = settings_get_variable(settings, name, "");
     struct buf others = {0};
     struct slice word;
 
-    while (settings_take_word(&rest, SETTINGS_BLANKS, &word)) {
+    while (settings_next_token(&rest, SETTINGS_BLANKS, &word)) {
         const uint8_t *equals = memchr(word.ptr, '=', word.len);
         size_t len = equals != NULL ? (size_t)(equals - word.ptr) : word.len;
         char *option = text_copy(slice_make(word.ptr, len));
-        const char *key = option + (begins(option, "-D") ? 2 : 0);
-        bool prefixed = begins(key, "zookeeper.");
+        const char *key = option + (starts_with(option, "-D") ? 2 : 0);
+        bool prefixed = starts_with(key, "zookeeper.");
         char *value;
 
         key += prefixed ? strlen("zookeeper.") : 0;
         if (key != option && equals != NULL && config_has_key(key)) {
             value = text_copy(slice_after(word, len + 1));
-            take_java_property(settings, name, key, value, prefixed);
+            apply_java_property(settings, name, key, value, prefixed);
             mem_free(value);
         } else {
             /* Report only the option's name, because its value may be a
@@ -420,20 +420,20 @@ void settings_take_java_options(struct settings *settings, const char *name)
         mem_free(option);
     }
     if (others.len > 0) {
-        settings_note(settings, text_printf("%s: no meaning without Java: %s",
+        settings_warn(settings, text_printf("%s: no meaning without Java: %s",
                                             name, buf_text(&others)));
     }
     buf_finish(&others);
 }
 
-void settings_take_level(struct settings *settings, const char *name)
+void settings_apply_log_level(struct settings *settings, const char *name)
 {
     static const struct {
         const char *theirs, *ours;
     } levels[] = {{"off", "error"},   {"fatal", "error"}, {"error", "error"},
                   {"warn", "warn"},   {"info", "info"},   {"debug", "debug"},
                   {"trace", "debug"}, {"all", "debug"}};
-    const char *value = settings_get(settings, name, "");
+    const char *value = settings_get_variable(settings, name, "");
     size_t len = strcspn(value, ", ");
 
     for (size_t i = 0; i < ARRAY_SIZE(levels); i++) {
@@ -452,19 +452,19 @@ void settings_take_level(struct settings *settings, const char *name)
 
 /* ---- generating zoo.cfg ---- */
 
-static bool is_about_members(const char *key)
+static bool is_membership_key(const char *key)
 {
-    return begins(key, "server.") || begins(key, "group.") ||
-           begins(key, "weight.") || strcmp(key, "peerType") == 0;
+    return starts_with(key, "server.") || starts_with(key, "group.") ||
+           starts_with(key, "weight.") || strcmp(key, "peerType") == 0;
 }
 
 /* Appends the first line of text that begins with start to out. Returns false
  * if there is no such line. */
-static bool keep_line(struct slice text, const char *start, struct buf *out)
+static bool copy_line_with_prefix(struct slice text, const char *start, struct buf *out)
 {
     struct slice line;
 
-    while (text_take_line(&text, &line)) {
+    while (text_next_line(&text, &line)) {
         if (line.len > strlen(start) &&
             memcmp(line.ptr, start, strlen(start)) == 0) {
             buf_append(out, line);
@@ -479,15 +479,15 @@ void settings_print(const struct settings *settings, const char *dir,
                     struct slice before, struct buf *out)
 {
     static const char all_addresses[] = "quorumListenOnAllIPs";
-    bool kept = keep_line(before, "dynamicConfigFile=", out);
+    bool kept = copy_line_with_prefix(before, "dynamicConfigFile=", out);
     /* A reconfiguration may have added this key to replace a server address of
      * 0.0.0.0, so preserve it too. */
-    bool listens = kept && keep_line(before, all_addresses, out);
+    bool listens = kept && copy_line_with_prefix(before, all_addresses, out);
 
     for (size_t i = 0; i < settings->items_count; i++) {
         const struct setting *setting = &settings->items[i];
 
-        if ((!kept || !is_about_members(setting->key)) &&
+        if ((!kept || !is_membership_key(setting->key)) &&
             (!listens || strcmp(setting->key, all_addresses) != 0)) {
             buf_printf(out, "%s=%s\n", setting->key, setting->value);
         }

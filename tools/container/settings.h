@@ -19,7 +19,7 @@ enum image {
 };
 /* Returns the only image in the set, or IMAGE_NONE if the set does not contain
  * exactly one image. */
-enum image image_only(unsigned images);
+enum image image_if_unique(unsigned images);
 
 struct settings_input {
     char *const *environment; /* NULL-terminated array of NAME=VALUE strings */
@@ -73,37 +73,37 @@ void settings_print(const struct settings *settings, const char *dir,
 /* Returns the value of a zoo.cfg key, or NULL if the key is not set. */
 const char *settings_find(const struct settings *settings, const char *key);
 /* Returns true if there are server.N settings, but none with this number. */
-bool settings_lack_server(const struct settings *settings, const char *number);
+bool settings_server_is_missing(const struct settings *settings, const char *number);
 
 /* ---- helpers for the translators in images.h ---- */
 
 /* Initializes settings and loads the variables, without setting any keys. */
-void settings_begin(struct settings *settings,
+void settings_init(struct settings *settings,
                     const struct settings_input *input);
 
 /* These functions report an error or a warning. Both take ownership of line,
  * which must be allocated on the heap. */
 void settings_error(struct settings *settings, char *line);
-void settings_note(struct settings *settings, char *line);
+void settings_warn(struct settings *settings, char *line);
 
-bool settings_has(const struct settings *settings, const char *name);
-/* Works like settings_get(), but does not mark the variable as used. */
-const char *settings_peek(const struct settings *settings, const char *name,
-                          const char *standard);
+bool settings_has_variable(const struct settings *settings, const char *name);
+/* Works like settings_get_variable(), but does not mark the variable as used. */
+const char *settings_peek_variable(const struct settings *settings, const char *name,
+                          const char *default_value);
 /* Returns the value of a variable and marks the variable as used. If it is
  * unset or empty, returns the given default. */
-const char *settings_get(struct settings *settings, const char *name,
-                         const char *standard);
+const char *settings_get_variable(struct settings *settings, const char *name,
+                         const char *default_value);
 /* Returns true if the variable is "yes", "true" or "1", and false if it is
  * unset, "no", "false" or "0". For any other value, reports an error and
  * returns false. */
 bool settings_is_yes(struct settings *settings, const char *name);
 /* Returns the name of the next unused variable that begins with prefix, or NULL
  * if there are no more. Set *at to 0 before the first call. */
-const char *settings_next(const struct settings *settings, const char *prefix,
+const char *settings_next_unused_variable(const struct settings *settings, const char *prefix,
                           size_t *at);
 /* Reports a warning that lists all unused variables. */
-void settings_note_unused(struct settings *settings);
+void settings_warn_unused(struct settings *settings);
 
 /* Sets a zoo.cfg key, replacing any earlier value. */
 void settings_set(struct settings *settings, const char *key,
@@ -116,31 +116,31 @@ void settings_set_server(struct settings *settings, const char *name,
                          const char *key, struct slice value);
 /* Sets a zoo.cfg key to the value of the named environment variable. Reports an
  * error if the value contains a line break. */
-void settings_take(struct settings *settings, const char *name,
+void settings_apply_variable(struct settings *settings, const char *name,
                    const char *key);
 
 /* Maps an environment variable to a zoo.cfg key. */
-struct settings_row {
+struct settings_mapping {
     const char *name, *key;
     /* The image's default value, or NULL to use ZooKeeper's default. */
-    const char *standard;
+    const char *default_value;
     bool is_switch; /* The value is a boolean: yes, no, true, false, 1 or 0. */
 };
-void settings_take_rows(struct settings *settings,
-                        const struct settings_row *rows, size_t count);
-#define SETTINGS_TAKE_ROWS(settings, rows) \
-    settings_take_rows((settings), (rows), sizeof(rows) / sizeof((rows)[0]))
+void settings_apply_mappings(struct settings *settings,
+                        const struct settings_mapping *rows, size_t count);
+#define SETTINGS_APPLY_MAPPINGS(settings, rows) \
+    settings_apply_mappings((settings), (rows), sizeof(rows) / sizeof((rows)[0]))
 /* Applies a variable that contains JVM options. Properties such as
  * -Dzookeeper.KEY=VALUE become zoo.cfg settings, and all other options are
  * listed in a warning. */
-void settings_take_java_options(struct settings *settings, const char *name);
+void settings_apply_java_options(struct settings *settings, const char *name);
 /* Sets logLevel from a variable that contains a Log4j level, optionally
  * followed by ",APPENDER". */
-void settings_take_level(struct settings *settings, const char *name);
+void settings_apply_log_level(struct settings *settings, const char *name);
 
 /* Stores the next token of *text in word and advances *text past it. Returns
  * false if there are no more tokens. */
-bool settings_take_word(const char **text, const char *separators,
+bool settings_next_token(const char **text, const char *separators,
                         struct slice *word);
 
 #endif

@@ -16,17 +16,17 @@ static const struct {
     /* dir is the image's data or log directory. Its volume is mounted at or
      * below top. */
     const char *top, *dir;
-} places[] = {
+} image_dirs[] = {
     {IMAGE_OFFICIAL, VOLUMES_OFFICIAL_DATA, VOLUMES_OFFICIAL_DATA},
     {IMAGE_OFFICIAL, VOLUMES_OFFICIAL_LOG, VOLUMES_OFFICIAL_LOG},
     {IMAGE_BITNAMI, "/bitnami", VOLUMES_BITNAMI_DATA},
     {IMAGE_CONFLUENT, VOLUMES_CONFLUENT_TOP, VOLUMES_CONFLUENT_DATA},
     {IMAGE_CONFLUENT, VOLUMES_CONFLUENT_TOP, VOLUMES_CONFLUENT_LOG},
 };
-#define PLACES_COUNT ARRAY_SIZE(places)
+#define IMAGE_DIRS_COUNT ARRAY_SIZE(image_dirs)
 
 struct mount {
-    char source[PATH_MAX], place[PATH_MAX];
+    char source[PATH_MAX], mount_point[PATH_MAX];
     bool special; /* read-only or in memory */
 };
 
@@ -36,7 +36,7 @@ static FILE *open_mounts(void)
 }
 
 /* Decodes the octal escapes that mountinfo uses, such as \040 for a space. */
-static void unescape(char *path)
+static void unescape_mount_path(char *path)
 {
     const char *from = path;
 
@@ -62,8 +62,8 @@ static bool next_mount(FILE *mounts, struct mount *mount)
         return false;
     }
     if (fscanf(mounts, "%*s %*s %*s %4095s %4095s %4095[^\n]%*[^\n]",
-               mount->source, mount->place, options) == 3) {
-        unescape(mount->place);
+               mount->source, mount->mount_point, options) == 3) {
+        unescape_mount_path(mount->mount_point);
         /* A bind mount of a directory in a tmpfs outlives the container. */
         mount->special = strncmp(options, "ro", 2) == 0 ||
                          (strstr(options, " - tmpfs ") != NULL &&
@@ -78,7 +78,7 @@ static bool next_mount(FILE *mounts, struct mount *mount)
  * below the container's ID/userdata, where ID is 64 hexadecimal digits. An ID
  * elsewhere in the path means nothing, because the engine or the Kubernetes
  * node may itself run in a container with an anonymous volume. */
-static bool is_nameless(const char *source)
+static bool is_anonymous_volume(const char *source)
 {
     enum { ID_LEN = 64 };
 
@@ -103,24 +103,24 @@ bool volumes_path_is_in(const char *path, const char *dir)
            (path[len] == '/' || path[len] == '\0');
 }
 
-enum image volumes_mounted_for(void)
+enum image volumes_image_by_mounts(void)
 {
     FILE *mounts = open_mounts();
     struct mount mount;
     unsigned images = 0;
 
     while (next_mount(mounts, &mount)) {
-        for (size_t i = 0; i < PLACES_COUNT; i++) {
-            if (volumes_path_is_in(mount.place, places[i].top) &&
-                !is_nameless(mount.source)) {
-                images |= places[i].image;
+        for (size_t i = 0; i < IMAGE_DIRS_COUNT; i++) {
+            if (volumes_path_is_in(mount.mount_point, image_dirs[i].top) &&
+                !is_anonymous_volume(mount.source)) {
+                images |= image_dirs[i].image;
             }
         }
     }
-    return image_only(images);
+    return image_if_unique(images);
 }
 
-bool volumes_have_data(const char *dir)
+bool volumes_have_zookeeper_data(const char *dir)
 {
     char *path = text_printf("%s/version-2", dir);
     bool filled = access(path, F_OK) == 0;
@@ -129,19 +129,19 @@ bool volumes_have_data(const char *dir)
     return filled;
 }
 
-enum image volumes_filled_by(void)
+enum image volumes_image_by_data(void)
 {
     unsigned images = 0;
 
-    for (size_t i = 0; i < PLACES_COUNT; i++) {
-        if (volumes_have_data(places[i].dir)) {
-            images |= places[i].image;
+    for (size_t i = 0; i < IMAGE_DIRS_COUNT; i++) {
+        if (volumes_have_zookeeper_data(image_dirs[i].dir)) {
+            images |= image_dirs[i].image;
         }
     }
-    return image_only(images);
+    return image_if_unique(images);
 }
 
-char *volumes_find_data(void)
+char *volumes_find_zookeeper_data(void)
 {
     static const char *const below[] = {"", "/data", "/zookeeper/data"};
     FILE *mounts = open_mounts();
@@ -150,8 +150,8 @@ char *volumes_find_data(void)
 
     while (next_mount(mounts, &mount)) {
         for (size_t i = 0; found == NULL && i < 3; i++) {
-            found = text_printf("%s%s", mount.place, below[i]);
-            if (strcmp(mount.place, "/") == 0 || !volumes_have_data(found)) {
+            found = text_printf("%s%s", mount.mount_point, below[i]);
+            if (strcmp(mount.mount_point, "/") == 0 || !volumes_have_zookeeper_data(found)) {
                 mem_free(found);
                 found = NULL;
             }
@@ -162,7 +162,7 @@ char *volumes_find_data(void)
 
 /* Returns path with the symbolic links of its existing part resolved. The
  * caller must free the result. */
-static char *resolve(const char *path)
+static char *resolve_symlinks(const char *path)
 {
     char *existing = mem_copy_text(path), *slash, *result;
     char real[PATH_MAX];
@@ -183,19 +183,19 @@ static char *resolve(const char *path)
 enum storage volumes_storage_of(const char *dir)
 {
     FILE *mounts = open_mounts();
-    char *path = resolve(dir);
+    char *path = resolve_symlinks(dir);
     enum storage storage = STORAGE_TEMPORARY;
     struct mount mount;
     size_t longest = 0;
 
     /* The innermost mount applies. The root directory never matches. */
     while (next_mount(mounts, &mount)) {
-        if (!volumes_path_is_in(path, mount.place) ||
-            strlen(mount.place) < longest) {
+        if (!volumes_path_is_in(path, mount.mount_point) ||
+            strlen(mount.mount_point) < longest) {
             continue;
         }
-        longest = strlen(mount.place);
-        storage = is_nameless(mount.source) ? STORAGE_TEMPORARY
+        longest = strlen(mount.mount_point);
+        storage = is_anonymous_volume(mount.source) ? STORAGE_TEMPORARY
                   : mount.special           ? STORAGE_SPECIAL
                                             : STORAGE_DURABLE;
     }
@@ -220,7 +220,7 @@ static bool has_file_with_prefix(const char *dir, const char *prefix)
     return found;
 }
 
-bool volumes_have_state(const char *dir)
+bool volumes_have_corral_state(const char *dir)
 {
     return has_file_with_prefix(dir, "state.0") ||
            has_file_with_prefix(dir, "state.1");

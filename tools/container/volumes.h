@@ -12,17 +12,17 @@
 #define VOLUMES_CONFLUENT_DATA VOLUMES_CONFLUENT_TOP "/data"
 #define VOLUMES_CONFLUENT_LOG VOLUMES_CONFLUENT_TOP "/log"
 
-/* volumes_mounted_for() returns the image in whose directories the user has
- * mounted volumes. volumes_filled_by() returns the image whose directories
+/* volumes_image_by_mounts() returns the image in whose directories the user has
+ * mounted volumes. volumes_image_by_data() returns the image whose directories
  * contain ZooKeeper's data. Both return IMAGE_NONE unless exactly one image
  * matches. */
-enum image volumes_mounted_for(void);
-enum image volumes_filled_by(void);
+enum image volumes_image_by_mounts(void);
+enum image volumes_image_by_data(void);
 /* Searches all volumes for a directory that contains ZooKeeper's data. Returns
  * its path, which the caller must free, or NULL. */
-char *volumes_find_data(void);
+char *volumes_find_zookeeper_data(void);
 /* Returns true if dir contains ZooKeeper's data (a version-2 directory). */
-bool volumes_have_data(const char *dir);
+bool volumes_have_zookeeper_data(const char *dir);
 
 enum storage {
     STORAGE_TEMPORARY, /* an anonymous volume or the container's own layer */
@@ -32,7 +32,7 @@ enum storage {
 /* Returns the kind of storage that holds dir, which need not exist. */
 enum storage volumes_storage_of(const char *dir);
 /* Returns true if dir contains Corral's state files. */
-bool volumes_have_state(const char *dir);
+bool volumes_have_corral_state(const char *dir);
 /* Returns true if dir contains Corral's transaction log. */
 bool volumes_have_log(const char *dir);
 /* Returns true if path is dir itself or lies below dir. */

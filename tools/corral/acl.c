@@ -29,10 +29,10 @@ static bool is_own_credential(const struct cli *cli,
 /* Appends an id whose secret can be a password or a SHA-2 or SHA-3 hash. A
  * wrong guess would lock the user out, so the user must choose. Returns NULL,
  * or an error message. */
-static const char *put_ambiguous_id(const struct corral_acl *entry,
+static const char *append_ambiguous_id(const struct corral_acl *entry,
                                     struct buf *text)
 {
-    char *choice = text_of_variable("CORRAL_AMBIGUOUS_DIGEST");
+    char *choice = text_copy_env("CORRAL_AMBIGUOUS_DIGEST");
     const char *error = NULL;
 
     if (choice != NULL && strcmp(choice, "password") == 0) {
@@ -51,7 +51,7 @@ static const char *put_ambiguous_id(const struct corral_acl *entry,
 
 /* Appends the id that the servers must store. Returns NULL, or the reason why
  * the entry is invalid. */
-static const char *put_id(const struct cli *cli, const struct corral_acl *entry,
+static const char *append_acl_id(const struct cli *cli, const struct corral_acl *entry,
                           bool only_sha1, struct buf *text)
 {
     if (strcmp(entry->scheme, "digest") == 0 && is_own_credential(cli, entry)) {
@@ -60,7 +60,7 @@ static const char *put_id(const struct cli *cli, const struct corral_acl *entry,
     if (only_sha1 || !password_resembles_long_hash(entry)) {
         return password_hash(entry, text);
     }
-    return put_ambiguous_id(entry, text);
+    return append_ambiguous_id(entry, text);
 }
 
 static int read_acl(const struct cli *cli, const char *text, bool only_sha1,
@@ -81,7 +81,7 @@ static int read_acl(const struct cli *cli, const char *text, bool only_sha1,
 
         acl_perms_format(entry->perms, perms);
         buf_printf(&hashed, "%s%s:", i > 0 ? "," : "", entry->scheme);
-        reason = put_id(cli, entry, only_sha1, &hashed);
+        reason = append_acl_id(cli, entry, only_sha1, &hashed);
         buf_printf(&hashed, ":%s", perms);
     }
     if (reason != NULL || cli_acl_parse(buf_text(&hashed), acl, &reason) != 0) {

@@ -20,7 +20,7 @@ struct parser {
 };
 
 /* Returns the index of an option that was given, or -1. */
-static int find_given(const struct cli_args *args, int id)
+static int find_given_option(const struct cli_args *args, int id)
 {
     for (int i = 0; args->options != NULL && args->options[i].id != 0; i++) {
         if (args->options[i].id == id && args->values[i] != NULL) {
@@ -30,21 +30,21 @@ static int find_given(const struct cli_args *args, int id)
     return -1;
 }
 
-bool cli_has(const struct cli_args *args, int id)
+bool cli_has_opt(const struct cli_args *args, int id)
 {
-    return find_given(args, id) >= 0;
+    return find_given_option(args, id) >= 0;
 }
 
-const char *cli_value(const struct cli_args *args, int id)
+const char *cli_opt_value(const struct cli_args *args, int id)
 {
-    int index = find_given(args, id);
+    int index = find_given_option(args, id);
 
     return index < 0 ? NULL : args->values[index];
 }
 
-int64_t cli_number(const struct cli_args *args, int id, int64_t fallback)
+int64_t cli_opt_number(const struct cli_args *args, int id, int64_t fallback)
 {
-    int index = find_given(args, id);
+    int index = find_given_option(args, id);
 
     return index < 0 ? fallback : args->numbers[index];
 }
@@ -125,7 +125,7 @@ static int check_options(struct cli *cli, struct cli_args *args)
         }
         option = &args->options[i];
         for (size_t k = 0; k < ARRAY_SIZE(option->excludes); k++) {
-            int other = find_given(args, option->excludes[k]);
+            int other = find_given_option(args, option->excludes[k]);
 
             if (other >= 0) {
                 return cli_error(
@@ -134,8 +134,8 @@ static int check_options(struct cli *cli, struct cli_args *args)
             }
         }
     }
-    args->wait_ms = (int)cli_number(args, CLI_OPTION_WAIT, -1);
-    args->delay_ms = (int)cli_number(args, CLI_OPTION_DELAY, 0);
+    args->wait_ms = (int)cli_opt_number(args, CLI_OPTION_WAIT, -1);
+    args->delay_ms = (int)cli_opt_number(args, CLI_OPTION_DELAY, 0);
     return CLI_OK;
 }
 
@@ -161,7 +161,7 @@ static int usage_error(struct parser *parser, const char *text,
     return CLI_USAGE;
 }
 
-static int take(struct parser *parser, const struct cli_option *option,
+static int store_option(struct parser *parser, const struct cli_option *option,
                 char *value)
 {
     const char **given;
@@ -169,10 +169,10 @@ static int take(struct parser *parser, const struct cli_option *option,
 
     if (option->id == CLI_OPTION_GLOBAL + 'h' && parser->command != NULL) {
         cli_help(parser->cli, parser->command);
-        return CLI_ANSWERED;
+        return CLI_HANDLED;
     }
     if (option->id >= CLI_OPTION_GLOBAL) {
-        return cli_global_option(parser->cli, option->id, value);
+        return cli_apply_global_option(parser->cli, option->id, value);
     }
     CHECK(parser->command != NULL); /* Only commands have non-global options. */
     index = (size_t)(option - parser->command->options);
@@ -196,7 +196,7 @@ static int take(struct parser *parser, const struct cli_option *option,
     return CLI_OK;
 }
 
-static const struct cli_option *find_name(const struct cli_option *options,
+static const struct cli_option *find_long_option(const struct cli_option *options,
                                           const char *name, size_t len)
 {
     for (; options != NULL && options->id != 0; options++) {
@@ -210,17 +210,17 @@ static const struct cli_option *find_name(const struct cli_option *options,
 
 /* Parses a long option: --name, --name=value or --name value. The command's
  * options take precedence over global options. */
-static int take_long(struct parser *parser, const char *word, char *name)
+static int parse_long_option(struct parser *parser, const char *word, char *name)
 {
     size_t len = strcspn(name, "=");
     char *value = name[len] == '=' ? name + len + 1 : NULL;
     const struct cli_option *option = NULL;
 
     if (parser->command != NULL) {
-        option = find_name(parser->command->options, name, len);
+        option = find_long_option(parser->command->options, name, len);
     }
     if (option == NULL) {
-        option = find_name(cli_global_options, name, len);
+        option = find_long_option(cli_global_options, name, len);
     }
     if (option == NULL) {
         return usage_error(parser, "no such option", word);
@@ -234,10 +234,10 @@ static int take_long(struct parser *parser, const char *word, char *name)
         }
         value = parser->words[parser->at++];
     }
-    return take(parser, option, value);
+    return store_option(parser, option, value);
 }
 
-static const struct cli_option *find_letter(const struct cli_option *options,
+static const struct cli_option *find_short_option(const struct cli_option *options,
                                             char letter)
 {
     for (; options != NULL && options->id != 0; options++) {
@@ -250,7 +250,7 @@ static const struct cli_option *find_letter(const struct cli_option *options,
 
 /* Parses short options: -a, -ab, -n5 or -n 5. The command's options take
  * precedence over global options. */
-static int take_letters(struct parser *parser, char *word)
+static int parse_short_options(struct parser *parser, char *word)
 {
     for (char *letter = word; *letter != '\0'; letter++) {
         const struct cli_option *option = NULL;
@@ -258,10 +258,10 @@ static int take_letters(struct parser *parser, char *word)
         int status;
 
         if (parser->command != NULL) {
-            option = find_letter(parser->command->options, *letter);
+            option = find_short_option(parser->command->options, *letter);
         }
         if (option == NULL) {
-            option = find_letter(cli_global_options, *letter);
+            option = find_short_option(cli_global_options, *letter);
         }
         if (option == NULL) {
             return usage_error(parser, "no such option", word - 1);
@@ -276,7 +276,7 @@ static int take_letters(struct parser *parser, char *word)
                                    word - 1);
             }
         }
-        status = take(parser, option, value);
+        status = store_option(parser, option, value);
         if (status != CLI_OK || value != NULL) {
             return status;
         }
@@ -284,13 +284,13 @@ static int take_letters(struct parser *parser, char *word)
     return CLI_OK;
 }
 
-static int take_option(struct parser *parser, char *word)
+static int parse_option(struct parser *parser, char *word)
 {
     if (word[1] == '-') {
-        return take_long(parser, word, word + 2);
+        return parse_long_option(parser, word, word + 2);
     }
-    return cli_is_java_option(word) ? take_long(parser, word, word + 1)
-                                    : take_letters(parser, word + 1);
+    return cli_is_zkcli_option(word) ? parse_long_option(parser, word, word + 1)
+                                    : parse_short_options(parser, word + 1);
 }
 
 int cli_globals_parse(struct cli *cli, char **words, int count, int *used)
@@ -308,7 +308,7 @@ int cli_globals_parse(struct cli *cli, char **words, int count, int *used)
         if (strcmp(word, "--") == 0) {
             break;
         }
-        status = take_option(&parser, word);
+        status = parse_option(&parser, word);
         if (status != CLI_OK) {
             return status;
         }
@@ -319,23 +319,23 @@ int cli_globals_parse(struct cli *cli, char **words, int count, int *used)
 
 /* Returns true if -s was given as an option of the command, as in "ls -s", and
  * not as the short form of --servers. */
-static bool has_own_s(const struct parser *parser)
+static bool has_command_s_option(const struct parser *parser)
 {
     const struct cli_option *options = parser->command->options;
-    const struct cli_option *option = find_letter(options, 's');
+    const struct cli_option *option = find_short_option(options, 's');
 
     return option != NULL && parser->args->values[option - options] != NULL;
 }
 
 /* Returns true if word is "-s" or an option group such as "-ps", and -s was
  * parsed as an option of the command instead of as --servers. */
-static bool ends_with_own_s(const struct parser *parser, const char *word)
+static bool ends_with_command_s_option(const struct parser *parser, const char *word)
 {
     return word[0] == '-' && word[1] != '-' && word[strlen(word) - 1] == 's' &&
-           has_own_s(parser);
+           has_command_s_option(parser);
 }
 
-static int check_counts(struct parser *parser)
+static int check_argument_count(struct parser *parser)
 {
     const struct cli_command *command = parser->command;
     struct cli_args *args = parser->args;
@@ -345,7 +345,7 @@ static int check_counts(struct parser *parser)
     }
     if (command->words_max >= 0 && args->count > command->words_max) {
         return usage_error(parser,
-                           has_own_s(parser)
+                           has_command_s_option(parser)
                                ? "too many arguments (here -s is an option of "
                                  "the command: --servers names the servers)"
                                : "too many arguments",
@@ -400,13 +400,13 @@ int cli_args_parse(struct cli *cli, const struct cli_command *command,
             }
             only_words = true;
         } else {
-            status = take_option(&parser, word);
+            status = parse_option(&parser, word);
         }
         if (status != CLI_OK) {
             return status;
         }
-        follows_s = !only_words && ends_with_own_s(&parser, word);
+        follows_s = !only_words && ends_with_command_s_option(&parser, word);
     }
-    return check_counts(&parser) == CLI_OK ? check_options(cli, args)
+    return check_argument_count(&parser) == CLI_OK ? check_options(cli, args)
                                            : CLI_USAGE;
 }

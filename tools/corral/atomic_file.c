@@ -15,7 +15,7 @@
 
 #define LINKS_MAX 40 /* The kernel's limit on symbolic link chains. */
 
-static int refuse(const struct cli *cli, const char *name, const char *why)
+static int report_cannot_write(const struct cli *cli, const char *name, const char *why)
 {
     return cli_error(cli, CLI_USAGE, "cannot write to %.512s: %s", name, why);
 }
@@ -40,7 +40,7 @@ static bool is_descriptor_link(const char *path)
     return found;
 }
 
-static bool is_of_another_user(const struct stat *status)
+static bool is_owned_by_other_user(const struct stat *status)
 {
     return status->st_uid != geteuid() && status->st_uid != 0;
 }
@@ -63,7 +63,7 @@ static const char *follow_links(char **path, bool *is_descriptor)
         }
         /* Refuse a link that another user owns, because that user could make
          * this process overwrite an arbitrary file. */
-        if (is_of_another_user(&status)) {
+        if (is_owned_by_other_user(&status)) {
             return "the symbolic link belongs to another user (specify its "
                    "target instead)";
         }
@@ -89,7 +89,7 @@ static bool is_stdout(const struct stat *status)
 }
 
 /* Takes ownership of fd, which is the result of opening path. */
-static int attach(const struct cli *cli, struct whole_file *file,
+static int attach_stream(const struct cli *cli, struct atomic_file *file,
                   const char *path, int fd)
 {
     int status;
@@ -98,25 +98,25 @@ static int attach(const struct cli *cli, struct whole_file *file,
     if (file->file != NULL) {
         return CLI_OK;
     }
-    status = refuse(cli, path, strerror(errno));
+    status = report_cannot_write(cli, path, strerror(errno));
     if (fd >= 0) {
         (void)close(fd); /* Ignore errors because nothing was written. */
     }
     return status;
 }
 
-static int open_temporary(const struct cli *cli, struct whole_file *file,
+static int open_temporary(const struct cli *cli, struct atomic_file *file,
                           mode_t mode)
 {
     /* Two commands may write the same file at once. */
     file->part = text_printf("%s.%ld.part", file->target, (long)getpid());
     (void)unlink(file->part); /* A killed process may have left it behind. */
-    return attach(
+    return attach_stream(
         cli, file, file->part,
         open(file->part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode));
 }
 
-static int open_output(const struct cli *cli, struct whole_file *file,
+static int open_output(const struct cli *cli, struct atomic_file *file,
                        mode_t mode)
 {
     bool is_descriptor = false;
@@ -124,11 +124,11 @@ static int open_output(const struct cli *cli, struct whole_file *file,
     struct stat old;
 
     if (problem != NULL) {
-        return refuse(cli, file->name, problem);
+        return report_cannot_write(cli, file->name, problem);
     }
     if (stat(file->target, &old) != 0) {
         return errno == ENOENT ? open_temporary(cli, file, mode)
-                               : refuse(cli, file->name, strerror(errno));
+                               : report_cannot_write(cli, file->name, strerror(errno));
     }
     if (is_descriptor && is_stdout(&old)) {
         return CLI_OK;
@@ -138,27 +138,27 @@ static int open_output(const struct cli *cli, struct whole_file *file,
         return open_temporary(cli, file, mode & (old.st_mode | 0600));
     }
     /* Another user could create the pipe in /tmp to read a backup. */
-    if (S_ISFIFO(old.st_mode) && !is_descriptor && is_of_another_user(&old)) {
-        return refuse(cli, file->name,
+    if (S_ISFIFO(old.st_mode) && !is_descriptor && is_owned_by_other_user(&old)) {
+        return report_cannot_write(cli, file->name,
                       "the pipe belongs to another user (redirect standard "
                       "output to it instead)");
     }
     if (S_ISREG(old.st_mode) || S_ISFIFO(old.st_mode) || S_ISCHR(old.st_mode)) {
-        return attach(
+        return attach_stream(
             cli, file, file->name,
             open(file->target, O_WRONLY | O_APPEND | O_NOCTTY | O_CLOEXEC));
     }
-    return refuse(cli, file->name,
+    return report_cannot_write(cli, file->name,
                   "it is not a regular file, a pipe or a character device "
                   "(specify a file name)");
 }
 
-int whole_file_begin(const struct cli *cli, const char *name, mode_t mode,
-                     struct whole_file *file)
+int atomic_file_open(const struct cli *cli, const char *name, mode_t mode,
+                     struct atomic_file *file)
 {
     int status;
 
-    *file = (struct whole_file){.name = name, .file = stdout};
+    *file = (struct atomic_file){.name = name, .file = stdout};
     if (strcmp(name, "-") == 0) {
         return CLI_OK;
     }
@@ -172,7 +172,7 @@ int whole_file_begin(const struct cli *cli, const char *name, mode_t mode,
 }
 
 /* Reports errno unless an earlier error has been reported. */
-static int fail(const struct cli *cli, const struct whole_file *file,
+static int report_write_error(const struct cli *cli, const struct atomic_file *file,
                 int status)
 {
     return status != CLI_OK
@@ -181,19 +181,19 @@ static int fail(const struct cli *cli, const struct whole_file *file,
                            file->name, strerror(errno));
 }
 
-int whole_file_end(const struct cli *cli, struct whole_file *file, int status)
+int atomic_file_finish(const struct cli *cli, struct atomic_file *file, int status)
 {
     if (file->part != NULL && status == CLI_OK &&
         (fflush(file->file) != 0 || fsync(fileno(file->file)) != 0)) {
-        status = fail(cli, file, status);
+        status = report_write_error(cli, file, status);
     }
     /* Leave stdout open, because main() checks it for errors. */
     if (file->file != stdout && fclose(file->file) != 0) {
-        status = fail(cli, file, status);
+        status = report_write_error(cli, file, status);
     }
     if (file->part != NULL && status == CLI_OK &&
         rename(file->part, file->target) != 0) {
-        status = fail(cli, file, status);
+        status = report_write_error(cli, file, status);
     }
     if (file->part != NULL && status != CLI_OK) {
         (void)unlink(file->part);

@@ -12,7 +12,7 @@
 
 #include "tools/corral/cli.h"
 
-struct whole_file {
+struct atomic_file {
     FILE *file;
     /* Name given by the user, or "-" for stdout; not owned. */
     const char *name;
@@ -21,11 +21,11 @@ struct whole_file {
 };
 
 /* Opens the output. Returns the exit status. After an error, which has been
- * reported, the caller must not call whole_file_end(). */
-int whole_file_begin(const struct cli *cli, const char *name, mode_t mode,
-                     struct whole_file *file);
+ * reported, the caller must not call atomic_file_finish(). */
+int atomic_file_open(const struct cli *cli, const char *name, mode_t mode,
+                     struct atomic_file *file);
 /* Renames the temporary file to the target if status is CLI_OK, and removes the
  * temporary file otherwise. Returns the exit status. */
-int whole_file_end(const struct cli *cli, struct whole_file *file, int status);
+int atomic_file_finish(const struct cli *cli, struct atomic_file *file, int status);
 
 #endif

@@ -49,7 +49,7 @@ enum cli_exit {
 
 /* Returned instead of an exit status when an option such as --help has been
  * handled and no command needs to run. */
-enum { CLI_ANSWERED = -1 };
+enum { CLI_HANDLED = -1 };
 
 /* ---- invocation state ---------------------------------------------------- */
 
@@ -79,7 +79,7 @@ struct cli {
     bool prompt;   /* True if the shell is interactive. */
     bool leaving;  /* True once the shell has been told to exit. */
     uint64_t line; /* Current line of stdin for error messages, or 0. */
-    struct access access; /* TLS and SASL settings. */
+    struct security_options access; /* TLS and SASL settings. */
     struct cli_auth *auths;
     size_t auths_count, auths_capacity;
     struct corral *client; /* Main client; see cli_client(). */
@@ -93,7 +93,7 @@ struct cli {
     int helper_fd;
     /* True if the only child processes are reapers and the helper. */
     bool alone;
-    /* Result of the last blocking call; see cli_answer(). */
+    /* Result of the last blocking call; see cli_result_slot(). */
     struct corral_result *answer;
     struct cli_barrier *barriers;
     _Atomic bool connected; /* True if the newest client has ever connected. */
@@ -112,7 +112,7 @@ struct cli {
     /* Numbers of failed connection attempts by the newest client: all of them,
      * those with a permanent error such as a bad certificate, and those refused
      * because nothing was listening. */
-    unsigned attempts, hopeless, unheard;
+    unsigned attempts, permanent_failures, refused_attempts;
 };
 
 /* Returns a connected client that has sent its credentials, opening a new
@@ -123,20 +123,20 @@ struct corral *cli_client(struct cli *cli, int *status);
  * /zookeeper. */
 struct corral *cli_root_client(struct cli *cli, int *status);
 /* Returns a client like cli_client(), but does not wait for it to connect. */
-struct corral *cli_client_opened(struct cli *cli);
+struct corral *cli_client_nowait(struct cli *cli);
 /* Replaces a client whose session has expired while a command runs, without
  * waiting for the connection. Returns NULL after reporting an error. */
 struct corral *cli_client_renew(struct cli *cli);
 /* Frees the previous result and returns &cli->answer, for use as the output
  * argument of a blocking call. The new result is valid until the next call or
  * the end of the command. */
-struct corral_result **cli_answer(struct cli *cli);
+struct corral_result **cli_result_slot(struct cli *cli);
 /* Returns the chroot suffix of the host list, such as "/app", or "" if there is
  * none. */
 const char *cli_chroot(const struct cli *cli);
 void cli_add_auth(struct cli *cli, const char *scheme, const char *cert);
 /* Closes the session. The next call to cli_client() opens a new one. */
-void cli_client_end(struct cli *cli);
+void cli_close_session(struct cli *cli);
 /* Closes the session and erases the stored credentials. */
 void cli_client_close(struct cli *cli);
 
@@ -198,7 +198,7 @@ enum {
     CLI_OPTION_AT,
     CLI_OPTION_LAST, /* First id for options that are private to one file. */
     CLI_OPTION_GLOBAL = 512, /* First id for global options. */
-    /* Base id to which an enum access_option is added. */
+    /* Base id to which an enum security_option is added. */
     CLI_OPTION_ACCESS = 2048
 };
 
@@ -206,7 +206,7 @@ struct cli_args {
     const struct cli_option *options;
     /* Option values; "" for a flag, NULL if not given. */
     const char *values[CLI_OPTIONS_MAX];
-    int64_t numbers[CLI_OPTIONS_MAX]; /* parsed values; see cli_number() */
+    int64_t numbers[CLI_OPTIONS_MAX]; /* parsed values; see cli_opt_number() */
     const char *name;                 /* Name of the command. */
     char **words;
     int count;
@@ -264,7 +264,7 @@ enum cli_flags {
     CLI_MUST_RUN = 2,   /* Requires a trailing "-- COMMAND...". */
     CLI_SHELL = 4,      /* Available only in the shell. */
     CLI_HIDDEN = 8,     /* not shown in help */
-    CLI_OWN_WORDS = 16, /* parses its arguments itself */
+    CLI_RAW_ARGS = 16, /* parses its arguments itself */
     CLI_CLIENT = 32     /* cli->client is connected before the command runs. */
 };
 
@@ -318,18 +318,18 @@ const struct cli_command *cli_command_find(const struct cli *cli,
                                            int *used);
 /* Runs the command line in words, which starts with the command's name. Returns
  * the exit status. */
-int cli_run_words(struct cli *cli, char **words, int count);
+int cli_run_command(struct cli *cli, char **words, int count);
 /* Prints help for all two-word commands whose first word is word. Returns false
  * if there are none. */
 bool cli_help_group(const struct cli *cli, const char *word);
 /* Applies a global option. If value is a credential, it is overwritten
  * afterward so that ps does not show it. */
-int cli_global_option(struct cli *cli, int id, char *value);
+int cli_apply_global_option(struct cli *cli, int id, char *value);
 /* Adds the credentials in text, which has one SCHEME:CRED per line and comes
  * from an environment variable or a file. */
-int cli_take_auths(struct cli *cli, const char *text);
+int cli_parse_credentials(struct cli *cli, const char *text);
 void cli_help(const struct cli *cli, const struct cli_command *command);
-void cli_put_version(const struct cli *cli);
+void cli_print_version(const struct cli *cli);
 int cli_shell(struct cli *cli);
 
 /* Parses and validates the words that follow the name of a command. Options and
@@ -340,12 +340,12 @@ int cli_args_parse(struct cli *cli, const struct cli_command *command,
 /* Parses the global options that precede the command, and stores the number of
  * words consumed in *used. */
 int cli_globals_parse(struct cli *cli, char **words, int count, int *used);
-bool cli_has(const struct cli_args *args, int id);
+bool cli_has_opt(const struct cli_args *args, int id);
 /* Returns the option's value, or NULL if it was not given. */
-const char *cli_value(const struct cli_args *args, int id);
+const char *cli_opt_value(const struct cli_args *args, int id);
 /* Returns the parsed value of a numeric option or the index of a choice, or
  * fallback if the option was not given. */
-int64_t cli_number(const struct cli_args *args, int id, int64_t fallback);
+int64_t cli_opt_number(const struct cli_args *args, int id, int64_t fallback);
 
 /* The data argument of a command. cli_read_data() reads it from word, from
  * stdin if word is "-", or from --file, and decodes it if --hex or --base64 is
@@ -368,14 +368,14 @@ int cli_read_acl(const struct cli *cli, const char *text, struct cli_acl *acl);
 int cli_read_fence_acl(const struct cli *cli, const char *text,
                        struct cli_acl *acl);
 /* Returns the kind of znode that CLI_CREATE_OPTIONS select. */
-struct corral_create_options cli_create_kind(const struct cli_args *args);
+struct corral_create_options cli_create_options_from_args(const struct cli_args *args);
 /* Creates the missing ancestors of path. Returns the exit status. */
 int cli_make_parents(struct cli *cli, struct corral *client, const char *path,
                      const char *what);
 /* Opens a file for reading, or returns stdin for "-". Returns NULL after
  * reporting a usage error. */
-FILE *cli_open(const struct cli *cli, const char *name);
-void cli_close(FILE *file); /* Closes file unless it is stdin or NULL. */
+FILE *cli_open_input(const struct cli *cli, const char *name);
+void cli_close_input(FILE *file); /* Closes file unless it is stdin or NULL. */
 /* Reads a whole file ("-" means stdin) into *text and appends a NUL. The caller
  * must free *text. Returns the exit status. */
 int cli_read_file(struct cli *cli, const char *name, char **text, size_t *len);
@@ -388,41 +388,41 @@ struct cli_lines;
  * error, and CLI_OK otherwise. */
 int cli_lines_end(struct cli *cli, const char *name, struct cli_lines *lines);
 
-/* Returns a watch that posts its events to the mailbox as MAIL_EVENT. */
-struct corral_watch cli_watch(struct cli *cli);
+/* Returns a watch that posts its events to the mailbox as CLI_EVENT_WATCH. */
+struct corral_watch cli_make_watch(struct cli *cli);
 /* Prints a watch event, a session state change or a group membership change.
  * Ignores other event types. */
-void cli_put_mail(struct cli *cli, const struct mail *mail);
+void cli_print_event(struct cli *cli, const struct cli_event *message);
 /* Waits for the watch that was just set to fire, and prints the event. In an
  * interactive shell it returns immediately, and the shell prints the event when
  * it arrives. */
 int cli_watch_wait(struct cli *cli);
 /* Prints events until the given number of watch events has arrived (0 means no
  * limit), a termination signal is received, or the session ends. */
-int cli_follow(struct cli *cli, int64_t events);
-/* Like cli_follow(), but prints changes to the members of a group. Also returns
+int cli_stream_events(struct cli *cli, int64_t events);
+/* Like cli_stream_events(), but prints changes to the members of a group. Also returns
  * if watching the group fails. */
-int cli_follow_group(struct cli *cli, const char *path);
-void cli_forget_mail(struct cli *cli);
+int cli_stream_group_events(struct cli *cli, const char *path);
+void cli_discard_events(struct cli *cli);
 
 /* ---- signals and waiting ------------------------------------------------- */
 
 /* Makes cli_wait() receive SIGINT, SIGTERM, SIGHUP, SIGQUIT and SIGWINCH,
  * except for signals that are ignored. If any of these signals other than
  * SIGWINCH remains unread for three seconds, the process is terminated. */
-void cli_signals_take(struct cli *cli);
-/* Restores the signal handling that cli_signals_take() replaced. */
-void cli_signals_give(struct cli *cli);
+void cli_signals_intercept(struct cli *cli);
+/* Restores the signal handling that cli_signals_intercept() replaced. */
+void cli_signals_restore(struct cli *cli);
 /* Clears the received signal at the end of a command, and restores normal
  * signal handling unless the shell is running. */
-void cli_signals_end(struct cli *cli);
+void cli_signals_end_command(struct cli *cli);
 /* Removes from set the signals that this process ignores, such as SIGHUP under
  * nohup(1). This is necessary because a blocked signal is queued even if it is
  * ignored. */
 void cli_signals_omit_ignored(sigset_t *set);
 
 enum cli_wake {
-    CLI_WAKE_MAIL = 1,
+    CLI_WAKE_EVENT = 1,
     CLI_WAKE_FD = 2,
     CLI_WAKE_SIGNAL = 4, /* The signal's number is in cli->signal. */
     CLI_WAKE_WINDOW = 8
@@ -434,7 +434,7 @@ int cli_wait(struct cli *cli, int fd, int timeout_ms);
  * plus the signal number. For SIGINT, corral re-raises the signal after
  * cleanup, because a shell aborts a loop on Ctrl-C only if the program died
  * from that signal. */
-int cli_signalled(struct cli *cli, int number);
+int cli_signal_exit_status(struct cli *cli, int number);
 /* Returns true if a termination signal has been received. Does not block. */
 bool cli_interrupted(struct cli *cli);
 

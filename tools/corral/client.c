@@ -17,11 +17,11 @@
 #include "tools/corral/recipes/recipes.h"
 #include "tools/guard/reaper.h"
 
-enum { WHY_SIZE = 256 + 4, LOOK_EVERY_MS = 100, NOTICE_AFTER_MS = 600 };
+enum { WHY_SIZE = 256 + 4, POLL_INTERVAL_MS = 100, NOTICE_AFTER_MS = 600 };
 
 /* Returns true if a connection failure may be temporary. TLS failures caused by
  * certificates, protocol versions or ciphers are permanent. */
-static bool may_pass(const char *reason)
+static bool is_transient_failure(const char *reason)
 {
     return strncmp(reason, "TLS: ", 5) != 0 ||
            strstr(reason, "the other end broke off") != NULL ||
@@ -32,7 +32,7 @@ static bool may_pass(const char *reason)
  * of which is logged at CORRAL_LOG_INFO, and saves the latest warning. The
  * client logs a warning with the last error after its first round in which no
  * server was reachable. */
-static void keep_log_line(void *arg, enum corral_log_level level,
+static void on_client_log(void *arg, enum corral_log_level level,
                           const char *line)
 {
     static const char attempt[] = "no session from ";
@@ -44,8 +44,8 @@ static void keep_log_line(void *arg, enum corral_log_level level,
         (void)snprintf(cli->log_line, sizeof(cli->log_line), "%s", line);
     } else if (strncmp(line, attempt, strlen(attempt)) == 0 && reason != NULL) {
         cli->attempts++;
-        cli->hopeless += may_pass(reason + 2) ? 0 : 1;
-        cli->unheard +=
+        cli->permanent_failures += is_transient_failure(reason + 2) ? 0 : 1;
+        cli->refused_attempts +=
             strcmp(reason + 2, errno_text(ECONNREFUSED)) == 0 ? 1 : 0;
     }
     (void)pthread_mutex_unlock(&cli->log_mutex);
@@ -53,7 +53,7 @@ static void keep_log_line(void *arg, enum corral_log_level level,
 
 /* Posts session state changes to the mailbox. The initial connection is posted
  * only in an interactive shell. */
-static void report_state(void *arg, const struct corral_event *event)
+static void post_session_state(void *arg, const struct corral_event *event)
 {
     struct cli *cli = arg;
     bool connects = event->state == CORRAL_STATE_CONNECTED ||
@@ -67,11 +67,11 @@ static void report_state(void *arg, const struct corral_event *event)
     if (begins && !cli->prompt) {
         return;
     }
-    mail_send(&cli->mailbox,
-              &(struct mail){.type = MAIL_STATE, .code = (int)event->state});
+    cli_event_post(&cli->mailbox,
+              &(struct cli_event){.type = CLI_EVENT_SESSION, .code = (int)event->state});
 }
 
-static bool is_of_access(const char *reason)
+static bool is_tls_or_sasl_error(const char *reason)
 {
     return strncmp(reason, "TLS: ", 5) == 0 ||
            strncmp(reason, "SASL: ", 6) == 0;
@@ -86,26 +86,26 @@ static struct corral *open_client(struct cli *cli, const char *hosts)
     sigset_t all, before;
     int code;
 
-    access_ask(&cli->access);
-    options = access_options(&cli->access);
+    security_prompt_for_password(&cli->access);
+    options = security_client_options(&cli->access);
     options.hosts = hosts;
     options.timeout_ms = cli->timeout_ms;
     options.read_only = cli->read_only;
     options.request_size_max = CLI_REQUEST_SIZE_MAX;
-    options.listener = report_state;
+    options.listener = post_session_state;
     options.listener_arg = cli;
-    options.log = keep_log_line;
+    options.log = on_client_log;
     options.log_arg = cli;
     options.log_level = CORRAL_LOG_INFO;
     /* No lock is needed because no client is logging now. */
     cli->log_line[0] = '\0';
-    cli->attempts = cli->hopeless = cli->unheard = 0;
+    cli->attempts = cli->permanent_failures = cli->refused_attempts = 0;
     atomic_store(&cli->connected, false);
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     code = corral_open(&options, &client);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (code != CORRAL_OK && is_of_access(corral_reason())) {
+    if (code != CORRAL_OK && is_tls_or_sasl_error(corral_reason())) {
         (void)cli_error(cli, CLI_USAGE, "%s", corral_reason());
         return NULL;
     }
@@ -132,14 +132,14 @@ static struct corral *open_client(struct cli *cli, const char *hosts)
     return client;
 }
 
-static void open_again(struct cli *cli, struct corral **client)
+static void close_if_session_ended(struct cli *cli, struct corral **client)
 {
     if (*client != NULL &&
-        result_of_state(corral_state(*client)) != CORRAL_OK) {
+        result_code_for_state(corral_state(*client)) != CORRAL_OK) {
         cli_notice(cli, "the session is over (%s): a new one",
                    corral_state_text(corral_state(*client)));
         if (client == &cli->client) {
-            cli_barriers_forget(cli);
+            cli_barriers_leave_all(cli);
         }
         corral_close(*client);
         *client = NULL;
@@ -148,7 +148,7 @@ static void open_again(struct cli *cli, struct corral **client)
 
 /* Formats the client's last warning as " (warning)", or as "" if there is
  * none. */
-static void copy_why(struct cli *cli, char why[WHY_SIZE])
+static void format_last_warning(struct cli *cli, char why[WHY_SIZE])
 {
     (void)pthread_mutex_lock(&cli->log_mutex);
     why[0] = '\0';
@@ -161,44 +161,44 @@ static void copy_why(struct cli *cli, char why[WHY_SIZE])
 
 /* Classifies the failed connection attempts after each server has been tried
  * once. */
-enum outlook { MAY_COME, NOBODY_LISTENS, REFUSED_FOR_GOOD };
+enum connect_failure { FAILURE_TRANSIENT, FAILURE_REFUSED, FAILURE_PERMANENT };
 
-static enum outlook look_out(struct cli *cli)
+static enum connect_failure classify_connect_failures(struct cli *cli)
 {
-    enum outlook outlook = MAY_COME;
+    enum connect_failure failure = FAILURE_TRANSIENT;
 
     (void)pthread_mutex_lock(&cli->log_mutex);
     if (cli->log_line[0] != '\0' && cli->attempts > 0) {
-        outlook = cli->unheard == cli->attempts    ? NOBODY_LISTENS
-                  : cli->hopeless == cli->attempts ? REFUSED_FOR_GOOD
-                                                   : MAY_COME;
+        failure = cli->refused_attempts == cli->attempts    ? FAILURE_REFUSED
+                  : cli->permanent_failures == cli->attempts ? FAILURE_PERMANENT
+                                                   : FAILURE_TRANSIENT;
     }
     (void)pthread_mutex_unlock(&cli->log_mutex);
-    return outlook;
+    return failure;
 }
 
 /* Returns true if waiting for a connection is pointless. A refused connection
  * counts only at a terminal without --timeout, because scripts may be waiting
  * for a server that is still starting. */
-static bool gives_up(const struct cli *cli, enum outlook outlook)
+static bool should_stop_waiting(const struct cli *cli, enum connect_failure failure)
 {
-    return outlook == REFUSED_FOR_GOOD ||
-           (outlook == NOBODY_LISTENS && !cli->timeout_given &&
+    return failure == FAILURE_PERMANENT ||
+           (failure == FAILURE_REFUSED && !cli->timeout_given &&
             isatty(STDERR_FILENO) == 1);
 }
 
-static void say_who_is_missing(struct cli *cli, enum outlook outlook)
+static void print_waiting_notice(struct cli *cli, enum connect_failure failure)
 {
     char why[WHY_SIZE];
 
     if (cli->json && isatty(STDERR_FILENO) != 1) {
         return; /* A script expects the error to be the only JSON value. */
     }
-    if (outlook == NOBODY_LISTENS) {
+    if (failure == FAILURE_REFUSED) {
         cli_notice(cli, "nothing listens at %.300s: waiting for %g s",
                    cli->hosts, cli->timeout_ms / 1000.0);
     } else if (isatty(STDERR_FILENO) == 1) {
-        copy_why(cli, why);
+        format_last_warning(cli, why);
         cli_notice(cli, "no server yet%s", why);
     }
 }
@@ -210,33 +210,33 @@ static int wait_connected(struct cli *cli, struct corral *client)
 {
     int64_t now = clock_monotonic_ms();
     int64_t notice = now + NOTICE_AFTER_MS, end = now + cli->timeout_ms;
-    enum outlook outlook;
+    enum connect_failure failure;
 
     for (;;) {
         int64_t left = end - now;
         int code = corral_connect_wait(
-            client, left < LOOK_EVERY_MS ? (int)left : LOOK_EVERY_MS);
+            client, left < POLL_INTERVAL_MS ? (int)left : POLL_INTERVAL_MS);
 
-        if (code != CORRAL_OPERATION_TIMEOUT || left <= LOOK_EVERY_MS) {
+        if (code != CORRAL_OPERATION_TIMEOUT || left <= POLL_INTERVAL_MS) {
             return code;
         }
         if (cli_interrupted(cli)) {
             return INT_MIN;
         }
         now = clock_monotonic_ms();
-        outlook = look_out(cli);
-        if (gives_up(cli, outlook) &&
-            (outlook == REFUSED_FOR_GOOD || now >= notice)) {
+        failure = classify_connect_failures(cli);
+        if (should_stop_waiting(cli, failure) &&
+            (failure == FAILURE_PERMANENT || now >= notice)) {
             return code;
         }
         if (now >= notice) {
-            say_who_is_missing(cli, outlook);
+            print_waiting_notice(cli, failure);
             notice = INT64_MAX;
         }
     }
 }
 
-static struct corral *connected(struct cli *cli, struct corral *client,
+static struct corral *connect_or_report_error(struct cli *cli, struct corral *client,
                                 int *status)
 {
     char why[WHY_SIZE];
@@ -252,32 +252,32 @@ static struct corral *connected(struct cli *cli, struct corral *client,
         return client;
     }
     if (code == INT_MIN) {
-        *status = cli_signalled(cli, cli->signal);
+        *status = cli_signal_exit_status(cli, cli->signal);
         return NULL;
     }
     if (code == CORRAL_AUTH_FAILED || code == CORRAL_SESSION_EXPIRED) {
         char what[WHY_SIZE + 16];
 
-        copy_why(cli, why);
+        format_last_warning(cli, why);
         (void)snprintf(what, sizeof(what), "cannot connect%s",
                        strncmp(why, " (SASL", 6) == 0 ? why : "");
         *status = cli_fail(cli, code, what, cli->hosts);
         return NULL;
     }
-    copy_why(cli, why);
-    switch (look_out(cli)) {
-        case NOBODY_LISTENS:
+    format_last_warning(cli, why);
+    switch (classify_connect_failures(cli)) {
+        case FAILURE_REFUSED:
             *status = cli_error(
                 cli, CLI_UNREACHABLE,
                 "nothing listens at %.300s (%s): start a server there, or name "
                 "another one with -s HOST:PORT",
                 cli->hosts, errno_text(ECONNREFUSED));
             break;
-        case REFUSED_FOR_GOOD:
+        case FAILURE_PERMANENT:
             *status = cli_error(cli, CLI_UNREACHABLE,
                                 "cannot connect to %.300s%s", cli->hosts, why);
             break;
-        case MAY_COME:
+        case FAILURE_TRANSIENT:
             *status = cli_error(cli, CLI_UNREACHABLE,
                                 "no server of %.300s answered within %d ms%s: "
                                 "'corral status' says what they wait for",
@@ -286,18 +286,18 @@ static struct corral *connected(struct cli *cli, struct corral *client,
     return NULL;
 }
 
-static void tell_helper(void *client)
+static void send_session_to_helper(void *client)
 {
-    handshake_tell_helper(client);
+    handshake_publish_session(client);
 }
 
 /* Starts the helper process, which closes the session if corral is killed. The
  * client option for this cannot be used, because the shell opens its client
  * before it knows that a helper is needed. */
-static void add_helper(struct cli *cli)
+static void ensure_helper_started(struct cli *cli)
 {
     struct guarded *guarded = &cli->client->guarded;
-    struct corral_options options = access_options(&cli->access);
+    struct corral_options options = security_client_options(&cli->access);
     struct helper *helper;
     char delay[16], path[PATH_MAX];
 
@@ -306,7 +306,7 @@ static void add_helper(struct cli *cli)
         cli->helper_fd = -1;
         cli->alone = getpid() != 1 && waitid(P_ALL, 0, &(siginfo_t){0},
                                              WEXITED | WNOHANG | WNOWAIT) != 0;
-        if (helper_start(keeper_program(path), HELPER_CHILD, &options,
+        if (helper_start(reaper_executable_path(path), HELPER_CHILD, &options,
                          &helper) != CORRAL_OK) {
             cli_notice(cli,
                        "%s; after a kill the session waits for its time-out",
@@ -315,20 +315,20 @@ static void add_helper(struct cli *cli)
         }
         cli->helper_fd = helper_fd(helper);
         guarded->helper = helper;
-        corral_post(cli->client, 0, tell_helper, cli->client);
+        corral_post(cli->client, 0, send_session_to_helper, cli->client);
     }
     (void)snprintf(delay, sizeof(delay), "%d", cli->release_delay_ms);
-    helper_tell(guarded->helper, HELPER_DELAY, slice_from_text(delay));
+    helper_send(guarded->helper, HELPER_DELAY, slice_from_text(delay));
 }
 
-struct corral *cli_client_opened(struct cli *cli)
+struct corral *cli_client_nowait(struct cli *cli)
 {
-    open_again(cli, &cli->client);
+    close_if_session_ended(cli, &cli->client);
     if (cli->client == NULL) {
         cli->client = open_client(cli, cli->hosts);
     }
     if (cli->client != NULL && cli->wants_helper) {
-        add_helper(cli);
+        ensure_helper_started(cli);
     }
     return cli->client;
 }
@@ -339,23 +339,23 @@ struct corral *cli_client_renew(struct cli *cli)
      * connected to it. */
     struct helper *helper = atomic_exchange(&cli->client->guarded.helper, NULL);
 
-    cli_client_end(cli);
+    cli_close_session(cli);
     cli->client = open_client(cli, cli->hosts);
     if (cli->client == NULL) {
-        helper_dismiss(helper);
+        helper_stop(helper);
         return NULL;
     }
     cli->client->guarded.helper = helper;
-    corral_post(cli->client, 0, tell_helper, cli->client);
+    corral_post(cli->client, 0, send_session_to_helper, cli->client);
     return cli->client;
 }
 
 struct corral *cli_client(struct cli *cli, int *status)
 {
-    return connected(cli, cli_client_opened(cli), status);
+    return connect_or_report_error(cli, cli_client_nowait(cli), status);
 }
 
-struct corral_result **cli_answer(struct cli *cli)
+struct corral_result **cli_result_slot(struct cli *cli)
 {
     corral_result_free(cli->answer);
     cli->answer = NULL;
@@ -374,7 +374,7 @@ struct corral *cli_root_client(struct cli *cli, int *status)
     if (cli_chroot(cli)[0] == '\0') {
         return cli_client(cli, status);
     }
-    open_again(cli, &cli->root_client);
+    close_if_session_ended(cli, &cli->root_client);
     if (cli->root_client == NULL) {
         char *hosts = mem_copy_text(cli->hosts);
 
@@ -382,7 +382,7 @@ struct corral *cli_root_client(struct cli *cli, int *status)
         cli->root_client = open_client(cli, hosts);
         mem_free(hosts);
     }
-    return connected(cli, cli->root_client, status);
+    return connect_or_report_error(cli, cli->root_client, status);
 }
 
 void cli_add_auth(struct cli *cli, const char *scheme, const char *cert)
@@ -393,18 +393,18 @@ void cli_add_auth(struct cli *cli, const char *scheme, const char *cert)
         .scheme = mem_copy_text(scheme), .cert = mem_copy_text(cert)};
 }
 
-void cli_client_end(struct cli *cli)
+void cli_close_session(struct cli *cli)
 {
-    cli_barriers_forget(cli);
+    cli_barriers_leave_all(cli);
     corral_close(cli->client);
     corral_close(cli->root_client);
     cli->client = cli->root_client = NULL;
-    cli_forget_mail(cli);
+    cli_discard_events(cli);
 }
 
 void cli_client_close(struct cli *cli)
 {
-    cli_client_end(cli);
+    cli_close_session(cli);
     for (size_t i = 0; i < cli->auths_count; i++) {
         explicit_bzero(cli->auths[i].cert, strlen(cli->auths[i].cert));
         mem_free(cli->auths[i].scheme);

@@ -31,7 +31,7 @@ const struct cli_command *cli_command_at(const struct cli *cli, size_t index)
 
 /* Returns true if words starts with the command name, and stores the number of
  * words in that name in *used. */
-static bool has_name(const char *name, char *const *words, int count, int *used)
+static bool matches_command_name(const char *name, char *const *words, int count, int *used)
 {
     size_t first = strcspn(name, " ");
 
@@ -68,7 +68,7 @@ const struct cli_command *cli_command_find(const struct cli *cli,
     const struct cli_command *command;
 
     for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
-        if (has_name(command->name, words, count, used)) {
+        if (matches_command_name(command->name, words, count, used)) {
             return command;
         }
     }
@@ -77,7 +77,7 @@ const struct cli_command *cli_command_find(const struct cli *cli,
 
 /* Returns true if word is the first word of a two-word command, as "queue" is
  * for "queue put". */
-static bool is_of_group(const struct cli_command *command, const char *word)
+static bool is_in_group(const struct cli_command *command, const char *word)
 {
     size_t len = strlen(word);
 
@@ -90,7 +90,7 @@ bool cli_help_group(const struct cli *cli, const char *word)
     bool found = false;
 
     for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
-        if (is_of_group(command, word) && cli_command_is_shown(cli, command)) {
+        if (is_in_group(command, word) && cli_command_is_shown(cli, command)) {
             cli_help(cli, command);
             found = true;
         }
@@ -100,7 +100,7 @@ bool cli_help_group(const struct cli *cli, const char *word)
 
 /* Formats "do you mean NAME? " with the command name closest to typed, or an
  * empty string if none is close enough. */
-static void suggest(const struct cli *cli, const char *typed, char text[64])
+static void suggest_similar_command(const struct cli *cli, const char *typed, char text[64])
 {
     const struct cli_command *command;
     const struct cli_alias *alias;
@@ -112,14 +112,14 @@ static void suggest(const struct cli *cli, const char *typed, char text[64])
 
         (void)snprintf(first, sizeof(first), "%.*s",
                        (int)strcspn(command->name, " "), command->name);
-        likeness = cli_likeness(typed, first);
+        likeness = cli_suggestion_distance(typed, first);
         if (likeness < best && cli_command_is_shown(cli, command)) {
             best = likeness;
             (void)snprintf(text, 64, "do you mean %s? ", first);
         }
     }
     for (size_t i = 0; (alias = cli_alias_at(i)) != NULL; i++) {
-        likeness = cli_likeness(typed, alias->name);
+        likeness = cli_suggestion_distance(typed, alias->name);
         if (alias->words != NULL && likeness < best) {
             best = likeness;
             (void)snprintf(text, 64, "do you mean %s? ", alias->words);
@@ -129,7 +129,7 @@ static void suggest(const struct cli *cli, const char *typed, char text[64])
 
 /* Reports an unknown command. If the first word names a group such as "queue",
  * lists the group's commands. Otherwise suggests a similar name. */
-static int unknown_command(struct cli *cli, char *const *words, int count)
+static int report_unknown_command(struct cli *cli, char *const *words, int count)
 {
     const struct cli_alias *alias = cli_alias_find(words[0]);
     const struct cli_command *command;
@@ -141,7 +141,7 @@ static int unknown_command(struct cli *cli, char *const *words, int count)
         return CLI_OK;
     }
     for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
-        if (is_of_group(command, words[0])) {
+        if (is_in_group(command, words[0])) {
             size_t end = strlen(names);
 
             (void)snprintf(names + end, sizeof(names) - end, "%s%s",
@@ -155,7 +155,7 @@ static int unknown_command(struct cli *cli, char *const *words, int count)
         return cli_error(cli, CLI_USAGE, "no such command: %s (%s)",
                          alias->name, alias->hint);
     }
-    suggest(cli, words[0], suggestion);
+    suggest_similar_command(cli, words[0], suggestion);
     (void)snprintf(names, sizeof(names), "no such command (%ssee help)",
                    suggestion);
     return cli_error_about(cli, CLI_USAGE, names, words[0]);
@@ -164,7 +164,7 @@ static int unknown_command(struct cli *cli, char *const *words, int count)
 /* Removes the trailing slash that completion leaves on a path, as in "ls /a/".
  * The create command is exempt, because a sequential znode's name prefix may be
  * empty. */
-static void drop_slash(const struct cli_command *command, struct cli_args *args)
+static void strip_trailing_slash(const struct cli_command *command, struct cli_args *args)
 {
     char *path = args->count > 0 ? args->words[0] : NULL;
     size_t len = path == NULL ? 0 : strlen(path);
@@ -175,7 +175,7 @@ static void drop_slash(const struct cli_command *command, struct cli_args *args)
     }
 }
 
-static int run_words(struct cli *cli, char **words, int count)
+static int dispatch_command(struct cli *cli, char **words, int count)
 {
     struct cli_args args;
     int used = 0;
@@ -184,7 +184,7 @@ static int run_words(struct cli *cli, char **words, int count)
         cli_command_find(cli, words, count, &used);
 
     if (command == NULL) {
-        return unknown_command(cli, words, count);
+        return report_unknown_command(cli, words, count);
     }
     if ((command->flags & CLI_SHELL) != 0 && !cli->shell) {
         return cli_error(cli, CLI_USAGE, "%s: in the shell only%s",
@@ -193,15 +193,15 @@ static int run_words(struct cli *cli, char **words, int count)
                              ? " (here: --auth SCHEME:CRED)"
                              : "");
     }
-    if ((command->flags & CLI_OWN_WORDS) != 0) {
+    if ((command->flags & CLI_RAW_ARGS) != 0) {
         args = (struct cli_args){.words = words + used, .count = count - used};
         return command->run(cli, &args);
     }
     status = cli_args_parse(cli, command, words + used, count - used, &args);
     if (status != CLI_OK) {
-        return status == CLI_ANSWERED ? CLI_OK : status;
+        return status == CLI_HANDLED ? CLI_OK : status;
     }
-    if (args.command == NULL && cli_has(&args, CLI_OPTION_DELAY)) {
+    if (args.command == NULL && cli_has_opt(&args, CLI_OPTION_DELAY)) {
         return cli_error(cli, CLI_USAGE, "%s: --release-delay needs -- COMMAND",
                          command->name);
     }
@@ -209,7 +209,7 @@ static int run_words(struct cli *cli, char **words, int count)
     cli->color = cli->color && !cli->json;
     args.dash_is_stdin = !cli->shell;
     reason_set(""); /* Clear the error reason of an earlier command. */
-    drop_slash(command, &args);
+    strip_trailing_slash(command, &args);
     cli->wants_helper = args.command != NULL;
     cli->release_delay_ms = args.delay_ms;
     if ((command->flags & CLI_CLIENT) != 0 &&
@@ -218,11 +218,11 @@ static int run_words(struct cli *cli, char **words, int count)
     }
     status = command->run(cli, &args);
     cli->wants_helper = false;
-    (void)cli_answer(cli); /* Free the command's last result. */
+    (void)cli_result_slot(cli); /* Free the command's last result. */
     return status;
 }
 
-int cli_run_words(struct cli *cli, char **words, int count)
+int cli_run_command(struct cli *cli, char **words, int count)
 {
     const struct cli_alias *alias = cli_alias_find(words[0]);
     struct cli_words ours;
@@ -232,7 +232,7 @@ int cli_run_words(struct cli *cli, char **words, int count)
 
     if (alias == NULL || alias->words == NULL ||
         cli_words_split(alias->words, &ours, &reason) != 0) {
-        return run_words(cli, words, count);
+        return dispatch_command(cli, words, count);
     }
     all = MEM_ARRAY(char *, (size_t)(ours.count + count));
     for (int i = 0; i < ours.count; i++) {
@@ -241,7 +241,7 @@ int cli_run_words(struct cli *cli, char **words, int count)
     for (int i = 1; i < count; i++) {
         all[ours.count + i - 1] = words[i];
     }
-    status = run_words(cli, all, ours.count + count - 1);
+    status = dispatch_command(cli, all, ours.count + count - 1);
     mem_free(all);
     cli_words_finish(&ours);
     return status;

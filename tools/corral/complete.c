@@ -8,7 +8,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 
-static bool begins(const char *text, const char *partial)
+static bool starts_with(const char *text, const char *partial)
 {
     return strncmp(text, partial, strlen(partial)) == 0;
 }
@@ -35,7 +35,7 @@ static void add_commands(const struct cli *cli, const char *first,
             name += len + 1;
             len = strlen(name);
         }
-        if (begins(name, partial)) {
+        if (starts_with(name, partial)) {
             cli_paths_add(to, slice_make(name, len));
         }
     }
@@ -53,7 +53,7 @@ static void add_options(const struct cli_option *options, const char *partial,
             continue;
         }
         (void)snprintf(text, sizeof(text), "--%s", options->name);
-        if (begins(text, partial)) {
+        if (starts_with(text, partial)) {
             cli_paths_add(to, slice_from_text(text));
         }
     }
@@ -61,7 +61,7 @@ static void add_options(const struct cli_option *options, const char *partial,
 
 /* Returns the client to use for path completion, or NULL. The shell uses only
  * an established connection, because pressing Tab must not block. */
-static struct corral *client_for(struct cli *cli)
+static struct corral *get_completion_client(struct cli *cli)
 {
     enum corral_state state;
     int status;
@@ -78,7 +78,7 @@ static struct corral *client_for(struct cli *cli)
                : NULL;
 }
 
-static void add_slash(struct corral *client, char *path)
+static void append_slash_if_parent(struct corral *client, char *path)
 {
     struct corral_result *result = NULL;
 
@@ -92,7 +92,7 @@ static void add_slash(struct corral *client, char *path)
 static void add_paths(struct cli *cli, const char *partial,
                       struct cli_paths *to)
 {
-    struct corral *client = client_for(cli);
+    struct corral *client = get_completion_client(cli);
     struct corral_result *result = NULL;
     size_t parent_len = (size_t)(strrchr(partial, '/') - partial);
     char *parent = mem_copy_text(parent_len == 0 ? "/" : partial);
@@ -103,7 +103,7 @@ static void add_paths(struct cli *cli, const char *partial,
         for (size_t i = 0; i < result->names_count; i++) {
             const char *name = result->names[i];
 
-            if (begins(name, partial + parent_len + 1)) {
+            if (starts_with(name, partial + parent_len + 1)) {
                 struct buf path = {0};
 
                 buf_append(&path, slice_make(partial, parent_len + 1));
@@ -113,7 +113,7 @@ static void add_paths(struct cli *cli, const char *partial,
             }
         }
         if (to->count == 1) {
-            add_slash(client, to->items[0]);
+            append_slash_if_parent(client, to->items[0]);
         }
     }
     corral_result_free(result);
@@ -127,7 +127,7 @@ static int compare_texts(const void *a, const void *b)
 
 /* Sorts the list and removes duplicates, which arise because several commands
  * share a first word such as "queue". */
-static void sort_once(struct cli_paths *list)
+static void sort_and_deduplicate(struct cli_paths *list)
 {
     size_t kept = 0;
 
@@ -173,10 +173,10 @@ void cli_complete(struct cli *cli, char *const *words, int count,
     } else if (command != NULL && partial[0] == '/') {
         add_paths(cli, partial, candidates);
     }
-    sort_once(candidates);
+    sort_and_deduplicate(candidates);
 }
 
-size_t cli_common_length(const struct cli_paths *candidates)
+size_t cli_common_prefix_length(const struct cli_paths *candidates)
 {
     size_t len = candidates->count == 0 ? 0 : strlen(candidates->items[0]);
 

@@ -11,6 +11,6 @@
 void cli_complete(struct cli *cli, char *const *words, int count,
                   const char *partial, struct cli_paths *candidates);
 /* Returns the length of the longest common prefix of the candidates. */
-size_t cli_common_length(const struct cli_paths *candidates);
+size_t cli_common_prefix_length(const struct cli_paths *candidates);
 
 #endif

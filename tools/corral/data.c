@@ -17,7 +17,7 @@
 #define FILE_SIZE_MAX (64U << 20) /* No server accepts a frame this large. */
 #define STDIN_WAIT_MS 2000        /* how long to wait for data from a pipe */
 
-FILE *cli_open(const struct cli *cli, const char *name)
+FILE *cli_open_input(const struct cli *cli, const char *name)
 {
     FILE *file = strcmp(name, "-") == 0 ? stdin : fopen(name, "re");
 
@@ -27,7 +27,7 @@ FILE *cli_open(const struct cli *cli, const char *name)
     return file;
 }
 
-void cli_close(FILE *file)
+void cli_close_input(FILE *file)
 {
     if (file != NULL && file != stdin) {
         /* Errors can be ignored because the file was only read. */
@@ -37,7 +37,7 @@ void cli_close(FILE *file)
 
 /* Transfers the buffer's contents to *text. Frees the buffer instead if status
  * is an error or the input is too long. Returns the exit status. */
-static int give_text(struct cli *cli, const char *name, int status,
+static int finish_reading(struct cli *cli, const char *name, int status,
                      struct buf *bytes, char **text)
 {
     if (status == CLI_OK && bytes->len > FILE_SIZE_MAX) {
@@ -55,7 +55,7 @@ static int give_text(struct cli *cli, const char *name, int status,
 
 int cli_read_file(struct cli *cli, const char *name, char **text, size_t *len)
 {
-    FILE *file = cli_open(cli, name);
+    FILE *file = cli_open_input(cli, name);
     struct buf bytes = {0};
     size_t n;
     int status = CLI_OK;
@@ -72,9 +72,9 @@ int cli_read_file(struct cli *cli, const char *name, char **text, size_t *len)
     if (ferror(file)) {
         status = cli_error(cli, CLI_USAGE, "%.512s: %s", name, strerror(errno));
     }
-    cli_close(file);
+    cli_close_input(file);
     *len = bytes.len; /* NOLINT(clang-analyzer-unix.Stream): it may be stdin */
-    return give_text(cli, name, status, &bytes, text);
+    return finish_reading(cli, name, status, &bytes, text);
 }
 
 int cli_lines_end(struct cli *cli, const char *name, struct cli_lines *lines)
@@ -84,11 +84,11 @@ int cli_lines_end(struct cli *cli, const char *name, struct cli_lines *lines)
     if (lines->error != NULL) {
         status = cli_error(cli, CLI_USAGE, "%.512s: line %" PRIu64 ": %s", name,
                            lines->number + 1, lines->error);
-    } else if (lines->odd > 0) {
+    } else if (lines->first_invalid_line > 0) {
         cli_notice(cli,
                    "%.512s: line %" PRIu64
                    " is not UTF-8 (an older code page?): taken as it is",
-                   name, lines->odd);
+                   name, lines->first_invalid_line);
     }
     cli_lines_finish(lines);
     return status;
@@ -96,7 +96,7 @@ int cli_lines_end(struct cli *cli, const char *name, struct cli_lines *lines)
 
 int cli_read_text(struct cli *cli, const char *name, char **text)
 {
-    FILE *file = cli_open(cli, name);
+    FILE *file = cli_open_input(cli, name);
     struct cli_lines lines;
     struct buf all = {0};
     const char *line;
@@ -114,8 +114,8 @@ int cli_read_text(struct cli *cli, const char *name, char **text)
     }
     status =
         cli_lines_end(cli, file == stdin ? "standard input" : name, &lines);
-    cli_close(file);
-    return give_text(cli, name, status, &all, text);
+    cli_close_input(file);
+    return finish_reading(cli, name, status, &all, text);
 }
 
 /* Returns true if word is a connect string with an explicit port. Returns false
@@ -173,14 +173,14 @@ static int check_server_as_data(const struct cli *cli,
 int cli_read_data(struct cli *cli, const struct cli_args *args,
                   const char *word, struct cli_data *data)
 {
-    const char *name = cli_value(args, 'f');
-    bool hex = cli_has(args, CLI_OPTION_HEX);
-    bool base64 = cli_has(args, CLI_OPTION_BASE64) || cli_has(args, 'b');
+    const char *name = cli_opt_value(args, 'f');
+    bool hex = cli_has_opt(args, CLI_OPTION_HEX);
+    bool base64 = cli_has_opt(args, CLI_OPTION_BASE64) || cli_has_opt(args, 'b');
     bool coded = hex || base64;
     char *text = NULL;
     struct slice bytes = {0};
     struct buf out;
-    bool sound;
+    bool valid;
     int status = CLI_OK;
 
     *data = (struct cli_data){0};
@@ -215,9 +215,9 @@ int cli_read_data(struct cli *cli, const struct cli_args *args,
     buf_init(&out);
     /* Allocate one byte, so that empty data is distinct from NULL data. */
     *buf_extend(&out, 1) = '\0';
-    sound = hex ? cli_hex_decode(&out, bytes) : base64_decode(&out, bytes);
+    valid = hex ? cli_hex_decode(&out, bytes) : base64_decode(&out, bytes);
     mem_free(text);
-    if (!sound) {
+    if (!valid) {
         buf_finish(&out);
         return cli_error(cli, CLI_USAGE, "the data are no %s",
                          hex ? "hex" : "base64");

@@ -7,39 +7,39 @@
 
 #include "base/mem.h"
 
-struct mail *mail_take(struct mailbox *box)
+struct cli_event *cli_event_pop(struct mailbox *box)
 {
     struct list *link = mailbox_take(box);
-    struct mail *mail =
-        link == NULL ? NULL : LIST_ENTRY(link, struct mail, link);
+    struct cli_event *message =
+        link == NULL ? NULL : LIST_ENTRY(link, struct cli_event, link);
 
-    if (mail != NULL && mail->code < 0) {
-        reason_set(mail->reason);
+    if (message != NULL && message->code < 0) {
+        reason_set(message->reason);
     }
-    return mail;
+    return message;
 }
 
-void mail_free(struct mail *mail)
+void cli_event_free(struct cli_event *message)
 {
-    if (mail != NULL) {
-        mem_free(mail->text);
-        mem_free(mail->data);
-        mem_free(mail);
+    if (message != NULL) {
+        mem_free(message->text);
+        mem_free(message->data);
+        mem_free(message);
     }
 }
 
-void mail_send(struct mailbox *box, const struct mail *mail)
+void cli_event_post(struct mailbox *box, const struct cli_event *message)
 {
-    struct mail *copy = MEM_NEW(struct mail);
+    struct cli_event *copy = MEM_NEW(struct cli_event);
 
-    *copy = *mail;
-    if (mail->code < 0) {
+    *copy = *message;
+    if (message->code < 0) {
         (void)snprintf(copy->reason, REASON_SIZE, "%s", corral_reason());
     }
-    copy->text = mem_copy_text(mail->text);
-    if (mail->data != NULL) {
-        copy->data = mem_alloc(mail->data_len + 1);
-        memcpy(copy->data, mail->data, mail->data_len);
+    copy->text = mem_copy_text(message->text);
+    if (message->data != NULL) {
+        copy->data = mem_alloc(message->data_len + 1);
+        memcpy(copy->data, message->data, message->data_len);
     }
     mailbox_put(box, &copy->link);
 }

@@ -46,7 +46,7 @@ const struct cli_option cli_global_options[] = {
     {0},
 };
 
-static int take_auth(struct cli *cli, const char *text)
+static int parse_credential(struct cli *cli, const char *text)
 {
     const char *colon = strchr(text, ':');
     char *scheme;
@@ -63,13 +63,13 @@ static int take_auth(struct cli *cli, const char *text)
 }
 
 /* Adds the credential on one line. Skips empty lines and comments. */
-static int take_auth_line(struct cli *cli, const char *line)
+static int parse_credential_line(struct cli *cli, const char *line)
 {
     line += strspn(line, " \t");
-    return *line == '\0' || *line == '#' ? CLI_OK : take_auth(cli, line);
+    return *line == '\0' || *line == '#' ? CLI_OK : parse_credential(cli, line);
 }
 
-int cli_take_auths(struct cli *cli, const char *text)
+int cli_parse_credentials(struct cli *cli, const char *text)
 {
     char *copy = mem_copy_text(text);
     size_t len = strlen(copy);
@@ -78,7 +78,7 @@ int cli_take_auths(struct cli *cli, const char *text)
     int status = CLI_OK;
 
     while (status == CLI_OK && (line = strsep(&rest, "\r\n")) != NULL) {
-        status = take_auth_line(cli, line);
+        status = parse_credential_line(cli, line);
     }
     explicit_bzero(copy, len);
     mem_free(copy);
@@ -87,11 +87,11 @@ int cli_take_auths(struct cli *cli, const char *text)
 
 /* Warns about trailing whitespace, which becomes part of the password but may
  * be unintended. */
-static void warn_of_blanks(struct cli *cli, const char *path, struct slice text)
+static void warn_trailing_whitespace(struct cli *cli, const char *path, struct slice text)
 {
     struct slice line;
 
-    for (uint64_t number = 1; text_take_line(&text, &line); number++) {
+    for (uint64_t number = 1; text_next_line(&text, &line); number++) {
         if (slice_trim(line).len > 0 &&
             strchr(" \t", line.ptr[line.len - 1]) != NULL) {
             cli_notice(cli,
@@ -115,32 +115,32 @@ static int read_auth_file(struct cli *cli, const char *path)
         if (stat(path, &status) == 0 && (status.st_mode & 077) != 0) {
             cli_notice(cli, "others may read %.512s", path);
         }
-        warn_of_blanks(cli, path, buf_bytes(&text));
-        code = cli_take_auths(cli, buf_text(&text));
+        warn_trailing_whitespace(cli, path, buf_bytes(&text));
+        code = cli_parse_credentials(cli, buf_text(&text));
     }
     buf_wipe(&text);
     return code;
 }
 
-void cli_put_version(const struct cli *cli)
+void cli_print_version(const struct cli *cli)
 {
     if (cli_wants_json(cli)) {
         struct json json = cli_json_begin("version", PACKAGE_VERSION);
 
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else {
-        cli_line(cli, CLI_PLAIN, "corral " PACKAGE_VERSION);
+        cli_println(cli, CLI_PLAIN, "corral " PACKAGE_VERSION);
     }
 }
 
-int cli_global_option(struct cli *cli, int id, char *value)
+int cli_apply_global_option(struct cli *cli, int id, char *value)
 {
     int64_t ms;
     int status;
 
     if (id >= CLI_OPTION_ACCESS) {
-        return access_set(&cli->access,
-                          (enum access_option)(id - CLI_OPTION_ACCESS), value)
+        return security_set_option(&cli->access,
+                          (enum security_option)(id - CLI_OPTION_ACCESS), value)
                    ? CLI_OK
                    : cli_error(cli, CLI_USAGE, "%s", cli->access.why);
     }
@@ -159,7 +159,7 @@ int cli_global_option(struct cli *cli, int id, char *value)
             cli->read_only = true;
             return CLI_OK;
         case GLOBAL_AUTH:
-            status = take_auth(cli, value);
+            status = parse_credential(cli, value);
             memset(value, '*', strlen(value));
             return status;
         case GLOBAL_AUTH_FILE:
@@ -175,9 +175,9 @@ int cli_global_option(struct cli *cli, int id, char *value)
             return CLI_OK;
         case GLOBAL_HELP:
             cli_help(cli, NULL);
-            return CLI_ANSWERED;
+            return CLI_HANDLED;
         default:
-            cli_put_version(cli);
-            return CLI_ANSWERED;
+            cli_print_version(cli);
+            return CLI_HANDLED;
     }
 }

@@ -65,7 +65,7 @@ static void append_options(struct buf *out, const struct cli_command *command)
     buf_append_text(out, command->notes != NULL ? command->notes : "");
 }
 
-static void explain(const struct cli *cli, const struct cli_command *command)
+static void print_command_help(const struct cli *cli, const struct cli_command *command)
 {
     const char *program = cli->shell ? "" : "corral ";
     struct buf options = {0};
@@ -79,7 +79,7 @@ static void explain(const struct cli *cli, const struct cli_command *command)
         json_text(&json, "options",
                   command->example != NULL ? buf_text(&options) : NULL);
         json_text(&json, "example", command->example);
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else {
         (void)printf("Usage: %s%s%s%s\n%s\n%s", program, command->name,
                      command->usage[0] == '\0' ? "" : " ", command->usage,
@@ -91,28 +91,28 @@ static void explain(const struct cli *cli, const struct cli_command *command)
     buf_finish(&options);
 }
 
-static void list_as_json(const struct cli *cli)
+static void print_commands_json(const struct cli *cli)
 {
     const struct cli_command *command;
 
     for (size_t i = 0; (command = cli_command_at(cli, i)) != NULL; i++) {
         if (cli_command_is_shown(cli, command)) {
-            explain(cli, command);
+            print_command_help(cli, command);
         }
     }
 }
 
 void cli_help(const struct cli *cli, const struct cli_command *command)
 {
-    cli_end_data();
+    cli_ensure_newline();
     if (command != NULL) {
-        explain(cli, command);
+        print_command_help(cli, command);
         /* Also show subcommands, such as "backup verify". */
         (void)cli_help_group(cli, command->name);
         return;
     }
     if (cli_wants_json(cli)) {
-        list_as_json(cli);
+        print_commands_json(cli);
         return;
     }
     if (!cli->shell) {

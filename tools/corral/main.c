@@ -29,27 +29,27 @@ static const struct cli_command *const tables[] = {
     cli_usage_commands,   cli_shell_commands,   NULL,
 };
 
-static int init(struct cli *cli)
+static int init_cli(struct cli *cli)
 {
-    char *auths = text_of_variable("CORRAL_AUTH");
+    char *auths = text_copy_env("CORRAL_AUTH");
     const char *no_color = getenv("NO_COLOR");
     const char *term = getenv("TERM");
     int status = CLI_OK;
 
     mailbox_init(&cli->mailbox);
     (void)pthread_mutex_init(&cli->log_mutex, NULL);
-    cli->hosts_variable = text_of_variable("CORRAL_SERVERS");
+    cli->hosts_variable = text_copy_env("CORRAL_SERVERS");
     if (cli->hosts_variable != NULL && cli->hosts_variable[0] != '\0') {
         cli->hosts = cli->hosts_variable;
     }
     cli->terminal = isatty(STDOUT_FILENO) == 1;
     cli->color = cli->terminal && (no_color == NULL || no_color[0] == '\0') &&
                  term != NULL && strcmp(term, "dumb") != 0;
-    if (!access_take_environment(&cli->access)) {
+    if (!security_read_environment(&cli->access)) {
         status = cli_error(cli, CLI_USAGE, "%s", cli->access.why);
     }
     if (auths != NULL) {
-        status = status == CLI_OK ? cli_take_auths(cli, auths) : status;
+        status = status == CLI_OK ? cli_parse_credentials(cli, auths) : status;
         explicit_bzero(auths, strlen(auths));
         mem_free(auths);
     }
@@ -59,7 +59,7 @@ static int init(struct cli *cli)
 /* Rejects a misspelling of CORRAL_SERVERS in the environment, such as
  * CORRAL_SERVER. Otherwise, commands would silently go to the default server on
  * this machine. */
-static int check_hosts(const struct cli *cli)
+static int check_misspelled_hosts_env(const struct cli *cli)
 {
     static const char wanted[] = "CORRAL_SERVERS";
 
@@ -72,7 +72,7 @@ static int check_hosts(const struct cli *cli)
             memcpy(name, *at, len);
         }
         if (strcmp(name, wanted) != 0 &&
-            cli_typing_distance(name, wanted) < 2) {
+            cli_edit_distance(name, wanted) < 2) {
             return cli_error(cli, CLI_USAGE,
                              "the environment has %s: the name is %s", name,
                              wanted);
@@ -81,13 +81,13 @@ static int check_hosts(const struct cli *cli)
     return CLI_OK;
 }
 
-static int finish(struct cli *cli, int status)
+static int finish_cli(struct cli *cli, int status)
 {
     cli_client_close(cli);
-    access_finish(&cli->access);
+    security_options_finish(&cli->access);
     mem_free(cli->hosts_variable);
-    cli_signals_give(cli);
-    cli_forget_mail(cli);
+    cli_signals_restore(cli);
+    cli_discard_events(cli);
     mailbox_finish(&cli->mailbox);
     (void)pthread_mutex_destroy(&cli->log_mutex);
     if (fflush(stdout) != 0 || ferror(stdout)) {
@@ -128,7 +128,7 @@ static void die_for_service_manager(int number)
     sigset_t set;
 
     if ((number == SIGTERM || number == SIGHUP || number == SIGPIPE) &&
-        service_manager_is(getppid())) {
+        service_manager_has_pid(getppid())) {
         (void)signal(number, SIG_DFL);
         (void)sigemptyset(&set);
         (void)sigaddset(&set, number);
@@ -137,7 +137,7 @@ static void die_for_service_manager(int number)
     }
 }
 
-static int run(int argc, char **argv)
+static int run_cli(int argc, char **argv)
 {
     struct cli cli = {.tables = tables,
                       .hosts = default_hosts,
@@ -145,21 +145,21 @@ static int run(int argc, char **argv)
                       .json_ahead = has_json_option(argv + 1),
                       .signal_fd = -1};
     int used = 0;
-    int status = init(&cli);
+    int status = init_cli(&cli);
 
     if (status == CLI_OK) {
         status = cli_globals_parse(&cli, argv + 1, argc - 1, &used);
     }
     if (status == CLI_OK) {
-        status = check_hosts(&cli);
+        status = check_misspelled_hosts_env(&cli);
     }
     if (status == CLI_OK) {
         cli.color = cli.color && !cli.json;
         status = 1 + used == argc
                      ? cli_shell(&cli)
-                     : cli_run_words(&cli, argv + 1 + used, argc - 1 - used);
+                     : cli_run_command(&cli, argv + 1 + used, argc - 1 - used);
     }
-    status = finish(&cli, status == CLI_ANSWERED ? CLI_OK : status);
+    status = finish_cli(&cli, status == CLI_HANDLED ? CLI_OK : status);
     if (cli.interrupted && status == 128 + SIGINT) {
         (void)signal(SIGINT, SIG_DFL);
         /* Ctrl-C at a terminal goes to the whole foreground group. */
@@ -175,12 +175,12 @@ static int run(int argc, char **argv)
  * because they inherit an environment that is not meant for them. */
 int main(int argc, char **argv)
 {
-    if (argc > 1 && strcmp(argv[1], KEEPER_WORD) == 0) {
-        return keeper_main(argv + 2);
+    if (argc > 1 && strcmp(argv[1], REAPER_SUBCOMMAND) == 0) {
+        return reaper_main(argv + 2);
     }
-    if (argc > 1 && strcmp(argv[1], HELPER_WORD) == 0) {
+    if (argc > 1 && strcmp(argv[1], HELPER_SUBCOMMAND) == 0) {
         return helper_main(argv + 2);
     }
     reserve_standard_fds();
-    return run(argc, argv);
+    return run_cli(argc, argv);
 }

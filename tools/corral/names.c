@@ -52,7 +52,7 @@ const struct cli_alias *cli_alias_find(const char *name)
     return NULL;
 }
 
-bool cli_is_java_option(const char *word)
+bool cli_is_zkcli_option(const char *word)
 {
     static const char *const options[] = {"-server", "-add", "-remove",
                                           "-members", "-file"};
@@ -65,17 +65,17 @@ bool cli_is_java_option(const char *word)
     return false;
 }
 
-size_t cli_typing_distance(const char *a, const char *b)
+size_t cli_edit_distance(const char *a, const char *b)
 {
     return strlen(a) > NAME_MAX_LEN || strlen(b) > NAME_MAX_LEN
                ? SIZE_MAX
                : edit_distance(a, b, true);
 }
 
-size_t cli_likeness(const char *typed, const char *name)
+size_t cli_suggestion_distance(const char *typed, const char *name)
 {
     size_t typed_len = strlen(typed);
-    size_t distance = cli_typing_distance(typed, name);
+    size_t distance = cli_edit_distance(typed, name);
 
     if (typed_len >= 2 && strncasecmp(typed, name, typed_len) == 0) {
         return 1; /* The typed text is a prefix of name. */

@@ -20,14 +20,14 @@ const struct cli_alias *cli_alias_at(size_t index);
 
 /* Returns true if word is one of zkCli's single-dash long options, such as
  * -server or -add. */
-bool cli_is_java_option(const char *word);
+bool cli_is_zkcli_option(const char *word);
 
 /* Returns the case-insensitive edit distance between a and b, counting
  * insertions, deletions, substitutions and transpositions of adjacent
  * characters. */
-size_t cli_typing_distance(const char *a, const char *b);
+size_t cli_edit_distance(const char *a, const char *b);
 /* Rates name as a suggestion for typed. A smaller result is a closer match, and
  * SIZE_MAX means that name should not be suggested. */
-size_t cli_likeness(const char *typed, const char *name);
+size_t cli_suggestion_distance(const char *typed, const char *name);
 
 #endif

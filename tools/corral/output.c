@@ -17,7 +17,7 @@
 
 #define PROGRESS_EVERY_MS 100
 #define ABOUT_MAX 4096
-#define ASK_MS 1000
+#define DISK_CHECK_TIMEOUT_MS 1000
 
 /* ---- errors -------------------------------------------------------------- */
 
@@ -65,7 +65,7 @@ int cli_exit_status(int code)
 
 /* Returns details that supplement the standard message for an error code, or
  * "". */
-static const char *more_about(int code)
+static const char *error_details(int code)
 {
     switch (code) {
         case CORRAL_CONNECTION_LOSS:
@@ -90,17 +90,17 @@ static const char *more_about(int code)
 /* Appends the cause of a CORRAL_QUOTA_EXCEEDED error. Servers return that code
  * for both an exceeded quota and a full disk, so this function queries them to
  * find out which applies. */
-static void put_what_is_full(const struct cli *cli, struct buf *text)
+static void append_quota_error_cause(const struct cli *cli, struct buf *text)
 {
-    struct server_access access = {.client = access_options(&cli->access),
-                                   .timeout_ms = ASK_MS};
+    struct server_access access = {.client = security_client_options(&cli->access),
+                                   .timeout_ms = DISK_CHECK_TIMEOUT_MS};
     const struct server *full = NULL;
     struct servers servers;
     bool sure = true;
     const char *why;
 
     access.client.hosts = cli->hosts;
-    if (servers_ask(&access, "", &servers, &why) == 0) {
+    if (servers_query_status(&access, "", &servers, &why) == 0) {
         for (size_t i = 0; i < servers.count; i++) {
             const struct server *server = &servers.items[i];
 
@@ -124,7 +124,7 @@ static void put_what_is_full(const struct cli *cli, struct buf *text)
 /* Appends a hint for an authorization error. The hint mentions the password
  * because a digest password is verified only against an ACL that names the same
  * user. */
-static void put_who_we_are(const struct cli *cli, struct buf *text)
+static void append_auth_hint(const struct cli *cli, struct buf *text)
 {
     for (size_t i = 0; i < cli->auths_count; i++) {
         const struct cli_auth *auth = &cli->auths[i];
@@ -143,7 +143,7 @@ static void put_who_we_are(const struct cli *cli, struct buf *text)
 
 /* Returns a copy of about truncated to ABOUT_MAX bytes, since the text may be
  * megabytes long. The caller must free the buffer. */
-static struct buf shorten(struct slice about)
+static struct buf truncate_for_error(struct slice about)
 {
     struct buf out;
     size_t len = min_size(about.len, ABOUT_MAX);
@@ -200,7 +200,7 @@ static void write_error(const struct cli *cli, int status, int code,
 static void print_error(const struct cli *cli, int status, int code,
                         struct slice text, struct slice about)
 {
-    struct buf begin = shorten(about);
+    struct buf begin = truncate_for_error(about);
 
     (void)fflush(stdout);
     write_error(cli, status, code, text,
@@ -225,15 +225,15 @@ int cli_fail(const struct cli *cli, int code, const char *what,
                !path_is_valid_sequential(slice_from_text(path))) {
         buf_append_text(&text, "not a path");
     } else {
-        const char *more = more_about(code);
+        const char *more = error_details(code);
 
         if (code == CORRAL_QUOTA_EXCEEDED) {
-            put_what_is_full(cli, &text);
+            append_quota_error_cause(cli, &text);
         } else {
             buf_append_text(&text, corral_code_text(code));
         }
         if (code == CORRAL_NO_AUTH) {
-            put_who_we_are(cli, &text);
+            append_auth_hint(cli, &text);
         }
         if (more[0] != '\0') {
             buf_printf(&text, " (%s)", more);
@@ -245,7 +245,7 @@ int cli_fail(const struct cli *cli, int code, const char *what,
     return status;
 }
 
-int cli_fail_as(const struct cli *cli, int code, const char *text,
+int cli_fail_with_text(const struct cli *cli, int code, const char *text,
                 const char *about)
 {
     print_error(cli, cli_exit_status(code), code, slice_from_text(text),
@@ -302,13 +302,13 @@ static int fail_privileged(const struct cli *cli, const char *what,
                      what, whom, others);
 }
 
-int cli_fail_admin(const struct cli *cli, const char *what)
+int cli_fail_needs_admin(const struct cli *cli, const char *what)
 {
     return fail_privileged(cli, what, "administrators",
                            "somebody whom 'administrators' in zoo.cfg names");
 }
 
-int cli_fail_superuser(const struct cli *cli, const char *what)
+int cli_fail_needs_superuser(const struct cli *cli, const char *what)
 {
     return fail_privileged(cli, what, "the superuser",
                            "the login of superDigest or superUser in zoo.cfg; "
@@ -368,13 +368,13 @@ void cli_notice(const struct cli *cli, const char *format, ...)
 /* ---- results ------------------------------------------------------------- */
 
 /* True if the last output was znode data without a final newline. */
-static bool data_unended;
+static bool needs_newline;
 
-void cli_end_data(void)
+void cli_ensure_newline(void)
 {
-    if (data_unended) {
+    if (needs_newline) {
         (void)putchar('\n');
-        data_unended = false;
+        needs_newline = false;
     }
 }
 
@@ -389,12 +389,12 @@ static void write_escaped(struct slice text, enum cli_escape how)
 
 /* Prints escaped text in the given color. If stdout is not a terminal, fewer
  * characters are escaped, so that programs receive ordinary names unchanged. */
-static void put(const struct cli *cli, enum cli_color color, struct slice text)
+static void print_colored(const struct cli *cli, enum cli_color color, struct slice text)
 {
     static const char *const codes[] = {"", "2", "32", "31", "33", "34"};
     bool colored = cli->color && color != CLI_PLAIN;
 
-    cli_end_data();
+    cli_ensure_newline();
     if (colored) {
         (void)printf("\033[%sm", codes[color]);
     }
@@ -404,7 +404,7 @@ static void put(const struct cli *cli, enum cli_color color, struct slice text)
     }
 }
 
-void cli_put(const struct cli *cli, enum cli_color color, const char *text)
+void cli_print(const struct cli *cli, enum cli_color color, const char *text)
 {
     size_t len = strlen(text);
 
@@ -412,49 +412,49 @@ void cli_put(const struct cli *cli, enum cli_color color, const char *text)
     while (len > 0 && text[len - 1] == ' ') {
         len--;
     }
-    put(cli, color, slice_make(text, len));
+    print_colored(cli, color, slice_make(text, len));
     (void)fputs(text + len, stdout);
 }
 
-void cli_put_name(const struct cli *cli, const char *name)
+void cli_print_name(const struct cli *cli, const char *name)
 {
-    put(cli, CLI_PLAIN, slice_from_text(name));
+    print_colored(cli, CLI_PLAIN, slice_from_text(name));
 }
 
-void cli_put_bytes(struct slice bytes)
+void cli_print_bytes(struct slice bytes)
 {
-    cli_end_data();
+    cli_ensure_newline();
     write_escaped(bytes, CLI_ESCAPE_LINE);
 }
 
-void cli_put_number(const struct cli *cli, const char *path, const char *key,
+void cli_print_number(const struct cli *cli, const char *path, const char *key,
                     int64_t number)
 {
     if (cli->json) {
         struct json json = cli_json_begin("path", path);
 
         json_int(&json, key, number);
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else {
-        cli_end_data();
+        cli_ensure_newline();
         (void)printf("%" PRId64 "\n", number);
     }
 }
 
-void cli_line(const struct cli *cli, enum cli_color color, const char *text)
+void cli_println(const struct cli *cli, enum cli_color color, const char *text)
 {
-    put(cli, color, slice_from_text(text));
+    print_colored(cli, color, slice_from_text(text));
     (void)putchar('\n');
 }
 
-void cli_put_data(const struct cli *cli, struct slice data)
+void cli_print_data(const struct cli *cli, struct slice data)
 {
     bool ended = data.len > 0 && data.ptr[data.len - 1] == '\n';
 
     if (!cli->terminal) {
-        cli_end_data();
+        cli_ensure_newline();
         (void)fwrite(data.ptr, 1, data.len, stdout);
-        data_unended = data.len > 0 && !ended;
+        needs_newline = data.len > 0 && !ended;
     } else if (!slice_is_absent(data)) {
         write_escaped(data, CLI_ESCAPE_TEXT);
         (void)fputs(ended ? "" : "\n", stdout);
@@ -480,7 +480,7 @@ void cli_time_format(int64_t ms, char text[40])
     (void)snprintf(text, 40, "%s.%03dZ", date, rest);
 }
 
-void cli_put_entries(const struct cli *cli, const struct corral_result *result,
+void cli_print_entries(const struct cli *cli, const struct corral_result *result,
                      const char *key, enum cli_color first)
 {
     for (size_t i = 0; i < result->names_count; i++) {
@@ -492,19 +492,19 @@ void cli_put_entries(const struct cli *cli, const struct corral_result *result,
         if (cli->json) {
             struct json json = cli_json_begin(NULL, NULL);
 
-            cli_json_name(&json, key, result->names[i]);
+            cli_json_add_name(&json, key, result->names[i]);
             json_bytes(&json, "data", data);
-            cli_put_json(&json);
+            cli_print_json(&json);
         } else {
-            cli_put(cli, i == 0 ? first : CLI_PLAIN, result->names[i]);
+            cli_print(cli, i == 0 ? first : CLI_PLAIN, result->names[i]);
             (void)putchar(' ');
-            cli_put_bytes(data);
+            cli_print_bytes(data);
             (void)putchar('\n');
         }
     }
 }
 
-void cli_put_stat(const struct cli *cli, const struct corral_stat *stat)
+void cli_print_stat(const struct cli *cli, const struct corral_stat *stat)
 {
     char ctime[40], mtime[40];
     const char *dim = cli->color ? "\033[2m" : "";
@@ -512,7 +512,7 @@ void cli_put_stat(const struct cli *cli, const struct corral_stat *stat)
 
 #define FIELD(name, format, value) \
     (void)printf("%s%-9s%s " format "\n", dim, name, end, value)
-    cli_end_data();
+    cli_ensure_newline();
     cli_time_format(stat->ctime, ctime);
     cli_time_format(stat->mtime, mtime);
     FIELD("czxid", "0x%" PRIx64, (uint64_t)stat->czxid);
@@ -544,7 +544,7 @@ struct json cli_json_begin(const char *key, const char *text)
     return json;
 }
 
-void cli_json_drop(struct json *json)
+void cli_json_discard(struct json *json)
 {
     buf_finish(json->out);
     mem_free(json->out);
@@ -555,7 +555,7 @@ static void write_object(FILE *file, struct slice object)
     struct buf out = {0};
 
     if (file == stdout) {
-        cli_end_data();
+        cli_ensure_newline();
     }
     cli_escape_json(&out, object);
     buf_append_text(&out, "\n");
@@ -567,20 +567,20 @@ void cli_write_json(FILE *file, struct json *json)
 {
     json_close(json, '}');
     write_object(file, buf_bytes(json->out));
-    cli_json_drop(json);
+    cli_json_discard(json);
 }
 
-void cli_put_object(struct slice object)
+void cli_print_raw_json(struct slice object)
 {
     write_object(stdout, object);
 }
 
-void cli_put_json(struct json *json)
+void cli_print_json(struct json *json)
 {
     cli_write_json(stdout, json);
 }
 
-void cli_json_name(struct json *json, const char *key, const char *name)
+void cli_json_add_name(struct json *json, const char *key, const char *name)
 {
     struct buf text = {0};
 

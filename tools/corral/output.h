@@ -17,7 +17,7 @@ int cli_fail(const struct cli *cli, int code, const char *what,
              const char *path);
 /* Reports a client error with a custom message, as "corral: text: about", and
  * returns the exit status for code. about may be NULL. */
-int cli_fail_as(const struct cli *cli, int code, const char *text,
+int cli_fail_with_text(const struct cli *cli, int code, const char *text,
                 const char *about);
 /* Returns the exit status that corresponds to a client result code. */
 int cli_exit_status(int code);
@@ -27,10 +27,10 @@ int cli_error(const struct cli *cli, int status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Reports that the operation named by what requires an administrator, and
  * explains how to authenticate as one. Returns CLI_NO_AUTH. */
-int cli_fail_admin(const struct cli *cli, const char *what);
+int cli_fail_needs_admin(const struct cli *cli, const char *what);
 /* Reports that the operation named by what requires the superuser. Returns
  * CLI_NO_AUTH. */
-int cli_fail_superuser(const struct cli *cli, const char *what);
+int cli_fail_needs_superuser(const struct cli *cli, const char *what);
 /* Prints "corral: text: about" with about escaped, and returns status. */
 int cli_error_about(const struct cli *cli, int status, const char *text,
                     const char *about);
@@ -48,30 +48,30 @@ void cli_notice(const struct cli *cli, const char *format, ...)
 
 enum cli_color { CLI_PLAIN, CLI_DIM, CLI_GREEN, CLI_RED, CLI_YELLOW, CLI_BLUE };
 /* Prints escaped text and a newline, in color if color is enabled. */
-void cli_line(const struct cli *cli, enum cli_color color, const char *text);
+void cli_println(const struct cli *cli, enum cli_color color, const char *text);
 /* Prints escaped text without a newline. Trailing spaces are treated as column
  * padding and are not escaped. */
-void cli_put(const struct cli *cli, enum cli_color color, const char *text);
+void cli_print(const struct cli *cli, enum cli_color color, const char *text);
 /* Prints a znode's name or path. Trailing spaces are treated as part of the
  * name. */
-void cli_put_name(const struct cli *cli, const char *name);
+void cli_print_name(const struct cli *cli, const char *name);
 /* Prints a number by itself, or as {"path":path,"key":number} in JSON mode. */
-void cli_put_number(const struct cli *cli, const char *path, const char *key,
+void cli_print_number(const struct cli *cli, const char *path, const char *key,
                     int64_t number);
 /* Prints bytes as a part of a line, escaped. */
-void cli_put_bytes(struct slice bytes);
+void cli_print_bytes(struct slice bytes);
 /* Prints a znode's data unchanged or, on a terminal, escaped and followed by a
  * newline. Prints nothing for NULL data. */
-void cli_put_data(const struct cli *cli, struct slice data);
+void cli_print_data(const struct cli *cli, struct slice data);
 /* Prints a newline if the preceding znode data did not end with one. Code that
  * writes to stdout must call this function first. */
-void cli_end_data(void);
+void cli_ensure_newline(void);
 /* Prints each name in a result on its own line, followed by the data of the
  * corresponding part. key is the JSON key for the name, and first is the color
  * of the first name. */
-void cli_put_entries(const struct cli *cli, const struct corral_result *result,
+void cli_print_entries(const struct cli *cli, const struct corral_result *result,
                      const char *key, enum cli_color first);
-void cli_put_stat(const struct cli *cli, const struct corral_stat *stat);
+void cli_print_stat(const struct cli *cli, const struct corral_stat *stat);
 /* Formats milliseconds since the Unix epoch in UTC, as in
  * "2026-11-21T21:36:00.123Z". */
 void cli_time_format(int64_t ms, char text[40]);
@@ -82,17 +82,17 @@ void cli_time_format(int64_t ms, char text[40]);
  * the first field is key with the value text. */
 struct json cli_json_begin(const char *key, const char *text);
 /* Closes the object, prints it as one line on stdout, and frees it. */
-void cli_put_json(struct json *json);
+void cli_print_json(struct json *json);
 /* Closes the object, writes it as one line to file with control characters
  * escaped, and frees it. */
 void cli_write_json(FILE *file, struct json *json);
 /* Frees the object without printing it. */
-void cli_json_drop(struct json *json);
+void cli_json_discard(struct json *json);
 /* Prints an already serialized JSON object as one line on stdout. */
-void cli_put_object(struct slice object);
+void cli_print_raw_json(struct slice object);
 /* Adds a znode name to json, escaping it if it is not valid text. key is NULL
  * inside an array. */
-void cli_json_name(struct json *json, const char *key, const char *name);
+void cli_json_add_name(struct json *json, const char *key, const char *name);
 
 /* ---- progress ------------------------------------------------------------ */
 

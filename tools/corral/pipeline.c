@@ -16,19 +16,19 @@
 #define WINDOW_BYTES (32U << 20)
 #define PAUSE_MS 100
 
-void cli_pipe_init(struct cli_pipe *pipe, struct cli *cli, const char *what)
+void cli_pipeline_init(struct cli_pipeline *pipe, struct cli *cli, const char *what)
 {
-    *pipe = (struct cli_pipe){.cli = cli, .what = what};
+    *pipe = (struct cli_pipeline){.cli = cli, .what = what};
     (void)pthread_mutex_init(&pipe->mutex, NULL);
     (void)portable_cond_init_monotonic(&pipe->changed);
     cli_progress_begin(cli, &pipe->progress);
-    cli_signals_take(cli);
+    cli_signals_intercept(cli);
 }
 
 /* Waits briefly for a change and shows progress. The mutex must be held. */
-static void cli_pipe_pause(struct cli_pipe *pipe)
+static void wait_for_progress(struct cli_pipeline *pipe)
 {
-    struct timespec until = clock_after(PAUSE_MS);
+    struct timespec until = clock_deadline_after(PAUSE_MS);
 
     cli_progress_set(&pipe->progress, pipe->what, pipe->done, pipe->total);
     (void)pthread_cond_timedwait(&pipe->changed, &pipe->mutex, &until);
@@ -37,15 +37,15 @@ static void cli_pipe_pause(struct cli_pipe *pipe)
     }
 }
 
-bool cli_pipe_send(struct cli_pipe *pipe, size_t bytes)
+bool cli_pipeline_reserve(struct cli_pipeline *pipe, size_t bytes)
 {
     bool go;
 
     (void)pthread_mutex_lock(&pipe->mutex);
     while (!pipe->stop && pipe->outstanding > 0 &&
-           (pipe->outstanding >= CLI_PIPE_WINDOW ||
+           (pipe->outstanding >= CLI_PIPELINE_WINDOW ||
             pipe->bytes + bytes > WINDOW_BYTES)) {
-        cli_pipe_pause(pipe);
+        wait_for_progress(pipe);
     }
     go = !pipe->stop;
     if (go) {
@@ -73,7 +73,7 @@ static bool is_fatal(int code)
     }
 }
 
-bool cli_pipe_record(struct cli_pipe *pipe, int code, const char *path)
+bool cli_pipeline_record_result(struct cli_pipeline *pipe, int code, const char *path)
 {
     bool go;
 
@@ -92,10 +92,10 @@ bool cli_pipe_record(struct cli_pipe *pipe, int code, const char *path)
     return go;
 }
 
-void cli_pipe_answered(struct cli_pipe *pipe, int code, const char *path,
+void cli_pipeline_complete(struct cli_pipeline *pipe, int code, const char *path,
                        size_t bytes)
 {
-    (void)cli_pipe_record(pipe, code, path);
+    (void)cli_pipeline_record_result(pipe, code, path);
     (void)pthread_mutex_lock(&pipe->mutex);
     pipe->outstanding--;
     pipe->bytes -= bytes;
@@ -103,14 +103,14 @@ void cli_pipe_answered(struct cli_pipe *pipe, int code, const char *path,
     (void)pthread_mutex_unlock(&pipe->mutex);
 }
 
-int cli_pipe_finish(struct cli_pipe *pipe)
+int cli_pipeline_finish(struct cli_pipeline *pipe)
 {
     struct cli *cli = pipe->cli;
     int status = CLI_OK;
 
     (void)pthread_mutex_lock(&pipe->mutex);
     while (pipe->outstanding > 0) {
-        cli_pipe_pause(pipe);
+        wait_for_progress(pipe);
     }
     (void)pthread_mutex_unlock(&pipe->mutex);
     cli_progress_end(&pipe->progress);
@@ -130,32 +130,32 @@ int cli_pipe_finish(struct cli_pipe *pipe)
                        pipe->failed - 1);
         }
     } else if (cli->signal != 0) {
-        status = cli_signalled(cli, cli->signal);
+        status = cli_signal_exit_status(cli, cli->signal);
         (void)cli_error(cli, status, "%s: interrupted", pipe->what);
     }
     mem_free(pipe->path);
     (void)pthread_cond_destroy(&pipe->changed);
     (void)pthread_mutex_destroy(&pipe->mutex);
     if (!cli->shell) {
-        cli_signals_give(cli);
+        cli_signals_restore(cli);
     }
     return status;
 }
 
 /* ---- recursive changes --------------------------------------------------- */
 
-struct change {
-    struct cli_pipe *pipe;
+struct change_request {
+    struct cli_pipeline *pipe;
     /* Points into the path list, which outlives all requests. */
     const char *path;
 };
 
-static void change_answered(void *arg, const struct corral_result *result)
+static void on_change_reply(void *arg, const struct corral_result *result)
 {
-    struct change *change = arg;
+    struct change_request *change = arg;
 
     /* Treat a znode that no longer exists as a success. */
-    cli_pipe_answered(change->pipe,
+    cli_pipeline_complete(change->pipe,
                       result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code,
                       change->path, 0);
     mem_free(change);
@@ -165,16 +165,16 @@ static void change_answered(void *arg, const struct corral_result *result)
  * explicitly specified that subtree. Returns true if any path was removed.
  * Servers refuse to modify subtree ACLs and redactions, and "setacl -R /" is
  * not intended to affect them. */
-static bool skip_system(const struct cli *cli, const char *top,
+static bool remove_system_paths(const struct cli *cli, const char *top,
                         const char *system, struct cli_paths *paths)
 {
     size_t kept = 0, count = paths->count;
 
-    if (cli_chroot(cli)[0] != '\0' || cli_path_is_below(top, system)) {
+    if (cli_chroot(cli)[0] != '\0' || cli_path_is_within(top, system)) {
         return false;
     }
     for (size_t i = 0; i < paths->count; i++) {
-        if (cli_path_is_below(paths->items[i], system)) {
+        if (cli_path_is_within(paths->items[i], system)) {
             mem_free(paths->items[i]);
         } else {
             paths->items[kept++] = paths->items[i];
@@ -184,45 +184,45 @@ static bool skip_system(const struct cli *cli, const char *top,
     return kept < count;
 }
 
-int cli_change_below(struct cli *cli, struct corral *client, const char *path,
+int cli_change_subtree(struct cli *cli, struct corral *client, const char *path,
                      const struct cli_change *how)
 {
     struct cli_paths paths = {0};
-    struct cli_pipe pipe;
+    struct cli_pipeline pipe;
     int status;
 
     /* Sync first, because this server may not have seen znodes that a previous
      * command created through another server. If the sync fails, the listing
      * below reports the error. */
     (void)corral_sync_wait(client, path);
-    status = cli_paths_below(cli, client, path, &paths);
+    status = cli_collect_subtree_paths(cli, client, path, &paths);
     if (status != CLI_OK) {
         cli_paths_finish(&paths);
         return status;
     }
-    (void)skip_system(cli, path, REDACTIONS_PATH, &paths);
-    if (skip_system(cli, path, FENCES_PATH, &paths) && !cli->json) {
+    (void)remove_system_paths(cli, path, REDACTIONS_PATH, &paths);
+    if (remove_system_paths(cli, path, FENCES_PATH, &paths) && !cli->json) {
         cli_notice(cli, "the fences stay as they are: see corral fence list");
     }
-    cli_pipe_init(&pipe, cli, how->what);
+    cli_pipeline_init(&pipe, cli, how->what);
     pipe.total = paths.count;
-    for (size_t i = paths.count; i-- > 0 && cli_pipe_send(&pipe, 0);) {
-        struct change *change = MEM_NEW(struct change);
+    for (size_t i = paths.count; i-- > 0 && cli_pipeline_reserve(&pipe, 0);) {
+        struct change_request *change = MEM_NEW(struct change_request);
         int code;
 
-        *change = (struct change){&pipe, paths.items[i]};
+        *change = (struct change_request){&pipe, paths.items[i]};
         code = how->acl == NULL ? corral_delete(client, change->path, -1,
-                                                change_answered, change)
+                                                on_change_reply, change)
                                 : corral_set_acl(client, change->path, how->acl,
-                                                 -1, change_answered, change);
+                                                 -1, on_change_reply, change);
         if (code != CORRAL_OK) {
-            change_answered(change, &(struct corral_result){.code = code});
+            on_change_reply(change, &(struct corral_result){.code = code});
         }
     }
-    status = cli_pipe_finish(&pipe);
+    status = cli_pipeline_finish(&pipe);
     cli_paths_finish(&paths);
     if (cli->json) {
-        cli_put_number(cli, path, how->done, (int64_t)pipe.done);
+        cli_print_number(cli, path, how->done, (int64_t)pipe.done);
     } else {
         cli_notice(cli, "nodes %s: %" PRIu64, how->done, pipe.done);
     }

@@ -9,9 +9,9 @@
 #include "client-lib/admin/walk.h"
 #include "tools/corral/output.h"
 
-#define CLI_PIPE_WINDOW 2000 /* the maximum number of outstanding requests */
+#define CLI_PIPELINE_WINDOW 2000 /* the maximum number of outstanding requests */
 
-struct cli_pipe {
+struct cli_pipeline {
     struct cli *cli;
     /* Operation name for errors and progress, such as "delete". */
     const char *what;
@@ -36,21 +36,21 @@ struct cli_pipe {
 
 /* Initializes the pipeline and intercepts signals, so that Ctrl-C stops further
  * requests. */
-void cli_pipe_init(struct cli_pipe *pipe, struct cli *cli, const char *what);
+void cli_pipeline_init(struct cli_pipeline *pipe, struct cli *cli, const char *what);
 /* Waits until a request of this size fits in the window, and counts it as
  * outstanding. Returns false if the caller must stop sending. */
-bool cli_pipe_send(struct cli_pipe *pipe, size_t bytes);
+bool cli_pipeline_reserve(struct cli_pipeline *pipe, size_t bytes);
 /* Records the reply to a request and releases its share of the window. An error
  * that would affect all other requests stops the pipeline. May be called from
  * any thread. */
-void cli_pipe_answered(struct cli_pipe *pipe, int code, const char *path,
+void cli_pipeline_complete(struct cli_pipeline *pipe, int code, const char *path,
                        size_t bytes);
 /* Records the outcome of one part of a request that remains outstanding.
  * Returns false if the caller must stop. May be called from any thread. */
-bool cli_pipe_record(struct cli_pipe *pipe, int code, const char *path);
+bool cli_pipeline_record_result(struct cli_pipeline *pipe, int code, const char *path);
 /* Waits for all replies, reports the first failure and releases the pipeline.
  * Returns the exit status. */
-int cli_pipe_finish(struct cli_pipe *pipe);
+int cli_pipeline_finish(struct cli_pipeline *pipe);
 
 /* Describes a traversal. visit runs on the client's thread. */
 struct cli_walk {
@@ -71,14 +71,14 @@ struct cli_paths {
     char **items;
     size_t count, capacity;
 };
-int cli_paths_below(struct cli *cli, struct corral *client, const char *path,
+int cli_collect_subtree_paths(struct cli *cli, struct corral *client, const char *path,
                     struct cli_paths *paths);
 /* Appends a copy of text, allocated with one spare byte for a trailing
  * slash. */
 void cli_paths_add(struct cli_paths *paths, struct slice text);
 void cli_paths_finish(struct cli_paths *paths);
 
-/* Describes a change that cli_change_below() applies to every znode in a
+/* Describes a change that cli_change_subtree() applies to every znode in a
  * subtree, children before their parents. */
 struct cli_change {
     /* Operation name and its past participle, such as "deleteall" and
@@ -87,7 +87,7 @@ struct cli_change {
     /* ACL to set, or NULL to delete the znodes. */
     const struct corral_acl_list *acl;
 };
-int cli_change_below(struct cli *cli, struct corral *client, const char *path,
+int cli_change_subtree(struct cli *cli, struct corral *client, const char *path,
                      const struct cli_change *how);
 
 #endif

@@ -48,7 +48,7 @@ static int run_line(struct cli *cli, const char *line)
         return cli_error(cli, CLI_USAGE, "%s", reason);
     }
     if (words.count > 0) {
-        status = cli_run_words(cli, words.items, words.count);
+        status = cli_run_command(cli, words.items, words.count);
     }
     cli_words_finish(&words);
     cli->json = json;
@@ -69,7 +69,7 @@ static int run_script(struct cli *cli)
     size_t len;
     int one, status = CLI_OK;
 
-    cli_signals_take(cli);
+    cli_signals_intercept(cli);
     cli_lines_init(&lines, stdin);
     while (!cli->leaving && !cli_interrupted(cli) &&
            (line = cli_lines_next(&lines, &len)) != NULL) {
@@ -81,10 +81,10 @@ static int run_script(struct cli *cli)
     cli->line = 0;
     one = cli_lines_end(cli, "standard input", &lines);
     status = status == CLI_OK ? one : status;
-    return cli->signal != 0 ? cli_signalled(cli, cli->signal) : status;
+    return cli->signal != 0 ? cli_signal_exit_status(cli, cli->signal) : status;
 }
 
-static char *show_prompt(EditLine *edit)
+static char *format_prompt(EditLine *edit)
 {
     struct shell *shell = NULL;
     char server[64] = "";
@@ -104,20 +104,20 @@ static char *show_prompt(EditLine *edit)
 
 /* Prints events that arrive while the user is typing, above the input line.
  * Discards leftover completion events from earlier commands. */
-static void show_mail(struct shell *shell)
+static void print_pending_events(struct shell *shell)
 {
-    struct mail *mail;
+    struct cli_event *message;
     bool shown = false;
 
-    while ((mail = mail_take(&shell->cli->mailbox)) != NULL) {
-        if (mail->type == MAIL_EVENT || mail->type == MAIL_STATE ||
-            mail->type == MAIL_MEMBER) {
+    while ((message = cli_event_pop(&shell->cli->mailbox)) != NULL) {
+        if (message->type == CLI_EVENT_WATCH || message->type == CLI_EVENT_SESSION ||
+            message->type == CLI_EVENT_MEMBER) {
             (void)fputs("\r\033[K", stdout);
             (void)fflush(stdout);
-            cli_put_mail(shell->cli, mail);
+            cli_print_event(shell->cli, message);
             shown = true;
         }
-        mail_free(mail);
+        cli_event_free(message);
     }
     if (shown) {
         (void)el_set(shell->edit, EL_REFRESH);
@@ -134,8 +134,8 @@ static int read_char(EditLine *edit, wchar_t *character)
         char byte;
         size_t n;
 
-        if ((wake & CLI_WAKE_MAIL) != 0) {
-            show_mail(shell);
+        if ((wake & CLI_WAKE_EVENT) != 0) {
+            print_pending_events(shell);
         }
         if ((wake & CLI_WAKE_WINDOW) != 0) {
             el_resize(edit);
@@ -165,17 +165,17 @@ static void list_candidates(const struct cli *cli,
 {
     (void)putchar('\n');
     for (size_t i = 0; i < candidates->count; i++) {
-        cli_line(cli, CLI_PLAIN, candidates->items[i]);
+        cli_println(cli, CLI_PLAIN, candidates->items[i]);
     }
     (void)fflush(stdout);
 }
 
 /* Inserts the common continuation of all candidates after partial. */
-static unsigned char insert(const struct shell *shell, const char *partial,
+static unsigned char insert_completion(const struct shell *shell, const char *partial,
                             const struct cli_paths *candidates)
 {
     size_t have = strlen(partial);
-    size_t common = cli_common_length(candidates);
+    size_t common = cli_common_prefix_length(candidates);
     struct buf text, more;
     bool inserted;
 
@@ -208,7 +208,7 @@ static unsigned char insert(const struct shell *shell, const char *partial,
     return inserted ? CC_REFRESH : CC_REFRESH_BEEP;
 }
 
-static unsigned char complete(EditLine *edit, int key)
+static unsigned char on_tab_key(EditLine *edit, int key)
 {
     const LineInfo *info = el_line(edit);
     size_t len = (size_t)(info->cursor - info->buffer);
@@ -230,7 +230,7 @@ static unsigned char complete(EditLine *edit, int key)
         before = words.count - (fresh || words.count == 0 ? 0 : 1);
         partial = before < words.count ? words.items[before] : "";
         cli_complete(shell->cli, words.items, before, partial, &candidates);
-        how = insert(shell, partial, &candidates);
+        how = insert_completion(shell, partial, &candidates);
         cli_paths_finish(&candidates);
         cli_words_finish(&words);
     }
@@ -238,7 +238,7 @@ static unsigned char complete(EditLine *edit, int key)
     return how;
 }
 
-static bool start(struct shell *shell)
+static bool init_line_editor(struct shell *shell)
 {
     (void)setlocale(LC_CTYPE, "");
     shell->edit = el_init("corral", stdin, stdout, stderr);
@@ -248,26 +248,26 @@ static bool start(struct shell *shell)
     }
     (void)history(shell->history, &shell->event, H_SETSIZE, HISTORY_LINES);
     (void)history(shell->history, &shell->event, H_SETUNIQUE, 1);
-    shell->history_path = cli_own_file("history");
+    shell->history_path = cli_state_file_path("history");
     if (shell->history_path != NULL) {
         (void)history(shell->history, &shell->event, H_LOAD,
                       shell->history_path);
     }
     (void)el_set(shell->edit, EL_CLIENTDATA, shell);
-    (void)el_set(shell->edit, EL_PROMPT, show_prompt);
+    (void)el_set(shell->edit, EL_PROMPT, format_prompt);
     (void)el_set(shell->edit, EL_EDITOR, "emacs");
     (void)el_set(shell->edit, EL_SIGNAL, 0);
     (void)el_set(shell->edit, EL_HIST, history, shell->history);
     (void)el_set(shell->edit, EL_GETCFN, read_char);
     (void)el_set(shell->edit, EL_ADDFN, "corral-complete", "Completes a word",
-                 complete);
+                 on_tab_key);
     (void)el_set(shell->edit, EL_BIND, "^I", "corral-complete", NULL);
     (void)el_set(shell->edit, EL_BIND, "^R", "em-inc-search-prev", NULL);
     (void)el_source(shell->edit, NULL);
     return true;
 }
 
-static void stop(struct shell *shell)
+static void finish_line_editor(struct shell *shell)
 {
     if (shell->edit != NULL) {
         el_end(shell->edit);
@@ -280,15 +280,15 @@ static void stop(struct shell *shell)
 
 /* Returns true if the line may contain credentials, which must not be saved in
  * the history file. */
-static bool is_secret(const char *line)
+static bool contains_credentials(const char *line)
 {
     return strcasestr(line, "addauth") != NULL ||
            strstr(line, "--auth") != NULL;
 }
 
-static void remember(struct shell *shell, const char *line)
+static void add_to_history(struct shell *shell, const char *line)
 {
-    if (line[strspn(line, " \t\n")] == '\0' || is_secret(line)) {
+    if (line[strspn(line, " \t\n")] == '\0' || contains_credentials(line)) {
         return;
     }
     (void)history(shell->history, &shell->event, H_ENTER, line);
@@ -298,16 +298,16 @@ static void remember(struct shell *shell, const char *line)
     }
 }
 
-static int run_terminal(struct cli *cli)
+static int run_interactive(struct cli *cli)
 {
     struct shell shell = {.cli = cli};
     int status = CLI_OK;
 
-    cli_signals_take(cli);
+    cli_signals_intercept(cli);
     /* Open the client now, so that session state changes are printed from the
      * start. */
-    if (cli_client_opened(cli) == NULL || !start(&shell)) {
-        stop(&shell);
+    if (cli_client_nowait(cli) == NULL || !init_line_editor(&shell)) {
+        finish_line_editor(&shell);
         return CLI_USAGE;
     }
     cli_notice(cli, "help lists the commands, Ctrl-D ends");
@@ -322,7 +322,7 @@ static int run_terminal(struct cli *cli)
         (void)el_set(shell.edit, EL_PREP_TERM, 1);
         line = el_gets(shell.edit, &count);
         if (line != NULL && count > 0) {
-            remember(&shell, line);
+            add_to_history(&shell, line);
             cli->interrupted = cli->ctrl_c = false;
             status = run_line(cli, line);
             shell.ended = cli->signal != 0 && cli->signal != SIGINT;
@@ -339,7 +339,7 @@ static int run_terminal(struct cli *cli)
             shell.ended = true;
         }
     }
-    stop(&shell);
+    finish_line_editor(&shell);
     return status;
 }
 
@@ -350,13 +350,13 @@ int cli_shell(struct cli *cli)
     cli->shell = true;
     cli->prompt = isatty(STDIN_FILENO) == 1 && cli->terminal;
     if (cli->prompt) {
-        status = run_terminal(cli);
+        status = run_interactive(cli);
         /* SIGINT interrupted only a command, not the shell. */
         cli->interrupted = false;
     } else {
         status = run_script(cli);
     }
-    cli_barriers_forget(cli);
+    cli_barriers_leave_all(cli);
     return status;
 }
 
@@ -470,5 +470,5 @@ const struct cli_command cli_shell_commands[] = {
     {"quit", "", "Ends the shell.", NULL, 0, 0, run_quit, .flags = CLI_SHELL},
     {"exit", "", "Ends the shell.", NULL, 0, 0, run_quit, .flags = CLI_SHELL},
     {"_complete", "WORDS", "For completion by other shells.", NULL, 0, -1,
-     run_complete, .flags = CLI_HIDDEN | CLI_OWN_WORDS},
+     run_complete, .flags = CLI_HIDDEN | CLI_RAW_ARGS},
     {0}};

@@ -21,7 +21,7 @@ static bool is_blank(char c)
 /* Parses an escape sequence inside double quotes and returns its byte, or -1 if
  * it is invalid. *at points just after the backslash and is advanced past the
  * sequence. */
-static int escaped(const char **at)
+static int parse_escape_sequence(const char **at)
 {
     char c = **at;
 
@@ -54,7 +54,7 @@ static int escaped(const char **at)
 /* Copies one word from *at to *to, removing its quotes, and advances both
  * pointers. Returns NULL, or a static error message if the word is
  * malformed. */
-static const char *take_word(const char **at, char **to)
+static const char *parse_word(const char **at, char **to)
 {
     char quote = '\0';
 
@@ -66,7 +66,7 @@ static const char *take_word(const char **at, char **to)
         } else if (quote != '\0' && c == quote) {
             quote = '\0';
         } else if (c == '\\' && quote == '"') {
-            int byte = escaped(at);
+            int byte = parse_escape_sequence(at);
 
             if (byte < 0) {
                 return "\\x wants two digits, and not 00";
@@ -113,7 +113,7 @@ int cli_words_split(const char *line, struct cli_words *words,
             return 0;
         }
         words->items[words->count] = to;
-        *reason = take_word(&at, &to);
+        *reason = parse_word(&at, &to);
         if (*reason != NULL) {
             cli_words_finish(words);
             return ERR_MALFORMED;
@@ -225,7 +225,7 @@ void cli_age_format(int64_t ms, char text[24])
 
 /* Splits "scheme:id:perms" in place. Returns NULL, or a static error message if
  * the entry is malformed. */
-static const char *parse_entry(char *text, struct corral_acl *entry)
+static const char *parse_acl_entry(char *text, struct corral_acl *entry)
 {
     char *first = strchr(text, ':');
     char *last = strrchr(text, ':');
@@ -279,7 +279,7 @@ int cli_acl_parse(const char *text, struct cli_acl *acl, const char **reason)
         if (comma != NULL) {
             *comma = '\0';
         }
-        *reason = parse_entry(entry, &acl->items[acl->list.count]);
+        *reason = parse_acl_entry(entry, &acl->items[acl->list.count]);
         if (*reason == NULL) {
             acl->list.count++;
             if (comma == NULL) {
@@ -303,11 +303,11 @@ int cli_acl_parse(const char *text, struct cli_acl *acl, const char **reason)
  * the blank Braille pattern, and annotation marks. visible() in
  * http/console/text.js has the same list, and
  * tests/system/cli/test_invisible_characters.py checks that the two agree. */
-static const struct letters {
+static const struct code_point_range {
     uint32_t first, last;
     /* True if the range is common in ordinary text in some languages. */
     bool in_texts;
-} unseen[] = {
+} invisible_ranges[] = {
     {0, 0x1f, false},         {0x7f, 0x9f, false},
     {0xa0, 0xa0, true},       {0xad, 0xad, true},
     {0x34f, 0x34f, true},     {0x61c, 0x61c, false},
@@ -324,12 +324,12 @@ static const struct letters {
     {0xe0100, 0xe01ef, true}, {0xe01f0, 0xe0fff, false},
 };
 
-static bool is_unseen(uint32_t character, bool in_name)
+static bool is_invisible(uint32_t character, bool in_name)
 {
-    for (size_t i = 0; i < ARRAY_SIZE(unseen) && unseen[i].first <= character;
+    for (size_t i = 0; i < ARRAY_SIZE(invisible_ranges) && invisible_ranges[i].first <= character;
          i++) {
-        if (character <= unseen[i].last) {
-            return in_name || !unseen[i].in_texts;
+        if (character <= invisible_ranges[i].last) {
+            return in_name || !invisible_ranges[i].in_texts;
         }
     }
     return false;
@@ -353,7 +353,7 @@ void cli_escape(struct buf *out, struct slice bytes, enum cli_escape how)
         if (len == 0) {
             buf_printf(out, "\\x%02x", bytes.ptr[i]);
             len = 1;
-        } else if (!is_unseen(character, how == CLI_ESCAPE_NAME) || keep) {
+        } else if (!is_invisible(character, how == CLI_ESCAPE_NAME) || keep) {
             buf_append(out, slice_make(bytes.ptr + i, len));
         } else if (character == '\n' || character == '\t') {
             buf_append_text(out, character == '\n' ? "\\n" : "\\t");
@@ -378,7 +378,7 @@ void cli_escape_json(struct buf *out, struct slice json)
         if (len < 2 && character != 0x7f) {
             len = 1;
             buf_append(out, slice_make(json.ptr + i, 1));
-        } else if (!is_unseen(character, false)) {
+        } else if (!is_invisible(character, false)) {
             buf_append(out, slice_make(json.ptr + i, len));
         } else if (character < 0x10000) {
             buf_printf(out, "\\u%04x", character);
@@ -441,7 +441,7 @@ bool cli_hex_decode(struct buf *out, struct slice text)
 
 /* ---- paths --------------------------------------------------------------- */
 
-bool cli_path_is_below(const char *path, const char *root)
+bool cli_path_is_within(const char *path, const char *root)
 {
     size_t len = strcmp(root, "/") == 0 ? 0 : strlen(root);
 
@@ -449,7 +449,7 @@ bool cli_path_is_below(const char *path, const char *root)
            (path[len] == '/' || path[len] == '\0');
 }
 
-char *cli_path_move(const char *path, const char *from, const char *to)
+char *cli_path_rebase(const char *path, const char *from, const char *to)
 {
     const char *rest = path + (strcmp(from, "/") == 0 ? 0 : strlen(from));
     to = strcmp(to, "/") == 0 ? "" : to;

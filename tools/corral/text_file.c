@@ -23,7 +23,7 @@ void cli_lines_finish(struct cli_lines *lines)
 
 /* Detects the encoding from the first two bytes, with the same rules as
  * text_decode(). */
-static void find_coding(struct cli_lines *lines, const uint8_t first[2])
+static void detect_encoding(struct cli_lines *lines, const uint8_t first[2])
 {
     lines->utf16 = (first[0] == 0xff && first[1] == 0xfe) ||
                    (first[0] == 0xfe && first[1] == 0xff) ||
@@ -34,7 +34,7 @@ static void find_coding(struct cli_lines *lines, const uint8_t first[2])
 /* Reads up to and including the next LF. It does not read ahead, because the
  * input may be interactive. Returns false at the end of the file or on
  * error. */
-static bool read_bytes(struct cli_lines *lines)
+static bool read_raw_line(struct cli_lines *lines)
 {
     struct buf *bytes = &lines->bytes;
     bool ended = false;
@@ -53,7 +53,7 @@ static bool read_bytes(struct cli_lines *lines)
 
         *buf_extend(bytes, 1) = (uint8_t)byte;
         if (lines->number == 0 && bytes->len == 2) {
-            find_coding(lines, bytes->data);
+            detect_encoding(lines, bytes->data);
         }
         end = bytes->data + bytes->len;
         ended = !lines->utf16
@@ -69,7 +69,7 @@ static bool read_bytes(struct cli_lines *lines)
     return lines->error == NULL && bytes->len > mark;
 }
 
-static struct slice take_text(struct cli_lines *lines)
+static struct slice decode_raw_line(struct cli_lines *lines)
 {
     struct slice text = slice_from_text(buf_text(&lines->bytes));
 
@@ -93,18 +93,18 @@ char *cli_lines_next(struct cli_lines *lines, size_t *len)
     struct slice line;
     char *text;
 
-    while (lines->error == NULL && !text_take_line(&lines->rest, &line)) {
-        if (!read_bytes(lines)) {
+    while (lines->error == NULL && !text_next_line(&lines->rest, &line)) {
+        if (!read_raw_line(lines)) {
             return NULL;
         }
-        lines->rest = take_text(lines);
+        lines->rest = decode_raw_line(lines);
     }
     if (lines->error != NULL) {
         return NULL;
     }
     lines->number++;
-    if (lines->odd == 0 && !utf8_is_text(line)) {
-        lines->odd = lines->number;
+    if (lines->first_invalid_line == 0 && !utf8_is_text(line)) {
+        lines->first_invalid_line = lines->number;
     }
     /* Casting away const is safe because the line is in the reader's own
      * buffer. */

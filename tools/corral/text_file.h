@@ -25,7 +25,7 @@ struct cli_lines {
     uint64_t number;    /* Number of the last line returned, starting at 1. */
     /* Number of the first line that is not valid UTF-8, or 0. Such lines are
      * returned unchanged. */
-    uint64_t odd;
+    uint64_t first_invalid_line;
     const char *error;
 };
 

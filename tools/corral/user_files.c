@@ -17,7 +17,7 @@ static void make_directories(char *path)
     }
 }
 
-char *cli_own_file(const char *name)
+char *cli_state_file_path(const char *name)
 {
     const char *state = getenv("XDG_STATE_HOME");
     const char *home = getenv("HOME");

@@ -5,6 +5,6 @@
 /* Returns the path of the named file in corral's XDG state directory, creating
  * the directory if necessary. Returns NULL if the user has no home or state
  * directory. The caller must free the result. */
-char *cli_own_file(const char *name);
+char *cli_state_file_path(const char *name);
 
 #endif

@@ -9,7 +9,7 @@
 #include "io/thread.h"
 #include "tools/corral/cli.h"
 
-static const int taken_signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGWINCH};
+static const int intercepted_signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGWINCH};
 
 enum { WATCHDOG_STEP_MS = 100, WATCHDOG_STEPS = 30 };
 
@@ -75,13 +75,13 @@ static void start_watchdog(const struct cli *cli, const sigset_t *taken)
             (void)sigaddset(&set, number);
         }
     }
-    started = thread_try(&thread, watch_unread_signals, &set);
+    started = thread_try_start(&thread, watch_unread_signals, &set);
     if (started) {
         (void)pthread_detach(thread);
     }
 }
 
-void cli_signals_take(struct cli *cli)
+void cli_signals_intercept(struct cli *cli)
 {
     sigset_t set;
 
@@ -89,8 +89,8 @@ void cli_signals_take(struct cli *cli)
         return;
     }
     (void)sigemptyset(&set);
-    for (size_t i = 0; i < sizeof(taken_signals) / sizeof(int); i++) {
-        (void)sigaddset(&set, taken_signals[i]);
+    for (size_t i = 0; i < sizeof(intercepted_signals) / sizeof(int); i++) {
+        (void)sigaddset(&set, intercepted_signals[i]);
     }
     cli_signals_omit_ignored(&set);
     (void)pthread_sigmask(SIG_BLOCK, &set, &cli->signals_before);
@@ -99,7 +99,7 @@ void cli_signals_take(struct cli *cli)
     start_watchdog(cli, &set);
 }
 
-void cli_signals_give(struct cli *cli)
+void cli_signals_restore(struct cli *cli)
 {
     if (cli->signal_fd >= 0) {
         (void)close(cli->signal_fd);
@@ -108,11 +108,11 @@ void cli_signals_give(struct cli *cli)
     }
 }
 
-void cli_signals_end(struct cli *cli)
+void cli_signals_end_command(struct cli *cli)
 {
     cli->signal = 0;
     if (!cli->shell) {
-        cli_signals_give(cli);
+        cli_signals_restore(cli);
     }
 }
 
@@ -148,7 +148,7 @@ int cli_wait(struct cli *cli, int fd, int timeout_ms)
         return 0;
     }
     if (fds[0].revents != 0) {
-        wake |= CLI_WAKE_MAIL;
+        wake |= CLI_WAKE_EVENT;
     }
     if (fds[1].revents != 0) {
         wake |= read_signals(cli);
@@ -159,7 +159,7 @@ int cli_wait(struct cli *cli, int fd, int timeout_ms)
     return wake;
 }
 
-int cli_signalled(struct cli *cli, int number)
+int cli_signal_exit_status(struct cli *cli, int number)
 {
     cli->interrupted = number == SIGINT;
     cli->fatal_signal = number;

@@ -56,7 +56,7 @@ static const char usage_text[] =
     "      --help, --version\n"
     "Exit status: 0 sound, 1 damaged, 2 cannot be read or is in use.\n";
 
-static int take_part(struct dump *dump, const char *name)
+static int parse_only_option(struct dump *dump, const char *name)
 {
     bool *part = strcmp(name, "state") == 0        ? &dump->state
                  : strcmp(name, "checkpoint") == 0 ? &dump->checkpoint
@@ -84,7 +84,7 @@ static int parse_zxid(const char *text, zxid_t *zxid)
     return -1;
 }
 
-static int parse_one(struct dump *dump, int option)
+static int parse_option(struct dump *dump, int option)
 {
     switch (option) {
         case OPTION_LOG_DIR:
@@ -94,7 +94,7 @@ static int parse_one(struct dump *dump, int option)
             dump->verify = true;
             return -1;
         case OPTION_ONLY:
-            return take_part(dump, optarg);
+            return parse_only_option(dump, optarg);
         case OPTION_FROM:
             return parse_zxid(optarg, &dump->from);
         case OPTION_TO:
@@ -122,7 +122,7 @@ static int parse_one(struct dump *dump, int option)
 }
 
 /* Parses the command line. Returns an exit status, or -1 to continue. */
-static int parse(struct dump *dump, int argc, char **argv)
+static int parse_command_line(struct dump *dump, int argc, char **argv)
 {
     static const struct option options[] = {
         {"log-dir", required_argument, NULL, OPTION_LOG_DIR},
@@ -140,7 +140,7 @@ static int parse(struct dump *dump, int argc, char **argv)
 
     // NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread
     while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
-        int status = parse_one(dump, option);
+        int status = parse_option(dump, option);
 
         if (status >= 0) {
             return status;
@@ -158,7 +158,7 @@ static int parse(struct dump *dump, int argc, char **argv)
     return -1;
 }
 
-static struct store_options options_of(const struct dump *dump)
+static struct store_options make_store_options(const struct dump *dump)
 {
     return (struct store_options){
         .data_dir = dump->dir,
@@ -175,7 +175,7 @@ static void print_finding(void *arg, enum store_finding kind, const char *file,
                  kind == STORE_DAMAGE ? "damage" : "note", file, offset, what);
 }
 
-static int complain(int err, const char *error)
+static int report_error(int err, const char *error)
 {
     (void)fprintf(stderr, "corral-dump: %s\n", error);
     return err == ERR_CORRUPT ? EXIT_DAMAGED : EXIT_FAILED;
@@ -183,18 +183,18 @@ static int complain(int err, const char *error)
 
 static int verify(const struct dump *dump)
 {
-    struct store_options options = options_of(dump);
+    struct store_options options = make_store_options(dump);
     char error[512];
     int err = store_verify(&options, print_finding, NULL, error, sizeof(error));
 
     if (err != 0) {
-        return complain(err, error);
+        return report_error(err, error);
     }
     (void)puts("ok");
     return 0;
 }
 
-static void flush(struct dump *dump)
+static void flush_line(struct dump *dump)
 {
     buf_append_text(&dump->line, "\n");
     /* Ignore write errors here, because main() checks for them. */
@@ -204,7 +204,7 @@ static void flush(struct dump *dump)
 
 static void print_state(struct dump *dump)
 {
-    const struct durable_state *durable = store_durable(dump->store);
+    const struct durable_state *durable = store_durable_state(dump->store);
 
     buf_printf(&dump->line,
                "state epoch_accepted=%" PRIu32 " epoch_current=%" PRIu32
@@ -219,7 +219,7 @@ static void print_state(struct dump *dump)
                durable->zxid_checkpoint, durable->zxid_first,
                durable->zxid_last, durable->zxid_committed,
                durable->recovering ? " recovering" : "");
-    flush(dump);
+    flush_line(dump);
 }
 
 /* Appends the scheme and permissions of each ACL entry. IDs are hidden, except
@@ -273,7 +273,7 @@ static int print_znode(struct dump *dump, const struct record_entry *entry)
         buf_append_text(&dump->line, " data=");
         text_append_quoted(&dump->line, znode.data);
     }
-    flush(dump);
+    flush_line(dump);
     return 0;
 }
 
@@ -292,7 +292,7 @@ static int print_entry(struct dump *dump, const struct record_entry *entry)
             return ERR_CORRUPT;
         }
         buf_printf(&dump->line, "members zxid=0x%" PRIx64, kept.zxid);
-        flush(dump);
+        flush_line(dump);
         return 0;
     }
     if (entry->key.ptr[0] == 's') {
@@ -303,7 +303,7 @@ static int print_entry(struct dump *dump, const struct record_entry *entry)
                    "session id=0x%" PRIx64 " timeout_ms=%" PRId32
                    " zxid=0x%" PRIx64,
                    session.id, session.timeout_ms, session.zxid);
-        flush(dump);
+        flush_line(dump);
         return 0;
     }
     if (record_get_marker(entry, &marker) != 0) {
@@ -315,7 +315,7 @@ static int print_entry(struct dump *dump, const struct record_entry *entry)
                " sessions=%" PRIu64,
                marker.zxid, marker.tree_digest, marker.session_digest,
                marker.znode_count, marker.session_count);
-    flush(dump);
+    flush_line(dump);
     return 0;
 }
 
@@ -350,19 +350,19 @@ static int print_record(struct dump *dump, zxid_t zxid, struct slice payload)
     arena_reset(dump->arena);
     buf_printf(&dump->line, "log zxid=0x%" PRIx64 " ", zxid);
     if (txn_decode(payload, dump->arena, &txn) == 0) {
-        txn_text(&txn, &dump->line);
+        txn_format(&txn, &dump->line);
         buf_printf(&dump->line, " time_ms=%" PRId64, txn.time_ms);
     } else {
         /* The checksum is valid, but the record type is unknown. */
         buf_printf(&dump->line, "unknown size=%zu", payload.len);
     }
-    flush(dump);
+    flush_line(dump);
     return 0;
 }
 
 static int print_log(struct dump *dump)
 {
-    const struct durable_state *durable = store_durable(dump->store);
+    const struct durable_state *durable = store_durable_state(dump->store);
     zxid_t first = durable->zxid_first;
     struct store_op op = {.type = STORE_READ_LOG, .size_max = CHUNK};
     struct store_result result = {0};
@@ -395,12 +395,12 @@ static int print_log(struct dump *dump)
 
 static int print_all(struct dump *dump)
 {
-    struct store_options options = options_of(dump);
+    struct store_options options = make_store_options(dump);
     char error[512];
     int err = store_open(&options, &dump->store, error, sizeof(error));
 
     if (err != 0) {
-        return complain(err, error);
+        return report_error(err, error);
     }
     dump->arena = arena_create((size_t)64 * 1024);
     if (dump->state) {
@@ -415,7 +415,7 @@ static int print_all(struct dump *dump)
     if (err != 0) {
         const char *failure = store_failure(dump->store);
 
-        err = complain(err, failure[0] == '\0' ? err_text(err) : failure);
+        err = report_error(err, failure[0] == '\0' ? err_text(err) : failure);
     }
     arena_destroy(dump->arena);
     buf_finish(&dump->line);
@@ -426,12 +426,12 @@ static int print_all(struct dump *dump)
 int main(int argc, char **argv)
 {
     struct dump dump = {.to = UINT64_MAX};
-    int status = parse(&dump, argc, argv);
+    int status = parse_command_line(&dump, argc, argv);
 
     if (status >= 0) {
         return status;
     }
-    if (access(dump.dir, F_OK) == 0 && !store_is_in(dump.dir)) {
+    if (access(dump.dir, F_OK) == 0 && !store_exists_in_dir(dump.dir)) {
         (void)fprintf(stderr, "corral-dump: %s has no data of Corral's\n",
                       dump.dir);
         return EXIT_FAILED;

@@ -24,7 +24,7 @@
 /* The timeout for each step of the TLS handshake. It is long because a server
  * is slow when all of its clients connect at once. */
 #define TLS_MS 15000
-#define TLS_HURRY_MS 3000
+#define TLS_SHORT_MS 3000
 
 struct servers {
     struct servers_settings settings; /* holds a reference to settings.secure */
@@ -49,8 +49,8 @@ struct dial {
     struct host_address addresses[ADDRESSES_MAX];
     size_t count, at;
     struct stream stream;
-    bool hurries;
-    bool only_looks; /* only a reachability probe; see dial_server() */
+    bool short_timeout;
+    bool probe_only; /* only a reachability probe; see dial_probe_server() */
     /* A static description of the last failure, or NULL if it has already been
      * reported. */
     const char *why;
@@ -110,7 +110,7 @@ void servers_warn(struct servers *servers, size_t server, const char *what,
 
 /* ---- connection attempts ---- */
 
-static size_t current_server(const struct dial *dial)
+static size_t current_server_index(const struct dial *dial)
 {
     return (dial->first + (dial->step - 1) / 2) % dial->servers->count;
 }
@@ -125,7 +125,7 @@ static void stop_waiting(struct dial *dial)
     dial->lookup = NULL;
 }
 
-static void wait_for(struct dial *dial, int fd, short what, int timeout_ms,
+static void wait_for_event(struct dial *dial, int fd, short what, int timeout_ms,
                      event_callback_fn ready)
 {
     dial->event =
@@ -144,16 +144,16 @@ void dial_cancel(struct dial *dial)
     mem_free(dial);
 }
 
-static void finish(struct dial *dial)
+static void finish_dial(struct dial *dial)
 {
     struct stream stream = dial->stream;
     struct servers *servers = dial->servers;
 
     if (stream.fd >= 0) {
         servers->unreachable = false;
-    } else if (!dial->only_looks && !servers->unreachable &&
+    } else if (!dial->probe_only && !servers->unreachable &&
                dial->why != NULL) {
-        const struct host_name *last = &servers->names[current_server(dial)];
+        const struct host_name *last = &servers->names[current_server_index(dial)];
         char *text = text_printf("no server can be reached (%s:%u: %s)",
                                  last->name, (unsigned)last->port, dial->why);
 
@@ -162,13 +162,13 @@ static void finish(struct dial *dial)
         mem_free(text);
     }
     dial->stream = (struct stream){.fd = -1};
-    dial->done(dial->arg, stream, current_server(dial));
+    dial->done(dial->arg, stream, current_server_index(dial));
     dial_cancel(dial);
 }
 
-static void take_addresses(struct dial *dial, const struct addrinfo *found)
+static void store_addresses(struct dial *dial, const struct addrinfo *found)
 {
-    uint16_t port = dial->servers->names[current_server(dial)].port;
+    uint16_t port = dial->servers->names[current_server_index(dial)].port;
 
     for (; found != NULL && dial->count < ADDRESSES_MAX;
          found = found->ai_next) {
@@ -185,10 +185,10 @@ static void take_addresses(struct dial *dial, const struct addrinfo *found)
 
 /* Moves on to the next address family or the next server, and starts resolving
  * its name. */
-static void next_step(struct dial *dial)
+static void start_next_lookup(struct dial *dial)
 {
     bool second = dial->step++ % 2 != 0;
-    const struct host_name *name = &dial->servers->names[current_server(dial)];
+    const struct host_name *name = &dial->servers->names[current_server_index(dial)];
     int error;
 
     dial->count = dial->at = 0;
@@ -203,7 +203,7 @@ static void next_step(struct dial *dial)
     }
 }
 
-static bool is_relay(const struct servers *servers,
+static bool is_relay_address(const struct servers *servers,
                      const struct host_address *address)
 {
     static const char *const own[] = {"127.0.0.1", "0.0.0.0", "[::1]", "[::]"};
@@ -226,7 +226,7 @@ static bool begin_connect(struct dial *dial, const struct host_address *address)
 {
     int fd;
 
-    if (is_relay(dial->servers, address)) {
+    if (is_relay_address(dial->servers, address)) {
         dial->why = "that is the relay itself";
         return false;
     }
@@ -239,9 +239,9 @@ static bool begin_connect(struct dial *dial, const struct host_address *address)
     return true;
 }
 
-static void advance(struct dial *dial);
+static void try_next_address(struct dial *dial);
 
-static void on_secured(evutil_socket_t fd, short what, void *arg)
+static void on_tls_handshake_event(evutil_socket_t fd, short what, void *arg)
 {
     struct dial *dial = arg;
     bool late = (what & EV_TIMEOUT) != 0;
@@ -249,32 +249,32 @@ static void on_secured(evutil_socket_t fd, short what, void *arg)
 
     stop_waiting(dial);
     if (err == 0) {
-        finish(dial);
+        finish_dial(dial);
     } else if (err == ERR_BUSY) {
-        wait_for(dial, fd,
+        wait_for_event(dial, fd,
                  tls_has_output(dial->stream.tls) ? EV_WRITE : EV_READ,
-                 dial->hurries ? TLS_HURRY_MS : TLS_MS, on_secured);
+                 dial->short_timeout ? TLS_SHORT_MS : TLS_MS, on_tls_handshake_event);
     } else {
-        servers_warn(dial->servers, current_server(dial), "TLS",
-                     late ? "no answer in time" : tls_reason(dial->stream.tls));
+        servers_warn(dial->servers, current_server_index(dial), "TLS",
+                     late ? "no answer in time" : tls_error_message(dial->stream.tls));
         dial->why = NULL;
         stream_close(&dial->stream);
-        advance(dial);
+        try_next_address(dial);
     }
 }
 
 static void begin_tls(struct dial *dial)
 {
     struct servers *servers = dial->servers;
-    size_t server = current_server(dial);
+    size_t server = current_server_index(dial);
 
-    if (secure_renew(&servers->settings.secure) != CORRAL_OK) {
+    if (secure_reload_if_changed(&servers->settings.secure) != CORRAL_OK) {
         servers_warn(servers, server, "the TLS files of before are used",
                      corral_reason());
     }
-    dial->stream.tls = secure_stream(servers->settings.secure, dial->stream.fd,
+    dial->stream.tls = secure_create_stream(servers->settings.secure, dial->stream.fd,
                                      servers_name(servers, server));
-    on_secured(dial->stream.fd, EV_WRITE, dial);
+    on_tls_handshake_event(dial->stream.fd, EV_WRITE, dial);
 }
 
 static void on_connected(evutil_socket_t fd, short what, void *arg)
@@ -286,15 +286,15 @@ static void on_connected(evutil_socket_t fd, short what, void *arg)
     if (err != 0) {
         dial->why = errno_text(err);
         stream_close(&dial->stream);
-        advance(dial);
-    } else if (dial->only_looks || dial->servers->settings.secure == NULL) {
-        finish(dial);
+        try_next_address(dial);
+    } else if (dial->probe_only || dial->servers->settings.secure == NULL) {
+        finish_dial(dial);
     } else {
         begin_tls(dial);
     }
 }
 
-static void on_found(evutil_socket_t fd, short what, void *arg)
+static void on_lookup_done(evutil_socket_t fd, short what, void *arg)
 {
     struct dial *dial = arg;
     const struct addrinfo *found = NULL;
@@ -302,40 +302,40 @@ static void on_found(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    if (dial->lookup != NULL && lookup_answered(dial->lookup, &error, &found) &&
+    if (dial->lookup != NULL && lookup_get_result(dial->lookup, &error, &found) &&
         error == 0) {
-        take_addresses(dial, found);
+        store_addresses(dial, found);
     }
     stop_waiting(dial);
-    advance(dial);
+    try_next_address(dial);
 }
 
 /* Tries addresses and servers until an operation is pending or all have
  * failed. */
-static void advance(struct dial *dial)
+static void try_next_address(struct dial *dial)
 {
     for (;;) {
         while (dial->at < dial->count) {
             if (begin_connect(dial, &dial->addresses[dial->at++])) {
-                wait_for(dial, dial->stream.fd, EV_WRITE, CONNECT_MS,
+                wait_for_event(dial, dial->stream.fd, EV_WRITE, CONNECT_MS,
                          on_connected);
                 return;
             }
         }
         if (dial->step == dial->steps) {
-            finish(dial);
+            finish_dial(dial);
             return;
         }
-        next_step(dial);
+        start_next_lookup(dial);
         if (dial->lookup != NULL) {
-            wait_for(dial, lookup_fd(dial->lookup), EV_READ, LOOKUP_MS,
-                     on_found);
+            wait_for_event(dial, lookup_fd(dial->lookup), EV_READ, LOOKUP_MS,
+                     on_lookup_done);
             return;
         }
     }
 }
 
-static struct dial *start(struct servers *servers, size_t first, size_t count,
+static struct dial *start_dial(struct servers *servers, size_t first, size_t count,
                           dial_fn *done, void *arg)
 {
     struct dial *dial = MEM_NEW(struct dial);
@@ -346,7 +346,7 @@ static struct dial *start(struct servers *servers, size_t first, size_t count,
     dial->first = first;
     dial->steps = 2 * count;
     dial->stream.fd = -1;
-    wait_for(dial, -1, 0, 0, on_found);
+    wait_for_event(dial, -1, 0, 0, on_lookup_done);
     return dial;
 }
 
@@ -356,34 +356,34 @@ struct dial *dial_start(struct servers *servers, dial_fn *done, void *arg)
 
     servers->next = (first + 1) % servers->count;
     servers->preferred = false;
-    return start(servers, first, servers->count, done, arg);
+    return start_dial(servers, first, servers->count, done, arg);
 }
 
-struct dial *dial_after(struct servers *servers, size_t server, dial_fn *done,
+struct dial *dial_start_after(struct servers *servers, size_t server, dial_fn *done,
                         void *arg)
 {
     if (servers->preferred && servers->next != server) {
         return dial_start(servers, done, arg);
     }
-    return start(servers, (server + 1) % servers->count, servers->count, done,
+    return start_dial(servers, (server + 1) % servers->count, servers->count, done,
                  arg);
 }
 
-void dial_hurry(struct dial *dial)
+void dial_use_short_timeout(struct dial *dial)
 {
-    dial->hurries = true;
+    dial->short_timeout = true;
 }
 
-size_t dial_current(const struct dial *dial)
+size_t dial_current_server(const struct dial *dial)
 {
-    return dial->step == 0 ? dial->first : current_server(dial);
+    return dial->step == 0 ? dial->first : current_server_index(dial);
 }
 
-struct dial *dial_server(struct servers *servers, size_t server, dial_fn *done,
+struct dial *dial_probe_server(struct servers *servers, size_t server, dial_fn *done,
                          void *arg)
 {
-    struct dial *dial = start(servers, server, 1, done, arg);
+    struct dial *dial = start_dial(servers, server, 1, done, arg);
 
-    dial->only_looks = true;
+    dial->probe_only = true;
     return dial;
 }

@@ -45,17 +45,17 @@ typedef void dial_fn(void *arg, struct stream stream, size_t server);
 struct dial *dial_start(struct servers *servers, dial_fn *done, void *arg);
 /* Works like dial_start(), but tries the given server last. This is for a
  * session that has left that server, which may be unresponsive. */
-struct dial *dial_after(struct servers *servers, size_t server, dial_fn *done,
+struct dial *dial_start_after(struct servers *servers, size_t server, dial_fn *done,
                         void *arg);
 /* Tests whether one server accepts TCP connections, without starting TLS. */
-struct dial *dial_server(struct servers *servers, size_t server, dial_fn *done,
+struct dial *dial_probe_server(struct servers *servers, size_t server, dial_fn *done,
                          void *arg);
 /* Shortens the TLS handshake timeout. Normally, the client's own timeout ends
  * the wait for an unresponsive server. Use this function when no client is
  * waiting for the connection. */
-void dial_hurry(struct dial *dial);
+void dial_use_short_timeout(struct dial *dial);
 /* Returns the index of the server that is currently being tried. */
-size_t dial_current(const struct dial *dial);
+size_t dial_current_server(const struct dial *dial);
 /* Cancels and frees a dial whose callback has not run yet. Accepts NULL. */
 void dial_cancel(struct dial *dial);
 

@@ -6,117 +6,117 @@
 
 #include "base/check.h"
 
-void half_open(struct half *half, struct stream stream,
-               const struct half_events *events)
+void endpoint_open(struct endpoint *endpoint, struct stream stream,
+               const struct endpoint_events *events)
 {
-    CHECK(half->stream.fd < 0);
-    half->stream = stream;
-    half->broken = false;
-    half->readable = event_new(events->base, stream.fd, EV_READ | EV_PERSIST,
+    CHECK(endpoint->stream.fd < 0);
+    endpoint->stream = stream;
+    endpoint->broken = false;
+    endpoint->readable = event_new(events->base, stream.fd, EV_READ | EV_PERSIST,
                                events->readable, events->arg);
-    half->writable = event_new(events->base, stream.fd, EV_WRITE | EV_PERSIST,
+    endpoint->writable = event_new(events->base, stream.fd, EV_WRITE | EV_PERSIST,
                                events->writable, events->arg);
-    CHECK(half->readable != NULL);
-    CHECK(half->writable != NULL);
-    half_read(half, true);
+    CHECK(endpoint->readable != NULL);
+    CHECK(endpoint->writable != NULL);
+    endpoint_set_reading(endpoint, true);
 }
 
-void half_close(struct half *half)
+void endpoint_close(struct endpoint *endpoint)
 {
-    if (half->stream.fd < 0) {
+    if (endpoint->stream.fd < 0) {
         return;
     }
-    event_free(half->readable);
-    event_free(half->writable);
-    stream_close(&half->stream);
-    half->sent = 0;
-    buf_wipe(&half->unsent);
+    event_free(endpoint->readable);
+    event_free(endpoint->writable);
+    stream_close(&endpoint->stream);
+    endpoint->sent = 0;
+    buf_wipe(&endpoint->unsent);
 }
 
-bool half_has_unsent(const struct half *half)
+bool endpoint_has_unsent(const struct endpoint *endpoint)
 {
-    return half->unsent.len > 0 ||
-           (!half->broken && stream_has_output(&half->stream));
+    return endpoint->unsent.len > 0 ||
+           (!endpoint->broken && stream_has_output(&endpoint->stream));
 }
 
 /* Triggers the read callback if the TLS layer has buffered input, for which the
  * socket would not become readable. */
-static void look_for_input(const struct half *half)
+static void trigger_read_if_buffered(const struct endpoint *endpoint)
 {
-    if (stream_has_input(&half->stream)) {
-        event_active(half->readable, EV_READ, 0);
+    if (stream_has_input(&endpoint->stream)) {
+        event_active(endpoint->readable, EV_READ, 0);
     }
 }
 
-static void wait_for_room(const struct half *half)
+static void watch_writable_if_needed(const struct endpoint *endpoint)
 {
-    if (half_has_unsent(half)) {
-        CHECK(event_add(half->writable, NULL) == 0);
+    if (endpoint_has_unsent(endpoint)) {
+        CHECK(event_add(endpoint->writable, NULL) == 0);
     }
 }
 
-ssize_t half_receive(struct half *half, void *bytes, size_t size)
+ssize_t endpoint_receive(struct endpoint *endpoint, void *bytes, size_t size)
 {
-    ssize_t n = stream_recv(&half->stream, bytes, size);
+    ssize_t n = stream_recv(&endpoint->stream, bytes, size);
     int err = errno;
 
-    if (half->stream.tls == NULL) {
+    if (endpoint->stream.tls == NULL) {
         return n;
     }
     if (n > 0) {
-        look_for_input(half);
+        trigger_read_if_buffered(endpoint);
     }
     /* Reading may have produced TLS output that must be sent. */
-    wait_for_room(half);
+    watch_writable_if_needed(endpoint);
     errno = err;
     return n;
 }
 
 /* Sends as much as the socket accepts, and returns the number of bytes
  * consumed. */
-static size_t send_some(struct half *half, struct slice bytes)
+static size_t send_some(struct endpoint *endpoint, struct slice bytes)
 {
     ssize_t n;
 
     do {
-        n = stream_send(&half->stream, bytes.ptr, bytes.len);
+        n = stream_send(&endpoint->stream, bytes.ptr, bytes.len);
     } while (n < 0 && errno == EINTR);
     if ((n < 0 && errno != EAGAIN) || (n == 0 && bytes.len > 0)) {
-        half->broken = true;
+        endpoint->broken = true;
         /* Discard the data, because the connection is broken. */
         return bytes.len;
     }
     return n < 0 ? 0 : (size_t)n;
 }
 
-void half_send(struct half *half, struct slice bytes)
+void endpoint_send(struct endpoint *endpoint, struct slice bytes)
 {
-    size_t n = half_has_unsent(half) ? 0 : send_some(half, bytes);
+    size_t n = endpoint_has_unsent(endpoint) ? 0 : send_some(endpoint, bytes);
 
     if (n < bytes.len) {
-        buf_append(&half->unsent, slice_after(bytes, n));
+        buf_append(&endpoint->unsent, slice_after(bytes, n));
     }
-    wait_for_room(half);
+    watch_writable_if_needed(endpoint);
 }
 
-void half_flush(struct half *half)
+void endpoint_flush(struct endpoint *endpoint)
 {
-    half->sent +=
-        send_some(half, slice_after(buf_bytes(&half->unsent), half->sent));
-    if (half->sent == half->unsent.len) {
-        half->sent = 0;
-        buf_clear(&half->unsent);
+    endpoint->sent +=
+        send_some(endpoint, slice_after(buf_bytes(&endpoint->unsent), endpoint->sent));
+    if (endpoint->sent == endpoint->unsent.len) {
+        endpoint->sent = 0;
+        buf_clear(&endpoint->unsent);
     }
-    if (!half_has_unsent(half)) {
-        CHECK(event_del(half->writable) == 0);
+    if (!endpoint_has_unsent(endpoint)) {
+        CHECK(event_del(endpoint->writable) == 0);
     }
 }
 
-void half_read(const struct half *half, bool on)
+void endpoint_set_reading(const struct endpoint *endpoint, bool on)
 {
-    CHECK((on ? event_add(half->readable, NULL) : event_del(half->readable)) ==
+    CHECK((on ? event_add(endpoint->readable, NULL) : event_del(endpoint->readable)) ==
           0);
     if (on) {
-        look_for_input(half);
+        trigger_read_if_buffered(endpoint);
     }
 }

@@ -9,7 +9,7 @@
 #include "io/stream.h"
 #include "tools/guard/frames.h"
 
-struct half {
+struct endpoint {
     struct stream stream;
     bool broken; /* a send has failed */
     struct event *readable, *writable;
@@ -19,7 +19,7 @@ struct half {
     struct frames frames;
 };
 
-struct half_events {
+struct endpoint_events {
     struct event_base *base;
     event_callback_fn readable, writable;
     void *arg;
@@ -27,18 +27,18 @@ struct half_events {
 
 /* Takes ownership of the stream and starts reading. The writable callback runs
  * only while there is unsent data. */
-void half_open(struct half *half, struct stream stream,
-               const struct half_events *events);
-void half_close(struct half *half); /* does nothing if already closed */
-/* Reads like recv(). If errno is EPROTO, tls_reason() describes the error. */
-ssize_t half_receive(struct half *half, void *bytes, size_t size);
+void endpoint_open(struct endpoint *endpoint, struct stream stream,
+               const struct endpoint_events *events);
+void endpoint_close(struct endpoint *endpoint); /* does nothing if already closed */
+/* Reads like recv(). If errno is EPROTO, tls_error_message() describes the error. */
+ssize_t endpoint_receive(struct endpoint *endpoint, void *bytes, size_t size);
 /* Sends bytes, and buffers whatever the socket does not accept. A send error is
  * detected by the next read. */
-void half_send(struct half *half, struct slice bytes);
+void endpoint_send(struct endpoint *endpoint, struct slice bytes);
 /* Sends more of the buffered output. */
-void half_flush(struct half *half);
-bool half_has_unsent(const struct half *half);
+void endpoint_flush(struct endpoint *endpoint);
+bool endpoint_has_unsent(const struct endpoint *endpoint);
 /* Enables or disables the readable callback. */
-void half_read(const struct half *half, bool on);
+void endpoint_set_reading(const struct endpoint *endpoint, bool on);
 
 #endif

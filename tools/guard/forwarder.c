@@ -6,7 +6,7 @@
 #include "base/array_size.h"
 #include "base/check.h"
 
-void forwarder_signals(sigset_t *set)
+void forwarder_fill_signal_set(sigset_t *set)
 {
     static const int excluded[] = {SIGKILL, SIGSTOP, SIGCHLD, SIGURG,  SIGCONT,
                                    SIGTSTP, SIGTTIN, SIGTTOU, SIGSEGV, SIGBUS,
@@ -87,14 +87,14 @@ void forwarder_signal_children(int number, pid_t except_group)
     pid_list_finish(&children);
 }
 
-static bool is_for_group(const struct forwarder *forwarder,
+static bool should_signal_group(const struct forwarder *forwarder,
                          struct forwarded_signal signal)
 {
     return forwarder->own_group || signal.from_terminal ||
            is_keyboard_signal(signal.number);
 }
 
-static void begin_stop(struct forwarder *forwarder, int number,
+static void begin_graceful_stop(struct forwarder *forwarder, int number,
                        bool group_signaled)
 {
     forwarder->stop_signal = number;
@@ -105,7 +105,7 @@ static void begin_stop(struct forwarder *forwarder, int number,
 void forwarder_send(struct forwarder *forwarder, struct forwarded_signal signal)
 {
     bool stops = forwarder_requests_stop(forwarder->own_group, signal);
-    bool to_group = is_for_group(forwarder, signal);
+    bool to_group = should_signal_group(forwarder, signal);
 
     if (forwarder->command != 0 && !forwarder->own_group) {
         /* A command such as timeout(1) moves to a new process group. */
@@ -122,7 +122,7 @@ void forwarder_send(struct forwarder *forwarder, struct forwarded_signal signal)
     if (stops) {
         /* A suspended process cannot act on the signal. */
         signal_group(forwarder, SIGCONT);
-        begin_stop(forwarder, signal.number, to_group);
+        begin_graceful_stop(forwarder, signal.number, to_group);
         return;
     }
     CHECK(sigaddset(&forwarder->forwarded, signal.number) == 0);
@@ -141,13 +141,13 @@ void forwarder_child_exited(struct forwarder *forwarder, pid_t pid, int status)
     }
     if (forwarder->command == 0 && forwarder->stop_signal == 0 && number > 0 &&
         sigismember(&forwarder->forwarded, number) == 1) {
-        begin_stop(forwarder, number, forwarder->own_group);
+        begin_graceful_stop(forwarder, number, forwarder->own_group);
     }
 }
 
 /* Chooses the signal that stops a remaining process. Returns 0 if the process
  * has already received it. */
-static int choose_signal(const struct forwarder *forwarder, pid_t pid)
+static int choose_stop_signal(const struct forwarder *forwarder, pid_t pid)
 {
     int number = forwarder->stop_signal;
 
@@ -181,7 +181,7 @@ static void stop_orphan(struct forwarder *forwarder, pid_t orphan)
             continue;
         }
         pid_list_add(&forwarder->seen, pid);
-        number = choose_signal(forwarder, pid);
+        number = choose_stop_signal(forwarder, pid);
         if (number != 0) {
             (void)kill(pid, number);
             (void)kill(pid, SIGCONT);

@@ -31,7 +31,7 @@ struct forwarder {
 
 /* Fills set with the signals that are forwarded: SIGWINCH and all catchable
  * signals that terminate a process by default, except hardware faults. */
-void forwarder_signals(sigset_t *set);
+void forwarder_fill_signal_set(sigset_t *set);
 /* Returns true if the signal is a request to stop the command. Any other
  * signal, such as SIGUSR1, is treated as a stop signal only if it kills the
  * command. */

@@ -30,7 +30,7 @@ static bool fill_head(struct frames *frames, size_t size, struct slice *bytes)
     return frames->passed == size;
 }
 
-bool frames_next(struct frames *frames, struct slice *bytes)
+bool frames_next_head(struct frames *frames, struct slice *bytes)
 {
     uint64_t rest;
 
@@ -63,7 +63,7 @@ struct slice frames_head(const struct frames *frames)
                       head_size(frames) - LENGTH_SIZE);
 }
 
-bool frames_is_between(const struct frames *frames)
+bool frames_at_boundary(const struct frames *frames)
 {
     return frames->passed == frames->size;
 }

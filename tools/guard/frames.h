@@ -24,10 +24,10 @@ struct frames {
 
 /* Consumes bytes up to the end of the next head. Returns false if all bytes
  * were consumed without completing a head. */
-bool frames_next(struct frames *frames, struct slice *bytes);
+bool frames_next_head(struct frames *frames, struct slice *bytes);
 /* Returns the head of the current frame, without the length prefix. */
 struct slice frames_head(const struct frames *frames);
 /* Returns true if the stream is at a frame boundary. */
-bool frames_is_between(const struct frames *frames);
+bool frames_at_boundary(const struct frames *frames);
 
 #endif

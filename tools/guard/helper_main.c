@@ -26,22 +26,22 @@ enum {
     /* The helper's session timeout. At most half of it is spent on an
      * unresponsive server. */
     CLIENT_TIMEOUT_MS = 3000,
-    LOOK_MAX_MS = 1000,
+    POLL_MAX_MS = 1000,
 };
 
 /* The most recent message of each type that the client has sent. */
-struct orders {
+struct helper_state {
     struct buf options, hosts, session, auths, delay;
-    long keepers; /* reapers whose processes may still be running */
+    long reapers; /* reapers whose processes may still be running */
 };
 
-static void replace(struct buf *kept, struct slice bytes)
+static void replace_buffer(struct buf *kept, struct slice bytes)
 {
     buf_wipe(kept);
     buf_append(kept, bytes);
 }
 
-static void take_message(struct orders *orders, struct slice message)
+static void handle_message(struct helper_state *state, struct slice message)
 {
     struct slice bytes = slice_after(message, 1);
 
@@ -49,27 +49,27 @@ static void take_message(struct orders *orders, struct slice message)
         case HELPER_OPTIONS:
             /* Accept only the first options, because the program may drop
              * privileges later while the helper keeps its own. */
-            if (orders->options.len == 0) {
-                replace(&orders->options, bytes);
+            if (state->options.len == 0) {
+                replace_buffer(&state->options, bytes);
             }
             return;
         case HELPER_HOSTS:
-            replace(&orders->hosts, bytes);
+            replace_buffer(&state->hosts, bytes);
             return;
         case HELPER_SESSION:
-            replace(&orders->session, bytes);
+            replace_buffer(&state->session, bytes);
             return;
         case HELPER_AUTHS:
-            replace(&orders->auths, bytes);
+            replace_buffer(&state->auths, bytes);
             return;
         case HELPER_DELAY:
-            replace(&orders->delay, bytes);
+            replace_buffer(&state->delay, bytes);
             return;
-        case HELPER_KEEPER_BEGINS:
-            orders->keepers++;
+        case HELPER_REAPER_STARTED:
+            state->reapers++;
             return;
-        case HELPER_KEEPER_ENDS:
-            orders->keepers--;
+        case HELPER_REAPER_FINISHED:
+            state->reapers--;
             return;
     }
 }
@@ -77,7 +77,7 @@ static void take_message(struct orders *orders, struct slice message)
 /* Reads messages until every process has closed the other end of the socket.
  * Returns false on a read error, which does not prove that the program has
  * exited. */
-static bool read_orders(struct orders *orders)
+static bool read_messages_until_eof(struct helper_state *state)
 {
     uint8_t *message = mem_alloc(HELPER_MESSAGE_MAX);
     ssize_t n;
@@ -85,7 +85,7 @@ static bool read_orders(struct orders *orders)
     do {
         n = recv(STDIN_FILENO, message, HELPER_MESSAGE_MAX, 0);
         if (n > 0) {
-            take_message(orders, slice_make(message, (size_t)n));
+            handle_message(state, slice_make(message, (size_t)n));
         }
     } while (n > 0 || (n < 0 && errno == EINTR));
     mem_free(message);
@@ -94,10 +94,10 @@ static bool read_orders(struct orders *orders)
 
 /* Polls until the process has exited. The closed socket is not enough, because
  * a program may close all of its descriptors and keep running. */
-static void wait_for_end(const struct saved_process *process)
+static void wait_for_process_exit(const struct saved_process *process)
 {
-    for (int ms = 1; saved_process_lives(process);
-         ms = 2 * ms < LOOK_MAX_MS ? 2 * ms : LOOK_MAX_MS) {
+    for (int ms = 1; saved_process_is_alive(process);
+         ms = 2 * ms < POLL_MAX_MS ? 2 * ms : POLL_MAX_MS) {
         (void)poll(NULL, 0, ms);
     }
 }
@@ -105,12 +105,12 @@ static void wait_for_end(const struct saved_process *process)
 /* Returns true if the session has been removed from the state file. Either the
  * program's next run has closed it, or the program has handed it over after an
  * exec, when it could no longer notify the helper. */
-static bool is_out_of_file(const char *path, uint64_t id)
+static bool is_removed_from_state_file(const char *path, uint64_t id)
 {
     struct session_file file = {0};
     struct buf text = {0};
     bool out = path != NULL &&
-               text_file_bytes(path, SESSION_FILE_SIZE_MAX, &text) == 0 &&
+               text_file_read_raw(path, SESSION_FILE_SIZE_MAX, &text) == 0 &&
                session_file_parse(buf_bytes(&text), &file) == 0 &&
                session_file_find(&file, id) == NULL;
 
@@ -125,7 +125,7 @@ static void add_auths(struct corral *client, struct slice frames)
     struct slice frame;
     size_t used;
 
-    while (frame_next(frames, INT32_MAX, &frame, &used) == FRAME_WHOLE &&
+    while (frame_next(frames, INT32_MAX, &frame, &used) == FRAME_COMPLETE &&
            client_request_decode(frame, client->conn.arena, &request) == 0 &&
            request.op == ZK_OP_AUTH) {
         char *scheme = text_copy(request.auth.scheme);
@@ -139,14 +139,14 @@ static void add_auths(struct corral *client, struct slice frames)
     }
 }
 
-static void give_up(void *client)
+static void on_close_timeout(void *client)
 {
     drive_close(client, true);
 }
 
 /* Closes a session in the same way as the program's next run would, by opening
  * a client that treats it as a stale session. */
-static void end_session(struct corral_options options, struct slice auths,
+static void close_stale_session(struct corral_options options, struct slice auths,
                         const struct saved_session *session)
 {
     struct corral *client;
@@ -156,39 +156,39 @@ static void end_session(struct corral_options options, struct slice auths,
     if (drive_open(&options, &client) != CORRAL_OK) {
         return;
     }
-    client->guarded.own = own_sessions_of_ghost(session);
-    client->guarded.ghosts_only = true;
+    client->guarded.own = own_sessions_from_stale(session);
+    client->guarded.stale_only = true;
     add_auths(client, auths);
-    corral_post(client, END_MS, give_up, client);
+    corral_post(client, END_MS, on_close_timeout, client);
     while (client_phase(client) != CONN_OVER) {
         drive_wait(client);
     }
     drive_free(client);
 }
 
-static void follow_orders(struct orders *orders)
+static void close_session_after_exit(struct helper_state *state)
 {
     struct corral_options options = {0};
     struct session_file file = {0};
 
-    helper_take_options(&orders->options, &options);
-    if (orders->hosts.len > 0) {
-        options.hosts = buf_text(&orders->hosts);
+    helper_parse_options(&state->options, &options);
+    if (state->hosts.len > 0) {
+        options.hosts = buf_text(&state->hosts);
     }
-    if (session_file_parse(buf_bytes(&orders->session), &file) == 0 &&
+    if (session_file_parse(buf_bytes(&state->session), &file) == 0 &&
         file.count > 0) {
-        wait_for_end(&file.processes[0]);
-        (void)poll(NULL, 0, (int)strtol(buf_text(&orders->delay), NULL, 10));
-        if (!is_out_of_file(options.state_file, file.sessions[0].id)) {
-            end_session(options, buf_bytes(&orders->auths), &file.sessions[0]);
+        wait_for_process_exit(&file.processes[0]);
+        (void)poll(NULL, 0, (int)strtol(buf_text(&state->delay), NULL, 10));
+        if (!is_removed_from_state_file(options.state_file, file.sessions[0].id)) {
+            close_stale_session(options, buf_bytes(&state->auths), &file.sessions[0]);
         }
     }
     session_file_finish(&file);
 }
 
-int helper_main(char *const *words)
+int helper_main(char *const *args)
 {
-    struct orders orders = {0};
+    struct helper_state state = {0};
     pid_t pid;
 
     /* Close all inherited descriptors, so that the helper does not keep pipes
@@ -203,7 +203,7 @@ int helper_main(char *const *words)
         (void)dup2(STDOUT_FILENO, STDERR_FILENO);
     }
     (void)prctl(PR_SET_NAME, HELPER_NAME);
-    if (words[0] != NULL && strcmp(words[0], HELPER_DETACH) == 0) {
+    if (args[0] != NULL && strcmp(args[0], HELPER_DETACH) == 0) {
         pid = fork();
         if (pid != 0) {
             _exit(pid < 0 ? 1 : 0);
@@ -212,13 +212,13 @@ int helper_main(char *const *words)
     }
     /* Do not close the session if a reaper was killed, because the processes
      * that it started may still be running. */
-    if (read_orders(&orders) && orders.keepers == 0) {
-        follow_orders(&orders);
+    if (read_messages_until_eof(&state) && state.reapers == 0) {
+        close_session_after_exit(&state);
     }
-    buf_wipe(&orders.options);
-    buf_wipe(&orders.hosts);
-    buf_wipe(&orders.session);
-    buf_wipe(&orders.auths);
-    buf_wipe(&orders.delay);
+    buf_wipe(&state.options);
+    buf_wipe(&state.hosts);
+    buf_wipe(&state.session);
+    buf_wipe(&state.auths);
+    buf_wipe(&state.delay);
     return 0;
 }

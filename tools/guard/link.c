@@ -51,7 +51,7 @@ struct link *link_find(const struct links *links, uint64_t session)
     return NULL;
 }
 
-static void move(struct link *link, enum link_phase phase)
+static void set_phase(struct link *link, enum link_phase phase)
 {
     link->phase = phase;
     event_active(link->links->changed, EV_TIMEOUT, 0);
@@ -64,14 +64,14 @@ void link_destroy(struct link *link)
     dial_cancel(link->dial);
     relay_login_destroy(link->login);
     buf_wipe(&link->answer);
-    half_close(&link->client);
-    half_close(&link->server);
+    endpoint_close(&link->client);
+    endpoint_close(&link->server);
     buf_wipe(&link->first);
     event_free(link->timer);
     mem_free(link);
 }
 
-static void remember(struct links *links, const struct saved_session *session)
+static void save_session_to_file(struct links *links, const struct saved_session *session)
 {
     links->save_failed = state_add(links->state, session) != 0;
 }
@@ -100,7 +100,7 @@ static void remove_session(struct links *links, uint64_t id)
 
 /* Removes the link's session from the state file and destroys the link. Used
  * when the session has ended, has moved or is abandoned. */
-static void forget(struct link *link)
+static void drop_session_and_link(struct link *link)
 {
     remove_session(link->links, link->session);
     link_destroy(link);
@@ -112,14 +112,14 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    if (link->phase == LINK_RESUMES) {
+    if (link->phase == LINK_RESUMING) {
         link_destroy(link);
     } else {
-        forget(link);
+        drop_session_and_link(link);
     }
 }
 
-static struct link *make(struct links *links, enum link_phase phase)
+static struct link *allocate_link(struct links *links, enum link_phase phase)
 {
     struct link *link = MEM_NEW(struct link);
 
@@ -128,7 +128,7 @@ static struct link *make(struct links *links, enum link_phase phase)
     link->timer = evtimer_new(links->base, on_timer, link);
     CHECK(link->timer != NULL);
     list_push_back(&links->all, &link->link);
-    move(link, phase);
+    set_phase(link, phase);
     return link;
 }
 
@@ -140,7 +140,7 @@ static void send_request(struct link *link,
     struct buf out = {0};
 
     client_request_encode(request, &out);
-    half_send(&link->server, buf_bytes(&out));
+    endpoint_send(&link->server, buf_bytes(&out));
     buf_finish(&out);
 }
 
@@ -149,11 +149,11 @@ static void close_session(struct link *link)
     const struct client_request request = {.xid = XID_CLOSE,
                                            .op = ZK_OP_CLOSE_SESSION};
 
-    move(link, LINK_CLOSES);
+    set_phase(link, LINK_CLOSING);
     send_request(link, &request);
 }
 
-static void learn(struct link *link, const struct zk_connect_response *response)
+static void record_session_from_reply(struct link *link, const struct zk_connect_response *response)
 {
     struct saved_session session = {.id = response->session_id,
                                     .timeout_ms = response->timeout,
@@ -166,32 +166,32 @@ static void learn(struct link *link, const struct zk_connect_response *response)
     }
     link->session = session.id;
     link->timeout_ms = session.timeout_ms;
-    remember(link->links, &session);
+    save_session_to_file(link->links, &session);
     /* Notify the relay, because a held link can be ended now that its session
      * is known. */
-    move(link, link->phase);
+    set_phase(link, link->phase);
 }
 
 /* Sends the data that was held back in both directions, and starts relaying. */
-static void begin_passing(struct link *link)
+static void start_relaying(struct link *link)
 {
     (void)event_del(link->timer);
     if (link->answer.len > 0) {
-        half_send(&link->client, buf_bytes(&link->answer));
+        endpoint_send(&link->client, buf_bytes(&link->answer));
     }
     if (link->first.len > 0) {
-        half_send(&link->server, buf_bytes(&link->first));
+        endpoint_send(&link->server, buf_bytes(&link->first));
     }
     buf_wipe(&link->answer);
     buf_wipe(&link->first);
-    half_read(&link->client, !half_has_unsent(&link->server));
-    move(link, LINK_PASSES);
+    endpoint_set_reading(&link->client, !endpoint_has_unsent(&link->server));
+    set_phase(link, LINK_RELAYING);
 }
 
 /* Continues after the relay has authenticated. On failure, the client is simply
  * disconnected, because the protocol cannot report the failure of a request
  * that the client did not send. */
-static void on_logged_in(void *arg, const char *failure)
+static void on_authenticated(void *arg, const char *failure)
 {
     struct link *link = arg;
 
@@ -201,8 +201,8 @@ static void on_logged_in(void *arg, const char *failure)
         /* Forget the session unless the client was resuming it. A stale session
          * now expires after its shortened timeout, and a new session owns
          * nothing because the client never learned of it. */
-        if (link->asked == 0) {
-            forget(link);
+        if (link->requested_session == 0) {
+            drop_session_and_link(link);
         } else {
             link_destroy(link);
         }
@@ -210,15 +210,15 @@ static void on_logged_in(void *arg, const char *failure)
     }
     relay_login_destroy(link->login);
     link->login = NULL;
-    if (link->phase == LINK_RESUMES) {
+    if (link->phase == LINK_RESUMING) {
         timer_set(link->timer, ANSWER_MS);
         close_session(link);
     } else {
-        begin_passing(link);
+        start_relaying(link);
     }
 }
 
-static void log_in(struct link *link)
+static void start_authentication(struct link *link)
 {
     const struct links *links = link->links;
 
@@ -228,88 +228,88 @@ static void log_in(struct link *link)
         .credentials = links->credentials,
         .server = &link->server,
         .host = servers_name(links->servers, link->server_index),
-        .done = on_logged_in,
+        .done = on_authenticated,
         .arg = link,
     });
 }
 
 /* Handles the server's handshake reply. Returns false if the link was
  * destroyed. */
-static bool take_handshake(struct link *link)
+static bool handle_handshake_reply(struct link *link)
 {
     struct zk_connect_response response;
-    bool ghost = link->phase == LINK_RESUMES, read_only;
+    bool stale = link->phase == LINK_RESUMING, read_only;
     int err = client_connect_decode_reply(frames_head(&link->server.frames),
                                           &response, &read_only);
 
     if (err != 0 || response.timeout <= 0 || response.session_id == 0) {
-        if (ghost) {
-            forget(link); /* The session has already expired. */
+        if (stale) {
+            drop_session_and_link(link); /* The session has already expired. */
             return false;
         }
         /* The session has expired. The client receives this reply, and then the
          * server closes the connection. */
-        remove_session(link->links, link->asked);
-        if (link->phase == LINK_GREETS) {
-            begin_passing(link);
+        remove_session(link->links, link->requested_session);
+        if (link->phase == LINK_AUTHENTICATING) {
+            start_relaying(link);
         }
         return true;
     }
     if (credentials_exist(link->links->credentials)) {
-        log_in(link);
-    } else if (ghost) {
+        start_authentication(link);
+    } else if (stale) {
         close_session(link);
     }
     /* Do not record a read-only session, which exists only on that server. */
-    if (!ghost && !read_only &&
+    if (!stale && !read_only &&
         response.password.len == SESSION_PASSWORD_SIZE) {
-        learn(link, &response);
+        record_session_from_reply(link, &response);
     }
     return true;
 }
 
 /* Handles the head of a frame from the server. Returns false if the link was
  * destroyed. */
-static bool take_server_frame(struct link *link)
+static bool handle_server_frame(struct link *link)
 {
     struct zk_reply_header header;
 
     if (link->server.frames.count == 1) {
-        return take_handshake(link);
+        return handle_handshake_reply(link);
     }
-    if ((link->phase != LINK_TESTS && link->phase != LINK_CLOSES) ||
+    if ((link->phase != LINK_CHECKING_OWNER && link->phase != LINK_CLOSING) ||
         client_reply_header_decode(frames_head(&link->server.frames),
                                    &header) != 0) {
         return true;
     }
-    if (link->phase == LINK_TESTS && header.xid == XID_TEST) {
+    if (link->phase == LINK_CHECKING_OWNER && header.xid == XID_TEST) {
         if (header.err == ZK_SESSION_MOVED) {
-            forget(link);
+            drop_session_and_link(link);
             return false;
         }
         close_session(link);
     } else if (header.xid == XID_CLOSE) {
-        forget(link);
+        drop_session_and_link(link);
         return false;
     }
     return true;
 }
 
-static bool look_at_server(struct link *link, struct slice bytes)
+static bool inspect_server_frames(struct link *link, struct slice bytes)
 {
-    while (frames_next(&link->server.frames, &bytes)) {
-        if (!take_server_frame(link)) {
+    while (frames_next_head(&link->server.frames, &bytes)) {
+        if (!handle_server_frame(link)) {
             return false;
         }
     }
     return true;
 }
 
-static void look_at_client(struct link *link, struct slice bytes)
+static void inspect_client_frames(struct link *link, struct slice bytes)
 {
     struct zk_request_header header;
 
-    while (frames_next(&link->client.frames, &bytes)) {
+    while (frames_next_head(&link->client.frames, &bytes)) {
         if (link->client.frames.count > 1 &&
             client_header_decode(frames_head(&link->client.frames), &header) ==
                 0) {
@@ -321,7 +321,7 @@ static void look_at_client(struct link *link, struct slice bytes)
 
 /* ---- disconnects ---- */
 
-static void on_checked(void *arg, struct stream stream, size_t server)
+static void on_server_probed(void *arg, struct stream stream, size_t server)
 {
     struct link *link = arg;
 
@@ -333,52 +333,52 @@ static void on_checked(void *arg, struct stream stream, size_t server)
         return;
     }
     stream_close(&stream);
-    forget(link);
+    drop_session_and_link(link);
 }
 
 /* Handles a disconnect by the server. If the server is still reachable, the
  * session has ended or has moved to another client's connection. Otherwise the
  * session still belongs to the program, which would reconnect to another
  * server. */
-static void server_ended(struct link *link)
+static void handle_server_disconnect(struct link *link)
 {
     if (link->login != NULL) {
-        half_read(&link->server, false);
-        relay_login_server_ended(link->login);
+        endpoint_set_reading(&link->server, false);
+        relay_login_handle_disconnect(link->login);
         return;
     }
     switch (link->phase) {
-        case LINK_TESTS:
-        case LINK_CLOSES:
-            forget(link);
+        case LINK_CHECKING_OWNER:
+        case LINK_CLOSING:
+            drop_session_and_link(link);
             return;
-        case LINK_RESUMES:
-            half_close(&link->server);
+        case LINK_RESUMING:
+            endpoint_close(&link->server);
             timer_set(link->timer, PAUSE_MS);
             return;
-        case LINK_BEGINS:
-        case LINK_DIALS:
-        case LINK_GREETS:
-        case LINK_PASSES:
+        case LINK_NEW:
+        case LINK_CONNECTING:
+        case LINK_AUTHENTICATING:
+        case LINK_RELAYING:
         case LINK_HELD:
-        case LINK_ASKS:
+        case LINK_PROBING_SERVER:
             break;
     }
     if (link->session == 0 || link->closing) {
-        forget(link);
+        drop_session_and_link(link);
         return;
     }
-    half_close(&link->client);
-    half_close(&link->server);
+    endpoint_close(&link->client);
+    endpoint_close(&link->server);
     (void)event_del(link->timer);
     link->dial =
-        dial_server(link->links->servers, link->server_index, on_checked, link);
-    move(link, LINK_ASKS);
+        dial_probe_server(link->links->servers, link->server_index, on_server_probed, link);
+    set_phase(link, LINK_PROBING_SERVER);
 }
 
 /* Closes all but the newest HELD_MAX server connections of departed clients.
  * The other sessions can still be closed later by resuming them. */
-static void spare_connections(const struct links *links)
+static void limit_held_connections(const struct links *links)
 {
     size_t held = 0;
 
@@ -387,46 +387,46 @@ static void spare_connections(const struct links *links)
 
         if (link->phase == LINK_HELD && link->session != 0 &&
             ++held > HELD_MAX) {
-            half_close(&link->server);
+            endpoint_close(&link->server);
         }
     }
 }
 
-static void client_ended(struct link *link)
+static void handle_client_disconnect(struct link *link)
 {
     int32_t timeout_ms = link->timeout_ms == 0 ? LATE_MS : link->timeout_ms;
     bool answered = link->server.frames.count > 0;
 
-    if (link->phase != LINK_PASSES || link->raw ||
+    if (link->phase != LINK_RELAYING || link->raw ||
         (answered && link->session == 0)) {
         link_destroy(link);
         return;
     }
-    half_close(&link->client);
-    half_read(&link->server, true);
+    endpoint_close(&link->client);
+    endpoint_set_reading(&link->server, true);
     timer_set(link->timer, (int64_t)timeout_ms + LATE_MS);
-    move(link, LINK_HELD);
-    spare_connections(link->links);
+    set_phase(link, LINK_HELD);
+    limit_held_connections(link->links);
 }
 
 /* ---- relaying ---- */
 
 /* Forwards bytes to the other endpoint, and stops reading from the source while
  * the destination has unsent data. */
-static void pass(struct half *from, struct half *to, struct slice bytes)
+static void forward_bytes(struct endpoint *from, struct endpoint *to, struct slice bytes)
 {
     if (to->stream.fd >= 0) {
-        half_send(to, bytes);
-        half_read(from, !half_has_unsent(to));
+        endpoint_send(to, bytes);
+        endpoint_set_reading(from, !endpoint_has_unsent(to));
     }
 }
 
 static void on_server_readable(evutil_socket_t fd, short what, void *arg)
 {
     struct link *link = arg;
-    ssize_t n = half_receive(&link->server, link->links->chunk, LINK_CHUNK);
+    ssize_t n = endpoint_receive(&link->server, link->links->chunk, LINK_CHUNK);
     struct slice bytes = slice_make(link->links->chunk, n > 0 ? (size_t)n : 0);
-    bool greets = link->phase == LINK_GREETS;
+    bool greets = link->phase == LINK_AUTHENTICATING;
 
     (void)fd;
     (void)what;
@@ -438,26 +438,26 @@ static void on_server_readable(evutil_socket_t fd, short what, void *arg)
     if (n < 0 && link->server.stream.tls != NULL &&
         link->server.frames.count == 0) {
         servers_warn(link->links->servers, link->server_index, "TLS",
-                     tls_reason(link->server.stream.tls));
+                     tls_error_message(link->server.stream.tls));
     }
     if (n <= 0) {
-        server_ended(link);
+        handle_server_disconnect(link);
         return;
     }
     if (link->login != NULL) {
-        relay_login_take(link->login, bytes);
+        relay_login_handle_input(link->login, bytes);
         return;
     }
     if (greets) {
         buf_append(&link->answer, bytes);
     }
-    if (link->asks_role && slice_equal(bytes, SLICE_LITERAL("rw"))) {
+    if (link->is_isro && slice_equal(bytes, SLICE_LITERAL("rw"))) {
         servers_prefer(link->links->servers, link->server_index);
     }
     /* Inspect the bytes before forwarding them, so that a session is in the
      * state file before the program learns of it. */
-    if ((link->raw || look_at_server(link, bytes)) && !greets) {
-        pass(&link->server, &link->client, bytes);
+    if ((link->raw || inspect_server_frames(link, bytes)) && !greets) {
+        forward_bytes(&link->server, &link->client, bytes);
     }
 }
 
@@ -467,9 +467,9 @@ static void on_server_writable(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    half_flush(&link->server);
-    if (link->phase == LINK_PASSES && !half_has_unsent(&link->server)) {
-        half_read(&link->client, true);
+    endpoint_flush(&link->server);
+    if (link->phase == LINK_RELAYING && !endpoint_has_unsent(&link->server)) {
+        endpoint_set_reading(&link->client, true);
     }
 }
 
@@ -479,9 +479,9 @@ static void on_client_writable(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    half_flush(&link->client);
-    if (!half_has_unsent(&link->client)) {
-        half_read(&link->server, true);
+    endpoint_flush(&link->client);
+    if (!endpoint_has_unsent(&link->client)) {
+        endpoint_set_reading(&link->server, true);
     }
 }
 
@@ -492,57 +492,57 @@ static void send_handshake(struct link *link)
     struct buf all = link->first;
     size_t size = 4 + (size_t)bytes_load32(all.data);
 
-    half_send(&link->server, slice_make(all.data, size));
+    endpoint_send(&link->server, slice_make(all.data, size));
     link->first = (struct buf){0};
     buf_append(&link->first, slice_after(buf_bytes(&all), size));
     buf_wipe(&all);
 }
 
-/* Records which server a session last used, so that find_server() can start
+/* Records which server a session last used, so that connect_to_next_server() can start
  * with a different one. */
-static void note_server(const struct link *link, size_t server)
+static void record_session_server(const struct link *link, size_t server)
 {
     struct saved_session *saved = session_file_find(
         &link->links->state->file,
-        link->phase == LINK_RESUMES ? link->session : link->asked);
+        link->phase == LINK_RESUMING ? link->session : link->requested_session);
 
     if (saved != NULL) {
         saved->server = (uint32_t)server + 1;
     }
 }
 
-static void on_dialled(void *arg, struct stream stream, size_t server)
+static void on_dial_done(void *arg, struct stream stream, size_t server)
 {
     struct link *link = arg;
-    const struct half_events events = {link->links->base, on_server_readable,
+    const struct endpoint_events events = {link->links->base, on_server_readable,
                                        on_server_writable, link};
 
-    note_server(link, server);
+    record_session_server(link, server);
     link->dial = NULL;
     link->server_index = server;
-    if (link->phase == LINK_RESUMES) {
+    if (link->phase == LINK_RESUMING) {
         timer_set(link->timer, stream.fd < 0 ? PAUSE_MS : ANSWER_MS);
     }
     if (stream.fd < 0) {
-        if (link->phase != LINK_RESUMES) {
+        if (link->phase != LINK_RESUMING) {
             link_destroy(link);
         }
         return;
     }
-    half_open(&link->server, stream, &events);
-    if (link->phase == LINK_RESUMES) {
+    endpoint_open(&link->server, stream, &events);
+    if (link->phase == LINK_RESUMING) {
         send_handshake(link);
     } else if (!link->raw && credentials_exist(link->links->credentials)) {
         send_handshake(link);
-        move(link, LINK_GREETS);
+        set_phase(link, LINK_AUTHENTICATING);
     } else {
-        begin_passing(link);
+        start_relaying(link);
     }
 }
 
 /* Starts connecting to a server. A known session moves on to the next server,
  * as its client would. */
-static void find_server(struct link *link, uint64_t session)
+static void connect_to_next_server(struct link *link, uint64_t session)
 {
     struct links *links = link->links;
     const struct saved_session *saved =
@@ -550,24 +550,24 @@ static void find_server(struct link *link, uint64_t session)
 
     link->dial =
         saved == NULL || saved->server == 0
-            ? dial_start(links->servers, on_dialled, link)
-            : dial_after(links->servers, saved->server - 1, on_dialled, link);
+            ? dial_start(links->servers, on_dial_done, link)
+            : dial_start_after(links->servers, saved->server - 1, on_dial_done, link);
 }
 
 /* Destroys older links for the session that the client is resuming. Otherwise,
  * an abandoned attempt could take the session back when a slow server finally
  * replies. */
-static void drop_older(const struct link *link)
+static void drop_superseded_links(const struct link *link)
 {
     LIST_EACH (&link->links->all, at, after) {
         struct link *older = LIST_ENTRY(at, struct link, link);
 
-        if (older->phase == LINK_DIALS || older->phase == LINK_GREETS
-                ? older->asked == link->asked
-                : older->session == link->asked &&
+        if (older->phase == LINK_CONNECTING || older->phase == LINK_AUTHENTICATING
+                ? older->requested_session == link->requested_session
+                : older->session == link->requested_session &&
                       older->client.stream.fd < 0) {
-            if (older->phase == LINK_DIALS) {
-                note_server(older, dial_current(older->dial));
+            if (older->phase == LINK_CONNECTING) {
+                record_session_server(older, dial_current_server(older->dial));
             }
             link_destroy(older);
         }
@@ -578,7 +578,7 @@ static void drop_older(const struct link *link)
  * missing. A server that loses its quorum disconnects its clients, which looks
  * as if the session had moved. The request proves that the program still owns
  * the session, even if the program dies before any server replies. */
-static void learn_request(struct links *links,
+static void record_resumed_session(struct links *links,
                           const struct zk_connect_request *request)
 {
     struct saved_session session = {.id = request->session_id,
@@ -587,13 +587,13 @@ static void learn_request(struct links *links,
     if (request->password.len == SESSION_PASSWORD_SIZE &&
         session_file_find(&links->state->file, session.id) == NULL) {
         memcpy(session.password, request->password.ptr, SESSION_PASSWORD_SIZE);
-        remember(links, &session);
+        save_session_to_file(links, &session);
     }
 }
 
 /* Buffers the client's first bytes until they can be classified as a handshake
  * or as raw data, and then connects to a server. */
-static void take_first_bytes(struct link *link, struct slice bytes)
+static void handle_first_client_bytes(struct link *link, struct slice bytes)
 {
     struct client_connect connect;
     struct slice frame;
@@ -614,21 +614,21 @@ static void take_first_bytes(struct link *link, struct slice bytes)
             return;
         case FRAME_TOO_BIG:
             link->raw = true;
-            link->asks_role = word != NULL && strcmp(word, "isro") == 0;
+            link->is_isro = word != NULL && strcmp(word, "isro") == 0;
             break;
-        case FRAME_WHOLE:
+        case FRAME_COMPLETE:
             if (client_connect_decode(frame, &connect) == 0 &&
                 connect.request.session_id != 0) {
-                link->asked = connect.request.session_id;
-                drop_older(link);
-                learn_request(link->links, &connect.request);
+                link->requested_session = connect.request.session_id;
+                drop_superseded_links(link);
+                record_resumed_session(link->links, &connect.request);
             }
-            look_at_client(link, buf_bytes(&link->first));
+            inspect_client_frames(link, buf_bytes(&link->first));
             break;
     }
-    half_read(&link->client, false);
-    find_server(link, link->asked);
-    move(link, LINK_DIALS);
+    endpoint_set_reading(&link->client, false);
+    connect_to_next_server(link, link->requested_session);
+    set_phase(link, LINK_CONNECTING);
 }
 
 static void on_client_readable(evutil_socket_t fd, short what, void *arg)
@@ -648,16 +648,16 @@ static void on_client_readable(evutil_socket_t fd, short what, void *arg)
         if (link->server.stream.tls == NULL) {
             (void)shutdown(link->server.stream.fd, SHUT_WR);
         }
-        half_read(&link->client, false);
+        endpoint_set_reading(&link->client, false);
     } else if (n <= 0) {
-        client_ended(link);
-    } else if (link->phase == LINK_BEGINS) {
-        take_first_bytes(link, bytes);
+        handle_client_disconnect(link);
+    } else if (link->phase == LINK_NEW) {
+        handle_first_client_bytes(link, bytes);
     } else {
         if (!link->raw) {
-            look_at_client(link, bytes);
+            inspect_client_frames(link, bytes);
         }
-        pass(&link->client, &link->server, bytes);
+        forward_bytes(&link->client, &link->server, bytes);
     }
 }
 
@@ -665,17 +665,17 @@ static void on_client_readable(evutil_socket_t fd, short what, void *arg)
 
 void link_create(struct links *links, int fd)
 {
-    struct link *link = make(links, LINK_BEGINS);
-    const struct half_events events = {links->base, on_client_readable,
+    struct link *link = allocate_link(links, LINK_NEW);
+    const struct endpoint_events events = {links->base, on_client_readable,
                                        on_client_writable, link};
 
-    half_open(&link->client, (struct stream){.fd = fd}, &events);
+    endpoint_open(&link->client, (struct stream){.fd = fd}, &events);
     timer_set(link->timer, BEGIN_MS);
 }
 
-void link_resume(struct links *links, const struct saved_session *session)
+void link_resume_and_close(struct links *links, const struct saved_session *session)
 {
-    struct link *link = make(links, LINK_RESUMES);
+    struct link *link = allocate_link(links, LINK_RESUMING);
     /* Request the minimum timeout. If the server requires authentication and
      * the session cannot be closed, it then expires as soon as possible. */
     const struct client_connect connect = {
@@ -688,11 +688,11 @@ void link_resume(struct links *links, const struct saved_session *session)
 
     link->session = session->id;
     client_connect_encode(&connect, &link->first);
-    find_server(link, session->id);
-    dial_hurry(link->dial);
+    connect_to_next_server(link, session->id);
+    dial_use_short_timeout(link->dial);
 }
 
-void link_end(struct link *link)
+void link_close_held_session(struct link *link)
 {
     const struct client_request request = {
         .xid = XID_TEST,
@@ -702,16 +702,16 @@ void link_end(struct link *link)
 
     CHECK(link->phase == LINK_HELD);
     if (link->closing) {
-        move(link, LINK_CLOSES);
+        set_phase(link, LINK_CLOSING);
     } else if (link->session == 0) {
         return; /* Wait for the handshake reply. */
     } else if (link->server.stream.fd < 0 ||
-               !frames_is_between(&link->client.frames)) {
+               !frames_at_boundary(&link->client.frames)) {
         /* The connection is closed, or the program died in the middle of a
          * request. The relay will resume the session on a new connection. */
         link_destroy(link);
     } else {
-        move(link, LINK_TESTS);
+        set_phase(link, LINK_CHECKING_OWNER);
         send_request(link, &request);
     }
 }

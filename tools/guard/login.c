@@ -31,7 +31,7 @@ struct relay_login {
     char failure[320];
 };
 
-static void finish(struct relay_login *login, const char *what, const char *why)
+static void finish_login(struct relay_login *login, const char *what, const char *why)
 {
     if (!login->over) {
         login->over = true;
@@ -43,13 +43,13 @@ static void finish(struct relay_login *login, const char *what, const char *why)
     }
 }
 
-static void on_end(evutil_socket_t fd, short what, void *arg)
+static void on_login_done_or_timeout(evutil_socket_t fd, short what, void *arg)
 {
     struct relay_login *login = arg;
 
     (void)fd;
     (void)what;
-    finish(login, "the login", "no answer in time");
+    finish_login(login, "the login", "no answer in time");
     login->settings.done(login->settings.arg,
                          login->failure[0] == '\0' ? NULL : login->failure);
 }
@@ -64,11 +64,11 @@ static void send_auth(struct relay_login *login)
 
     sasl_destroy(login->sasl);
     login->sasl = NULL;
-    if (frame_next(login->auths, INT32_MAX, &frame, &used) != FRAME_WHOLE) {
-        finish(login, NULL, NULL);
+    if (frame_next(login->auths, INT32_MAX, &frame, &used) != FRAME_COMPLETE) {
+        finish_login(login, NULL, NULL);
         return;
     }
-    half_send(login->settings.server, slice_make(login->auths.ptr, used));
+    endpoint_send(login->settings.server, slice_make(login->auths.ptr, used));
     login->auths = slice_after(login->auths, used);
 }
 
@@ -76,25 +76,25 @@ static void send_auth(struct relay_login *login)
 
 /* Notifies the event loop that a SASL step is complete. Runs on the job's
  * thread. */
-static void wake(void *arg)
+static void wake_event_loop(void *arg)
 {
     const struct relay_login *login = arg;
 
     (void)eventfd_write(login->wake_fd, 1);
 }
 
-static void begin_turn(struct relay_login *login)
+static void start_sasl_step(struct relay_login *login)
 {
-    struct blocking_work work = sasl_work(login->sasl);
+    struct blocking_work work = sasl_create_step_work(login->sasl);
 
     login->sasl = NULL;
-    login->job = blocking_job_start_for(wake, login, &work);
+    login->job = blocking_job_start_with_wake(wake_event_loop, login, &work);
     if (login->job == NULL) {
-        finish(login, "SASL", "no thread");
+        finish_login(login, "SASL", "no thread");
     }
 }
 
-static void on_turn_done(evutil_socket_t fd, short what, void *arg)
+static void on_sasl_step_done(evutil_socket_t fd, short what, void *arg)
 {
     struct relay_login *login = arg;
     struct buf out = {0};
@@ -106,32 +106,32 @@ static void on_turn_done(evutil_socket_t fd, short what, void *arg)
     if (login->over) {
         /* Authentication has already finished, so discard the result. */
     } else if (status == SASL_FAILED) {
-        finish(login, "SASL", sasl_reason(login->sasl));
+        finish_login(login, "SASL", sasl_reason(login->sasl));
     } else if (status == SASL_DONE) {
         send_auth(login);
     } else {
         sasl_encode_request(login->sasl, XID_SASL, &out);
-        half_send(login->settings.server, buf_bytes(&out));
+        endpoint_send(login->settings.server, buf_bytes(&out));
         buf_wipe(&out);
     }
     blocking_job_destroy(login->job);
     login->job = NULL;
 }
 
-static void take_token(struct relay_login *login, struct slice frame)
+static void handle_sasl_reply(struct relay_login *login, struct slice frame)
 {
     switch (sasl_handle_reply(login->sasl, frame)) {
         case SASL_CONTINUE:
-            begin_turn(login);
+            start_sasl_step(login);
             break;
         case SASL_DONE:
             send_auth(login);
             break;
         case SASL_FAILED:
-            finish(login, "SASL was refused", sasl_reason(login->sasl));
+            finish_login(login, "SASL was refused", sasl_reason(login->sasl));
             break;
         case SASL_MALFORMED:
-            finish(login, "SASL", "an answer that does not parse");
+            finish_login(login, "SASL", "an answer that does not parse");
             break;
     }
 }
@@ -140,24 +140,24 @@ static void take_token(struct relay_login *login, struct slice frame)
 
 /* Handles the reply to a SASL or auth request. A new connection has no watches,
  * so any other frame is an error. */
-static void take_answer(struct relay_login *login, struct slice frame)
+static void handle_reply(struct relay_login *login, struct slice frame)
 {
     bool sasl = login->sasl != NULL;
     struct zk_reply_header header;
 
     if (client_reply_header_decode(frame, &header) != 0 || login->job != NULL ||
         header.xid != (sasl ? XID_SASL : ZK_XID_AUTH)) {
-        finish(login, "the login", "an answer that it did not ask for");
+        finish_login(login, "the login", "an answer that it did not ask for");
     } else if (sasl) {
-        take_token(login, frame);
+        handle_sasl_reply(login, frame);
     } else if (header.err != ZK_OK) {
-        finish(login, "credentials were refused", corral_code_text(header.err));
+        finish_login(login, "credentials were refused", corral_code_text(header.err));
     } else {
         send_auth(login);
     }
 }
 
-void relay_login_take(struct relay_login *login, struct slice bytes)
+void relay_login_handle_input(struct relay_login *login, struct slice bytes)
 {
     struct slice frame;
     size_t used;
@@ -167,24 +167,24 @@ void relay_login_take(struct relay_login *login, struct slice bytes)
         case FRAME_MORE:
             return;
         case FRAME_TOO_BIG:
-            finish(login, "the login", "an answer over the limit");
+            finish_login(login, "the login", "an answer over the limit");
             break;
-        case FRAME_WHOLE:
+        case FRAME_COMPLETE:
             if (used < login->input.len) {
-                finish(login, "the login", "more answers than requests");
+                finish_login(login, "the login", "more answers than requests");
             } else if (!login->over) {
-                take_answer(login, frame);
+                handle_reply(login, frame);
             }
             break;
     }
     buf_clear(&login->input);
 }
 
-void relay_login_server_ended(struct relay_login *login)
+void relay_login_handle_disconnect(struct relay_login *login)
 {
     if (login->failure[0] == '\0') {
         login->over = false;
-        finish(login, "the login", "the server has hung up");
+        finish_login(login, "the login", "the server has hung up");
     }
 }
 
@@ -196,21 +196,21 @@ relay_login_start(const struct relay_login_settings *settings)
 
     login->settings = *settings;
     login->auths = settings->credentials->auths;
-    login->end = evtimer_new(settings->base, on_end, login);
+    login->end = evtimer_new(settings->base, on_login_done_or_timeout, login);
     CHECK(login->end != NULL);
     timer_set(login->end, LOGIN_MS);
     login->wake_fd = user == NULL ? -1 : eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (user == NULL) {
         send_auth(login);
     } else if (login->wake_fd < 0) {
-        finish(login, "SASL", "no descriptor");
+        finish_login(login, "SASL", "no descriptor");
     } else {
         login->wake = event_new(settings->base, login->wake_fd,
-                                EV_READ | EV_PERSIST, on_turn_done, login);
+                                EV_READ | EV_PERSIST, on_sasl_step_done, login);
         CHECK(login->wake != NULL);
         CHECK(event_add(login->wake, NULL) == 0);
         login->sasl = sasl_create(user, settings->host);
-        begin_turn(login);
+        start_sasl_step(login);
     }
     return login;
 }

@@ -24,7 +24,7 @@ static inline bool credentials_exist(const struct credentials *credentials)
 struct relay_login_settings {
     struct event_base *base;
     const struct credentials *credentials; /* must not be empty */
-    struct half *server;
+    struct endpoint *server;
     const char *host; /* the server's name, for Kerberos */
     /* Called once from the event loop when authentication is finished. failure
      * is NULL on success, and otherwise remains valid until the login is
@@ -37,9 +37,9 @@ struct relay_login *
 relay_login_start(const struct relay_login_settings *settings);
 void relay_login_destroy(struct relay_login *login); /* accepts NULL */
 /* Processes bytes that were received from the server. */
-void relay_login_take(struct relay_login *login, struct slice bytes);
+void relay_login_handle_input(struct relay_login *login, struct slice bytes);
 /* Reports that the server has closed the connection. The done callback runs
  * later, from the event loop. */
-void relay_login_server_ended(struct relay_login *login);
+void relay_login_handle_disconnect(struct relay_login *login);
 
 #endif

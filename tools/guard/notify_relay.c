@@ -55,7 +55,7 @@ static void drop_message(struct notify_relay *relay)
     relay->has_message = false;
 }
 
-static bool is_allowed(const struct notify_relay *relay, uid_t user)
+static bool is_allowed_sender(const struct notify_relay *relay, uid_t user)
 {
     for (size_t i = 0; i < relay->users_count; i++) {
         if (relay->users[i] == user) {
@@ -67,7 +67,7 @@ static bool is_allowed(const struct notify_relay *relay, uid_t user)
 
 /* Stores the file descriptors that are attached to a message. Returns true if
  * the sender is allowed. */
-static bool read_control(struct notify_relay *relay, struct msghdr *header)
+static bool read_control_messages(struct notify_relay *relay, struct msghdr *header)
 {
     bool allowed = false;
 
@@ -83,7 +83,7 @@ static bool read_control(struct notify_relay *relay, struct msghdr *header)
         } else if (part->cmsg_type == SCM_CREDENTIALS &&
                    size == sizeof(sender)) {
             memcpy(&sender, CMSG_DATA(part), size);
-            allowed = is_allowed(relay, sender.uid);
+            allowed = is_allowed_sender(relay, sender.uid);
         }
     }
     return allowed;
@@ -92,11 +92,11 @@ static bool read_control(struct notify_relay *relay, struct msghdr *header)
 /* Copies the lines of a message, except for MAINPID=. If the command became the
  * main process, systemd would stop waiting for the guard to close the
  * sessions. */
-static void copy_lines(struct slice text, struct buf *out)
+static void copy_lines_except_mainpid(struct slice text, struct buf *out)
 {
     struct slice line;
 
-    while (text_take_line(&text, &line)) {
+    while (text_next_line(&text, &line)) {
         if (!slice_starts_with(line, SLICE_LITERAL("MAINPID"))) {
             buf_append_text(out, out->len > 0 ? "\n" : "");
             buf_append(out, line);
@@ -105,7 +105,7 @@ static void copy_lines(struct slice text, struct buf *out)
 }
 
 /* Reads one datagram. Returns false if none is waiting. */
-static bool receive(struct notify_relay *relay)
+static bool receive_message(struct notify_relay *relay)
 {
     char text[MESSAGE_MAX];
     union control control;
@@ -119,8 +119,8 @@ static bool receive(struct notify_relay *relay)
     if (len < 0) {
         return false;
     }
-    if (read_control(relay, &header) && (header.msg_flags & MSG_TRUNC) == 0) {
-        copy_lines(slice_make(text, (size_t)len), &relay->message.text);
+    if (read_control_messages(relay, &header) && (header.msg_flags & MSG_TRUNC) == 0) {
+        copy_lines_except_mainpid(slice_make(text, (size_t)len), &relay->message.text);
     }
     relay->has_message = relay->message.text.len > 0;
     if (!relay->has_message) {
@@ -160,9 +160,9 @@ static bool send_message(struct notify_relay *relay)
 
 /* Passes on a limited number of messages, so that the command's connections are
  * served too. Returns false if the manager has no capacity. */
-static bool pass_on(struct notify_relay *relay)
+static bool forward_messages(struct notify_relay *relay)
 {
-    for (int i = 0; i < BATCH_MAX && (relay->has_message || receive(relay));
+    for (int i = 0; i < BATCH_MAX && (relay->has_message || receive_message(relay));
          i++) {
         if (relay->has_message && !send_message(relay)) {
             return false;
@@ -177,7 +177,7 @@ static void on_event(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    if (pass_on(relay)) {
+    if (forward_messages(relay)) {
         CHECK(event_add(relay->readable, NULL) == 0);
     } else {
         CHECK(event_add(relay->retry, &(struct timeval){0, RETRY_US}) == 0);
@@ -239,7 +239,7 @@ int notify_relay_create(struct event_base *base, const uid_t *users,
     return 0;
 }
 
-char *notify_relay_variable(struct notify_relay *relay)
+char *notify_relay_env_variable(struct notify_relay *relay)
 {
     return relay->variable;
 }
@@ -249,7 +249,7 @@ void notify_relay_destroy(struct notify_relay *relay)
     if (relay == NULL) {
         return;
     }
-    (void)pass_on(relay);
+    (void)forward_messages(relay);
     drop_message(relay);
     event_free(relay->readable);
     event_free(relay->retry);

@@ -18,7 +18,7 @@ struct notify_relay;
 int notify_relay_create(struct event_base *base, const uid_t *users,
                         size_t users_count, struct notify_relay **relay);
 /* Returns "NOTIFY_SOCKET=..." for the command. The relay owns the string. */
-char *notify_relay_variable(struct notify_relay *relay);
+char *notify_relay_env_variable(struct notify_relay *relay);
 /* Passes on the waiting messages, and frees the relay. Accepts NULL. */
 void notify_relay_destroy(struct notify_relay *relay);
 

@@ -10,12 +10,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-struct question {
+struct sock_diag_request {
     struct nlmsghdr header;
     struct inet_diag_req_v2 socket;
 };
 
-struct answer {
+struct sock_diag_reply {
     struct nlmsghdr header;
     union {
         struct inet_diag_msg socket;
@@ -29,7 +29,7 @@ union address {
     struct sockaddr_in6 six;
 };
 
-static void put_address(const union address *from, __be16 *port,
+static void copy_address_and_port(const union address *from, __be16 *port,
                         __be32 address[4])
 {
     if (from->any.sa_family == AF_INET) {
@@ -41,7 +41,7 @@ static void put_address(const union address *from, __be16 *port,
     }
 }
 
-static bool ask(const struct question *question, struct answer *answer)
+static bool query_sock_diag(const struct sock_diag_request *request, struct sock_diag_reply *reply)
 {
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
     ssize_t len = -1;
@@ -49,26 +49,26 @@ static bool ask(const struct question *question, struct answer *answer)
     if (fd < 0) {
         return false;
     }
-    if (send(fd, question, sizeof(*question), 0) ==
-        (ssize_t)sizeof(*question)) {
-        len = recv(fd, answer, sizeof(*answer), 0);
+    if (send(fd, request, sizeof(*request), 0) ==
+        (ssize_t)sizeof(*request)) {
+        len = recv(fd, reply, sizeof(*reply), 0);
     }
     (void)close(fd);
     return len >=
-           (ssize_t)(sizeof(answer->header) + sizeof(answer->body.error));
+           (ssize_t)(sizeof(reply->header) + sizeof(reply->body.error));
 }
 
-bool peer_user(int fd, uid_t *user)
+bool peer_user_lookup(int fd, uid_t *user)
 {
     union address ours = {.six = {0}}, theirs = {.six = {0}};
     socklen_t ours_len = sizeof(ours), theirs_len = sizeof(theirs);
-    struct question question = {
-        .header = {.nlmsg_len = sizeof(question),
+    struct sock_diag_request request = {
+        .header = {.nlmsg_len = sizeof(request),
                    .nlmsg_type = SOCK_DIAG_BY_FAMILY,
                    .nlmsg_flags = NLM_F_REQUEST},
         .socket = {.sdiag_protocol = IPPROTO_TCP, .idiag_states = ~0U},
     };
-    struct answer answer;
+    struct sock_diag_reply reply;
 
     if (getsockname(fd, &ours.any, &ours_len) != 0 ||
         getpeername(fd, &theirs.any, &theirs_len) != 0) {
@@ -76,28 +76,28 @@ bool peer_user(int fd, uid_t *user)
     }
     /* Look up the peer's socket, whose source address is this socket's peer
      * address. */
-    question.socket.sdiag_family = (__u8)theirs.any.sa_family;
-    put_address(&theirs, &question.socket.id.idiag_sport,
-                question.socket.id.idiag_src);
-    put_address(&ours, &question.socket.id.idiag_dport,
-                question.socket.id.idiag_dst);
-    question.socket.id.idiag_cookie[0] = INET_DIAG_NOCOOKIE;
-    question.socket.id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
-    if (!ask(&question, &answer)) {
+    request.socket.sdiag_family = (__u8)theirs.any.sa_family;
+    copy_address_and_port(&theirs, &request.socket.id.idiag_sport,
+                request.socket.id.idiag_src);
+    copy_address_and_port(&ours, &request.socket.id.idiag_dport,
+                request.socket.id.idiag_dst);
+    request.socket.id.idiag_cookie[0] = INET_DIAG_NOCOOKIE;
+    request.socket.id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
+    if (!query_sock_diag(&request, &reply)) {
         return false;
     }
-    if (answer.header.nlmsg_type != SOCK_DIAG_BY_FAMILY) {
-        errno = answer.header.nlmsg_type == NLMSG_ERROR
-                    ? -answer.body.error.error
+    if (reply.header.nlmsg_type != SOCK_DIAG_BY_FAMILY) {
+        errno = reply.header.nlmsg_type == NLMSG_ERROR
+                    ? -reply.body.error.error
                     : EPROTO;
         return false;
     }
     /* Some kernels report root as the owner of a socket that has been
      * closed. */
-    if (answer.body.socket.idiag_inode == 0) {
+    if (reply.body.socket.idiag_inode == 0) {
         errno = ENOENT;
         return false;
     }
-    *user = answer.body.socket.idiag_uid;
+    *user = reply.body.socket.idiag_uid;
     return true;
 }

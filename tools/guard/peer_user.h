@@ -9,6 +9,6 @@
 /* Stores the owner of the socket at the other end of fd in *user. Returns false
  * with errno set if the owner is unknown. ENOENT means that the peer has
  * already closed its socket. */
-bool peer_user(int fd, uid_t *user);
+bool peer_user_lookup(int fd, uid_t *user);
 
 #endif

@@ -41,7 +41,7 @@ enum {
 };
 
 /* The state of the reaper process. */
-struct keeping {
+struct reaper_state {
     bool bound;
     pid_t starter;
     int starter_fd; /* socket to the starter, or -1 once it is closed */
@@ -59,26 +59,26 @@ struct keeping {
     int64_t deferred_until_ms;
 };
 
-int keeper_status(int how)
+int reaper_exit_code(int how)
 {
     return WIFSIGNALED(how) ? 128 + WTERMSIG(how) : WEXITSTATUS(how);
 }
 
-void keeper_adopt_orphans(bool adopt)
+void reaper_adopt_orphans(bool adopt)
 {
     CHECK(prctl(PR_SET_CHILD_SUBREAPER, adopt ? 1 : 0) == 0);
 }
 
 /* ---- children ------------------------------------------------------------ */
 
-static bool frees_locks(pid_t pid)
+static bool is_lock_reaper_or_helper(pid_t pid)
 {
     return process_has_name(pid, BOUND_NAME) ||
            process_has_name(pid, HELPER_NAME);
 }
 
 /* Kills the children of this process. If spare is true, skips those for which
- * frees_locks() is true. Returns the number of children that were killed or
+ * is_lock_reaper_or_helper() is true. Returns the number of children that were killed or
  * skipped, which excludes processes that cannot be killed because they belong
  * to other users. */
 static size_t kill_children(bool spare)
@@ -90,7 +90,7 @@ static size_t kill_children(bool spare)
     for (size_t i = 0; i < children.count; i++) {
         pid_t pid = children.pids[i];
 
-        if ((spare && frees_locks(pid)) || kill(pid, SIGKILL) == 0) {
+        if ((spare && is_lock_reaper_or_helper(pid)) || kill(pid, SIGKILL) == 0) {
             count++;
         }
     }
@@ -98,7 +98,7 @@ static size_t kill_children(bool spare)
     return count;
 }
 
-void keeper_kill_orphans(void)
+void reaper_kill_orphans(void)
 {
     bool killed;
 
@@ -110,7 +110,7 @@ void keeper_kill_orphans(void)
         for (size_t i = 0; i < children.count; i++) {
             pid_t pid = children.pids[i];
 
-            if (!frees_locks(pid) && kill(pid, SIGKILL) == 0) {
+            if (!is_lock_reaper_or_helper(pid) && kill(pid, SIGKILL) == 0) {
                 (void)waitpid(pid, NULL, 0);
                 killed = true;
             }
@@ -122,54 +122,54 @@ void keeper_kill_orphans(void)
 /* Kills the command's process group and the reaper's children. Their children
  * are then adopted and are killed by the next call. Returns false if no process
  * can be killed. */
-static bool kill_tree(struct keeping *keeping)
+static bool kill_tree(struct reaper_state *state)
 {
     int64_t now_ms = clock_monotonic_ms();
 
-    if (keeping->killed_ms == 0) {
-        keeping->killed_ms = now_ms;
-        (void)kill(-keeping->forwarder.group, SIGKILL);
+    if (state->killed_ms == 0) {
+        state->killed_ms = now_ms;
+        (void)kill(-state->forwarder.group, SIGKILL);
     }
-    return kill_children(now_ms < keeping->killed_ms + SPARE_MS) > 0;
+    return kill_children(now_ms < state->killed_ms + SPARE_MS) > 0;
 }
 
-static void signal_starter(const struct keeping *keeping, int number)
+static void signal_starter(const struct reaper_state *state, int number)
 {
-    if (getppid() == keeping->starter) {
-        (void)kill(keeping->starter, number);
+    if (getppid() == state->starter) {
+        (void)kill(state->starter, number);
     }
 }
 
-static void report(const struct keeping *keeping, enum keeper_event event,
+static void report_to_starter(const struct reaper_state *state, enum reaper_event event,
                    int value)
 {
-    const struct keeper_report message = {event, value,
-                                          keeping->forwarder.stop_signal};
+    const struct reaper_report message = {event, value,
+                                          state->forwarder.stop_signal};
 
-    if (keeping->starter_fd >= 0) {
-        (void)send(keeping->starter_fd, &message, sizeof(message),
+    if (state->starter_fd >= 0) {
+        (void)send(state->starter_fd, &message, sizeof(message),
                    MSG_NOSIGNAL);
-        signal_starter(keeping, SIGCHLD);
+        signal_starter(state, SIGCHLD);
     }
 }
 
 /* Reaps the children that have exited. Returns false if no child is left. */
-static bool reap(struct keeping *keeping)
+static bool reap_children(struct reaper_state *state)
 {
     int how;
     pid_t pid;
 
     while ((pid = waitpid(-1, &how, WNOHANG)) > 0) {
-        bool is_command = pid == keeping->forwarder.command;
+        bool is_command = pid == state->forwarder.command;
 
-        forwarder_child_exited(&keeping->forwarder, pid, keeper_status(how));
+        forwarder_child_exited(&state->forwarder, pid, reaper_exit_code(how));
         if (is_command) {
-            report(keeping, KEEPER_EXITED, how);
+            report_to_starter(state, REAPER_EXITED, how);
         }
     }
-    if (pid < 0 && !keeping->reported_empty) {
-        keeping->reported_empty = true;
-        report(keeping, KEEPER_TREE_EMPTY, 0);
+    if (pid < 0 && !state->reported_empty) {
+        state->reported_empty = true;
+        report_to_starter(state, REAPER_TREE_EMPTY, 0);
     }
     return pid == 0;
 }
@@ -179,27 +179,27 @@ static bool reap(struct keeping *keeping)
 /* Waits until the starter has prepared the new process group for the command.
  * The starter signals this by sending its first message, which is left in the
  * socket for the reaper process to read. */
-static void await_starter(const struct keeping *keeping)
+static void await_starter(const struct reaper_state *state)
 {
-    const struct keeper_report forked = {KEEPER_FORKED, getpid(), 0};
-    struct keeper_order order;
+    const struct reaper_report forked = {REAPER_FORKED, getpid(), 0};
+    struct reaper_request request;
 
-    (void)send(keeping->starter_fd, &forked, sizeof(forked), MSG_NOSIGNAL);
-    if (recv(keeping->starter_fd, &order, sizeof(order), MSG_PEEK) <= 0) {
+    (void)send(state->starter_fd, &forked, sizeof(forked), MSG_NOSIGNAL);
+    if (recv(state->starter_fd, &request, sizeof(request), MSG_PEEK) <= 0) {
         _exit(1);
     }
 }
 
-static void execute(const struct keeping *keeping, char *const *command,
+static void exec_command(const struct reaper_state *state, char *const *command,
                     sigset_t mask, int failed_fd)
 {
     static const int terminal_signals[] = {SIGTTIN, SIGTTOU};
     int err;
 
-    if (keeping->bound) {
+    if (state->bound) {
         (void)setpgid(0, 0);
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-        await_starter(keeping);
+        await_starter(state);
         /* The new process group is in the background. Restore the default
          * handling of the terminal signals, so that reading from the terminal
          * makes the starter hand over the terminal instead of failing with
@@ -217,7 +217,7 @@ static void execute(const struct keeping *keeping, char *const *command,
 }
 
 /* Forks and executes the command. Returns its PID or a negative errno. */
-static int start_command(struct keeping *keeping, char *const *command,
+static int start_command(struct reaper_state *state, char *const *command,
                          const sigset_t *mask)
 {
     int failed[2], err = 0;
@@ -228,12 +228,12 @@ static int start_command(struct keeping *keeping, char *const *command,
     }
     pid = fork();
     if (pid == 0) {
-        execute(keeping, command, *mask, failed[1]);
+        exec_command(state, command, *mask, failed[1]);
     }
     err = pid < 0 ? errno : 0;
     (void)close(failed[1]);
     if (pid > 0) {
-        forwarder_init(&keeping->forwarder, pid, keeping->bound);
+        forwarder_init(&state->forwarder, pid, state->bound);
         (void)!read(failed[0], &err, sizeof(err));
     }
     (void)close(failed[0]);
@@ -242,11 +242,11 @@ static int start_command(struct keeping *keeping, char *const *command,
 
 /* ---- the main loop ------------------------------------------------------- */
 
-static void forward(struct keeping *keeping, struct forwarded_signal signal)
+static void forward_signal(struct reaper_state *state, struct forwarded_signal signal)
 {
     /* The ID of an empty process group may have been reused. */
-    if (!keeping->reported_empty) {
-        forwarder_send(&keeping->forwarder, signal);
+    if (!state->reported_empty) {
+        forwarder_send(&state->forwarder, signal);
     }
 }
 
@@ -254,98 +254,98 @@ static void forward(struct keeping *keeping, struct forwarded_signal signal)
  * too. In that case systemd is signaling the whole unit
  * (KillMode=control-group), and many programs abandon their orderly shutdown at
  * a second SIGTERM. */
-static void settle_deferred(struct keeping *keeping, bool wait)
+static void resolve_deferred_signal(struct reaper_state *state, bool wait)
 {
-    int number = keeping->deferred.number;
+    int number = state->deferred.number;
 
     if (number == 0) {
         return;
     }
-    if (sigismember(&keeping->from_manager, number) == 1) {
-        CHECK(sigdelset(&keeping->from_manager, number) == 0);
-    } else if (wait && clock_monotonic_ms() < keeping->deferred_until_ms) {
+    if (sigismember(&state->from_manager, number) == 1) {
+        CHECK(sigdelset(&state->from_manager, number) == 0);
+    } else if (wait && clock_monotonic_ms() < state->deferred_until_ms) {
         return;
     } else {
-        forward(keeping, keeping->deferred);
+        forward_signal(state, state->deferred);
     }
-    keeping->deferred.number = 0;
+    state->deferred.number = 0;
 }
 
-static void take_order(struct keeping *keeping,
-                       const struct keeper_order *order)
+static void handle_starter_request(struct reaper_state *state,
+                       const struct reaper_request *request)
 {
-    switch (order->type) {
-        case KEEPER_LIVE_UNTIL:
-            keeping->until_ms = order->until_ms;
+    switch (request->type) {
+        case REAPER_SET_DEADLINE:
+            state->until_ms = request->until_ms;
             return;
-        case KEEPER_FORWARD:
-            settle_deferred(keeping, false);
-            if (order->signal.from_manager) {
-                keeping->deferred = order->signal;
-                keeping->deferred_until_ms = clock_monotonic_ms() + MANAGER_MS;
+        case REAPER_FORWARD:
+            resolve_deferred_signal(state, false);
+            if (request->signal.from_manager) {
+                state->deferred = request->signal;
+                state->deferred_until_ms = clock_monotonic_ms() + MANAGER_MS;
             } else {
-                forward(keeping, order->signal);
+                forward_signal(state, request->signal);
             }
             return;
-        case KEEPER_LEAVE_REST:
-            keeping->leave_rest = true;
+        case REAPER_LEAVE_REST:
+            state->leave_rest = true;
             return;
-        case KEEPER_KILL_REST:
-            keeping->kill_rest = true;
-            keeping->until_ms = 0;
+        case REAPER_KILL_REST:
+            state->kill_rest = true;
+            state->until_ms = 0;
             return;
     }
 }
 
-static void read_orders(struct keeping *keeping)
+static void read_starter_requests(struct reaper_state *state)
 {
-    struct keeper_order order;
+    struct reaper_request request;
 
-    while (keeping->starter_fd >= 0) {
+    while (state->starter_fd >= 0) {
         ssize_t n =
-            recv(keeping->starter_fd, &order, sizeof(order), MSG_DONTWAIT);
+            recv(state->starter_fd, &request, sizeof(request), MSG_DONTWAIT);
 
-        if (n == sizeof(order)) {
-            take_order(keeping, &order);
+        if (n == sizeof(request)) {
+            handle_starter_request(state, &request);
         } else if (n < 0 && errno == EAGAIN) {
             return;
         } else if (n >= 0 || errno != ECONNRESET) {
             /* The starter has exited. ECONNRESET is excluded because messages
              * may still be queued after that error. */
-            (void)close(keeping->starter_fd);
-            keeping->starter_fd = -1;
-            keeping->kill_rest = false; /* Wait for unkillable processes. */
-            keeping->until_ms = keeping->bound ? 0 : INT64_MAX;
+            (void)close(state->starter_fd);
+            state->starter_fd = -1;
+            state->kill_rest = false; /* Wait for unkillable processes. */
+            state->until_ms = state->bound ? 0 : INT64_MAX;
         }
     }
 }
 
 /* Handles signals that were sent to the reaper process. Most of these signals
  * are ignored, because the starter has received them too. */
-static void read_signals(struct keeping *keeping, int fd)
+static void read_signals(struct reaper_state *state, int fd)
 {
     struct signalfd_siginfo info;
     sigset_t forwarded;
 
-    forwarder_signals(&forwarded);
+    forwarder_fill_signal_set(&forwarded);
     while (read(fd, &info, sizeof(info)) == sizeof(info)) {
         int number = (int)info.ssi_signo;
 
         if (info.ssi_code != SI_USER) {
             continue;
         }
-        if (service_manager_is((pid_t)info.ssi_pid)) {
-            CHECK(sigaddset(&keeping->from_manager, number) == 0);
-        } else if (keeping->bound && keeping->forwarder.command != 0 &&
-                   (pid_t)info.ssi_pid == keeping->forwarder.command) {
+        if (service_manager_has_pid((pid_t)info.ssi_pid)) {
+            CHECK(sigaddset(&state->from_manager, number) == 0);
+        } else if (state->bound && state->forwarder.command != 0 &&
+                   (pid_t)info.ssi_pid == state->forwarder.command) {
             /* A signal that the command sends to its parent is intended for the
              * starter. */
-            signal_starter(keeping, number);
-        } else if (!keeping->bound && keeping->starter_fd < 0 &&
+            signal_starter(state, number);
+        } else if (!state->bound && state->starter_fd < 0 &&
                    sigismember(&forwarded, number) == 1) {
             /* A guard that has replaced the original starter has no socket to
              * this process, so it sends signals directly. */
-            forwarder_send(&keeping->forwarder,
+            forwarder_send(&state->forwarder,
                            (struct forwarded_signal){.number = number});
         }
     }
@@ -354,7 +354,7 @@ static void read_signals(struct keeping *keeping, int fd)
 /* Runs the main loop until the starter tells the reaper process to exit. If the
  * starter dies instead, runs until all descendants have exited, including those
  * that cannot be killed. */
-static void keep(struct keeping *keeping, int signal_fd)
+static void run_reaper_loop(struct reaper_state *state, int signal_fd)
 {
     for (;;) {
         struct pollfd fds[2] = {{.fd = signal_fd, .events = POLLIN},
@@ -362,85 +362,85 @@ static void keep(struct keeping *keeping, int signal_fd)
         int64_t wait_ms;
         bool left, killed = false;
 
-        read_orders(keeping);
-        read_signals(keeping, signal_fd);
-        settle_deferred(keeping, true);
-        if (keeping->leave_rest) {
+        read_starter_requests(state);
+        read_signals(state, signal_fd);
+        resolve_deferred_signal(state, true);
+        if (state->leave_rest) {
             return;
         }
-        left = reap(keeping);
-        wait_ms = keeping->until_ms - clock_monotonic_ms();
-        if (left && (wait_ms <= 0 || keeping->killed_ms != 0)) {
-            killed = kill_tree(keeping);
+        left = reap_children(state);
+        wait_ms = state->until_ms - clock_monotonic_ms();
+        if (left && (wait_ms <= 0 || state->killed_ms != 0)) {
+            killed = kill_tree(state);
             wait_ms = killed ? AGAIN_MS : SPARE_MS;
-        } else if (left && forwarder_stop_orphans(&keeping->forwarder) &&
+        } else if (left && forwarder_stop_orphans(&state->forwarder) &&
                    wait_ms > ORPHANS_MS) {
             wait_ms = ORPHANS_MS;
         }
-        if ((keeping->kill_rest && !killed) ||
-            (keeping->starter_fd < 0 && !left)) {
+        if ((state->kill_rest && !killed) ||
+            (state->starter_fd < 0 && !left)) {
             return;
         }
-        if (keeping->deferred.number != 0 && wait_ms > AGAIN_MS) {
+        if (state->deferred.number != 0 && wait_ms > AGAIN_MS) {
             wait_ms = AGAIN_MS;
         }
-        fds[1].fd = keeping->starter_fd;
+        fds[1].fd = state->starter_fd;
         (void)poll(fds, 2,
                    !left || wait_ms > WAIT_MAX_MS ? WAIT_MAX_MS : (int)wait_ms);
     }
 }
 
-static void tell_helper(const struct keeping *keeping, enum helper_message type)
+static void notify_helper(const struct reaper_state *state, enum helper_message type)
 {
     const char byte = (char)type;
 
-    if (keeping->helper_fd >= 0) {
-        (void)send(keeping->helper_fd, &byte, 1, MSG_NOSIGNAL);
+    if (state->helper_fd >= 0) {
+        (void)send(state->helper_fd, &byte, 1, MSG_NOSIGNAL);
     }
 }
 
 /* ---- process entry point ---- */
 
-/* Parses the arguments that keeper_start() passes. Returns false if they are
+/* Parses the arguments that reaper_start() passes. Returns false if they are
  * invalid. */
-static bool take_words(struct keeping *keeping, char *const *words)
+static bool parse_arguments(struct reaper_state *state, char *const *args)
 {
     for (int i = 0; i < 4; i++) {
-        if (words[i] == NULL) {
+        if (args[i] == NULL) {
             return false;
         }
     }
-    keeping->bound = strcmp(words[0], "bound") == 0;
-    keeping->starter_fd = (int)strtol(words[1], NULL, 10);
-    keeping->helper_fd = keeping->bound ? (int)strtol(words[2], NULL, 10) : -1;
-    (void)fcntl(keeping->helper_fd, F_SETFD, FD_CLOEXEC);
-    return fcntl(keeping->starter_fd, F_SETFD, FD_CLOEXEC) == 0;
+    state->bound = strcmp(args[0], "bound") == 0;
+    state->starter_fd = (int)strtol(args[1], NULL, 10);
+    state->helper_fd = state->bound ? (int)strtol(args[2], NULL, 10) : -1;
+    (void)fcntl(state->helper_fd, F_SETFD, FD_CLOEXEC);
+    return fcntl(state->starter_fd, F_SETFD, FD_CLOEXEC) == 0;
 }
 
-int keeper_main(char *const *words)
+int reaper_main(char *const *args)
 {
-    struct keeping keeping = {.starter = getppid(), .until_ms = INT64_MAX};
+    struct reaper_state state = {.starter = getppid(), .until_ms = INT64_MAX};
     sigset_t set, before;
     int signal_fd;
 
-    if (!take_words(&keeping, words)) {
-        (void)fputs("corral: " KEEPER_WORD " is for corral itself\n", stderr);
+    if (!parse_arguments(&state, args)) {
+        (void)fputs("corral: " REAPER_SUBCOMMAND " is for corral itself\n", stderr);
         return 2;
     }
-    CHECK(sigemptyset(&keeping.from_manager) == 0);
+    CHECK(sigemptyset(&state.from_manager) == 0);
     CHECK(sigfillset(&set) == 0);
     CHECK(pthread_sigmask(SIG_BLOCK, &set, &before) == 0);
     /* Children leave no exit status if SIGCHLD is ignored. */
     (void)signal(SIGCHLD, SIG_DFL);
-    (void)prctl(PR_SET_NAME, keeping.bound ? BOUND_NAME : FREE_NAME);
-    keeper_adopt_orphans(true);
+    (void)prctl(PR_SET_NAME, state.bound ? BOUND_NAME : FREE_NAME);
+    reaper_adopt_orphans(true);
     signal_fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
     CHECK(signal_fd >= 0);
-    tell_helper(&keeping, HELPER_KEEPER_BEGINS);
-    report(&keeping, KEEPER_STARTED,
-           start_command(&keeping, words + 3, &before));
-    keep(&keeping, signal_fd);
-    tell_helper(&keeping, HELPER_KEEPER_ENDS);
-    forwarder_finish(&keeping.forwarder);
+    notify_helper(&state, HELPER_REAPER_STARTED);
+    report_to_starter(&state, REAPER_STARTED,
+           start_command(&state, args + 3, &before));
+    run_reaper_loop(&state, signal_fd);
+    notify_helper(&state, HELPER_REAPER_FINISHED);
+    forwarder_finish(&state.forwarder);
     return 0;
 }

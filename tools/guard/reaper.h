@@ -20,23 +20,23 @@
 #include "tools/guard/forwarder.h"
 
 /* The first argument with which corral runs as the reaper process. */
-#define KEEPER_WORD "_keep"
+#define REAPER_SUBCOMMAND "_keep"
 
 /* Sets whether the calling process adopts its orphaned descendants. */
-void keeper_adopt_orphans(bool adopt);
+void reaper_adopt_orphans(bool adopt);
 /* Kills all descendants of the calling process, except for helper processes and
  * the reapers of bound commands. */
-void keeper_kill_orphans(void);
+void reaper_kill_orphans(void);
 /* Converts a status from waitpid() to the exit code, or to 128 plus the number
  * of the fatal signal. */
-int keeper_status(int how);
+int reaper_exit_code(int how);
 /* Runs the reaper process with the command-line arguments that follow
- * KEEPER_WORD, and returns its exit status. */
-int keeper_main(char *const *words);
+ * REAPER_SUBCOMMAND, and returns its exit status. */
+int reaper_main(char *const *args);
 
 /* ---- interface for the starter (reaper_start.c) ---- */
 
-struct keeper_options {
+struct reaper_options {
     char *const *command;
     char *const *env;
     const sigset_t *mask; /* the command's signal mask */
@@ -55,62 +55,62 @@ struct keeper_options {
     void *arg;
 };
 
-struct keeper {
+struct reaper {
     pid_t pid;     /* the reaper's PID, or 0 if it was not started */
     pid_t command; /* the command's PID, or 0 if not started or unknown */
     int fd;        /* the socket to the reaper process, or -1 */
 };
 
-enum keeper_event {
+enum reaper_event {
     /* The value is the PID of a bound command, which waits for the starter's
      * first message before it is executed. */
-    KEEPER_FORKED,
-    KEEPER_STARTED,   /* value: the command's PID, or a negative errno */
-    KEEPER_EXITED,    /* value: the command's status from waitpid() */
-    KEEPER_TREE_EMPTY /* the last process has exited */
+    REAPER_FORKED,
+    REAPER_STARTED,   /* value: the command's PID, or a negative errno */
+    REAPER_EXITED,    /* value: the command's status from waitpid() */
+    REAPER_TREE_EMPTY /* the last process has exited */
 };
 
 /* A message from the reaper process. */
-struct keeper_report {
-    enum keeper_event event;
+struct reaper_report {
+    enum reaper_event event;
     int value;
     int stop_signal; /* the forwarded signal that stopped the command, or 0 */
 };
 
 /* Returns a path with which the current program can be executed again. The
  * result is either a static string or path. */
-const char *keeper_program(char path[PATH_MAX]);
+const char *reaper_executable_path(char path[PATH_MAX]);
 /* Starts the reaper process and waits until the command is running. Returns 0
  * or an errno. If keeper->pid is set after an error, the caller must still call
- * keeper_finish(). If the reaper process is killed before it replies, returns
+ * reaper_finish(). If the reaper process is killed before it replies, returns
  * ECHILD for a bound command, and 0 for an unbound command, which may be
  * running. */
-int keeper_start(const struct keeper_options *options, struct keeper *keeper);
+int reaper_start(const struct reaper_options *options, struct reaper *reaper);
 
 /* Extends the time for which a bound command may run. */
-void keeper_live_until(const struct keeper *keeper, int64_t ms);
+void reaper_extend_deadline(const struct reaper *reaper, int64_t ms);
 /* Forwards a signal, as forwarder.h describes. */
-void keeper_forward(const struct keeper *keeper,
+void reaper_forward_signal(const struct reaper *reaper,
                     struct forwarded_signal signal);
 /* Reads a report without blocking. Returns 1 if a report was read, 0 if no
  * report is available, and -1 if the reaper process has exited. The starter
  * receives SIGCHLD whenever the result may have changed. */
-int keeper_read_report(const struct keeper *keeper,
-                       struct keeper_report *report);
+int reaper_read_report(const struct reaper *reaper,
+                       struct reaper_report *report);
 /* Tells the reaper process to exit, waits for it, and returns its status from
  * waitpid(). If kill_rest is true, all remaining processes of the command are
  * killed first. Otherwise, they keep running. */
-int keeper_finish(struct keeper *keeper, bool kill_rest);
+int reaper_finish(struct reaper *reaper, bool kill_rest);
 
 /* ---- messages from the starter to the reaper ---- */
 
 /* A message to the reaper process. */
-struct keeper_order {
+struct reaper_request {
     enum {
-        KEEPER_LIVE_UNTIL,
-        KEEPER_FORWARD,
-        KEEPER_LEAVE_REST,
-        KEEPER_KILL_REST
+        REAPER_SET_DEADLINE,
+        REAPER_FORWARD,
+        REAPER_LEAVE_REST,
+        REAPER_KILL_REST
     } type;
     struct forwarded_signal signal;
     int64_t until_ms;

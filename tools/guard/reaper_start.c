@@ -22,7 +22,7 @@
 /* Avoids /proc/self/exe where possible, because under valgrind or an explicitly
  * invoked dynamic loader it refers to that tool. After an upgrade has replaced
  * the file, however, it is the only path to the running program. */
-const char *keeper_program(char path[PATH_MAX])
+const char *reaper_executable_path(char path[PATH_MAX])
 {
     static const char self[] = "/proc/self/exe";
     ssize_t len = readlink(self, path, PATH_MAX - 1);
@@ -39,10 +39,10 @@ const char *keeper_program(char path[PATH_MAX])
 
 /* Spawns "corral _keep bound|free SOCKET FD COMMAND...". Returns 0 or an
  * errno. */
-static int spawn(const struct keeper_options *options, int socket_fd,
+static int spawn_reaper(const struct reaper_options *options, int socket_fd,
                  pid_t *pid)
 {
-    char program[] = "corral", word[] = KEEPER_WORD, mode[8], fds[2][16];
+    char program[] = "corral", word[] = REAPER_SUBCOMMAND, mode[8], fds[2][16];
     char *first[] = {program, word, mode, fds[0], fds[1]};
     const size_t first_count = ARRAY_SIZE(first);
     posix_spawn_file_actions_t actions;
@@ -80,7 +80,7 @@ static int spawn(const struct keeper_options *options, int socket_fd,
                                                STDIN_FILENO) == 0);
     }
     if (err == 0) {
-        err = posix_spawn(pid, keeper_program(path), &actions, &attributes,
+        err = posix_spawn(pid, reaper_executable_path(path), &actions, &attributes,
                           argv, options->env);
     }
     for (size_t i = 0; i < 2 && copies[i] >= 0; i++) {
@@ -92,8 +92,8 @@ static int spawn(const struct keeper_options *options, int socket_fd,
     return err;
 }
 
-static ssize_t receive(const struct keeper *keeper,
-                       struct keeper_report *report, int flags)
+static ssize_t receive_report(const struct reaper *reaper,
+                       struct reaper_report *report, int flags)
 {
     ssize_t n;
 
@@ -101,62 +101,62 @@ static ssize_t receive(const struct keeper *keeper,
      * unread messages. The kernel returns this error once, before any reports
      * that are still queued. */
     do {
-        n = recv(keeper->fd, report, sizeof(*report), flags);
+        n = recv(reaper->fd, report, sizeof(*report), flags);
     } while (n < 0 && (errno == EINTR || errno == ECONNRESET));
     return n;
 }
 
 /* Sends a message to the reaper. Errors are ignored, because
- * keeper_read_report() detects that the reaper has died. */
-static void send_order(const struct keeper *keeper, struct keeper_order order)
+ * reaper_read_report() detects that the reaper has died. */
+static void send_request(const struct reaper *reaper, struct reaper_request request)
 {
-    (void)send(keeper->fd, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
+    (void)send(reaper->fd, &request, sizeof(request), MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-void keeper_live_until(const struct keeper *keeper, int64_t ms)
+void reaper_extend_deadline(const struct reaper *reaper, int64_t ms)
 {
-    send_order(keeper, (struct keeper_order){.type = KEEPER_LIVE_UNTIL,
+    send_request(reaper, (struct reaper_request){.type = REAPER_SET_DEADLINE,
                                              .until_ms = ms});
 }
 
-void keeper_forward(const struct keeper *keeper, struct forwarded_signal signal)
+void reaper_forward_signal(const struct reaper *reaper, struct forwarded_signal signal)
 {
-    send_order(keeper,
-               (struct keeper_order){.type = KEEPER_FORWARD, .signal = signal});
+    send_request(reaper,
+               (struct reaper_request){.type = REAPER_FORWARD, .signal = signal});
 }
 
-int keeper_start(const struct keeper_options *options, struct keeper *keeper)
+int reaper_start(const struct reaper_options *options, struct reaper *reaper)
 {
-    struct keeper_report report;
+    struct reaper_report report;
     int fds[2], err;
 
-    *keeper = (struct keeper){.fd = -1};
+    *reaper = (struct reaper){.fd = -1};
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
         return errno;
     }
-    keeper->fd = fds[0];
-    err = spawn(options, fds[1], &keeper->pid);
+    reaper->fd = fds[0];
+    err = spawn_reaper(options, fds[1], &reaper->pid);
     (void)close(fds[1]);
     if (err != 0) {
-        (void)close(keeper->fd);
-        *keeper = (struct keeper){.fd = -1};
+        (void)close(reaper->fd);
+        *reaper = (struct reaper){.fd = -1};
         return err;
     }
-    while (receive(keeper, &report, 0) == sizeof(report)) {
-        if (report.event == KEEPER_STARTED) {
-            keeper->command = report.value > 0 ? report.value : 0;
+    while (receive_report(reaper, &report, 0) == sizeof(report)) {
+        if (report.event == REAPER_STARTED) {
+            reaper->command = report.value > 0 ? report.value : 0;
             return report.value > 0 ? 0 : -report.value;
         }
         options->prepare(options->arg, report.value);
-        keeper_live_until(keeper, options->live_until_ms);
+        reaper_extend_deadline(reaper, options->live_until_ms);
     }
     return options->bound ? ECHILD : 0;
 }
 
-int keeper_read_report(const struct keeper *keeper,
-                       struct keeper_report *report)
+int reaper_read_report(const struct reaper *reaper,
+                       struct reaper_report *report)
 {
-    ssize_t n = receive(keeper, report, MSG_DONTWAIT);
+    ssize_t n = receive_report(reaper, report, MSG_DONTWAIT);
 
     if (n < 0 && errno == EAGAIN) {
         return 0;
@@ -164,20 +164,20 @@ int keeper_read_report(const struct keeper *keeper,
     return n == sizeof(*report) ? 1 : -1;
 }
 
-int keeper_finish(struct keeper *keeper, bool kill_rest)
+int reaper_finish(struct reaper *reaper, bool kill_rest)
 {
-    struct pollfd end = {.fd = keeper->fd}; /* Wait only for POLLHUP. */
+    struct pollfd end = {.fd = reaper->fd}; /* Wait only for POLLHUP. */
     int ready, how = 0;
 
-    send_order(keeper,
-               (struct keeper_order){.type = kill_rest ? KEEPER_KILL_REST
-                                                       : KEEPER_LEAVE_REST});
+    send_request(reaper,
+               (struct reaper_request){.type = kill_rest ? REAPER_KILL_REST
+                                                       : REAPER_LEAVE_REST});
     do {
         ready = poll(&end, 1, KILLED_MS);
     } while (ready < 0 && errno == EINTR);
-    (void)close(keeper->fd);
-    keeper->fd = -1;
-    while (ready > 0 && waitpid(keeper->pid, &how, 0) < 0 && errno == EINTR) {
+    (void)close(reaper->fd);
+    reaper->fd = -1;
+    while (ready > 0 && waitpid(reaper->pid, &how, 0) < 0 && errno == EINTR) {
     }
     return how;
 }

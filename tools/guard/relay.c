@@ -53,7 +53,7 @@ struct relay {
 
 /* Listens on the loopback address of a family. Returns the socket, or -1 with
  * errno set. */
-static int listen_on(int family, uint16_t port)
+static int listen_on_loopback(int family, uint16_t port)
 {
     struct sockaddr_in four = {.sin_family = AF_INET,
                                .sin_port = htons(port),
@@ -74,17 +74,17 @@ static int listen_on(int family, uint16_t port)
 
 /* Listens on the same port for IPv4 and IPv6. Returns false with errno set on
  * failure. */
-static bool listen_at(struct relay *relay, uint16_t port)
+static bool listen_on_both_families(struct relay *relay, uint16_t port)
 {
     for (int left = port == 0 ? PORTS_TRIED : 1; left > 0; left--) {
         int err;
 
-        relay->fds[IPV4] = listen_on(AF_INET, port);
+        relay->fds[IPV4] = listen_on_loopback(AF_INET, port);
         if (relay->fds[IPV4] < 0) {
             return false;
         }
         relay->port = socket_port(relay->fds[IPV4]);
-        relay->fds[IPV6] = listen_on(AF_INET6, relay->port);
+        relay->fds[IPV6] = listen_on_loopback(AF_INET6, relay->port);
         err = errno;
         if (relay->fds[IPV6] >= 0 || err != EADDRINUSE) {
             /* Ignore other IPv6 errors, because the machine may not support
@@ -98,12 +98,12 @@ static bool listen_at(struct relay *relay, uint16_t port)
     return false;
 }
 
-static bool may_connect(struct relay *relay, int fd)
+static bool is_peer_user_allowed(struct relay *relay, int fd)
 {
     const struct relay_settings *settings = &relay->settings;
     char text[128];
     uid_t user;
-    bool known = peer_user(fd, &user);
+    bool known = peer_user_lookup(fd, &user);
 
     for (size_t i = 0; known && i < settings->users_count; i++) {
         if (settings->users[i] == user) {
@@ -140,7 +140,7 @@ static void on_accept(evutil_socket_t listener, short what, void *arg)
     for (int left = ACCEPTS_MAX; left > 0; left--) {
         int fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
-        if (fd >= 0 && may_connect(relay, fd)) {
+        if (fd >= 0 && is_peer_user_allowed(relay, fd)) {
             link_create(&relay->links, fd);
         } else if (fd >= 0) {
             (void)close(fd);
@@ -155,7 +155,7 @@ static void on_accept(evutil_socket_t listener, short what, void *arg)
     }
 }
 
-void relay_open(struct relay *relay)
+void relay_start_accepting(struct relay *relay)
 {
     for (int i = 0; i < FAMILIES; i++) {
         if (relay->fds[i] >= 0) {
@@ -166,7 +166,7 @@ void relay_open(struct relay *relay)
 
 /* ---- closing the program's sessions ---- */
 
-static void finish(struct relay *relay)
+static void finish_closing_sessions(struct relay *relay)
 {
     void (*done)(void *arg) = relay->done;
 
@@ -179,7 +179,7 @@ static void finish(struct relay *relay)
 /* Starts closing the sessions of held links, and destroys links that are not
  * relaying yet. Returns the number of links that the relay must still wait
  * for. */
-static size_t end_links(struct relay *relay)
+static size_t close_link_sessions(struct relay *relay)
 {
     size_t busy = 0;
 
@@ -187,22 +187,22 @@ static size_t end_links(struct relay *relay)
         struct link *link = LIST_ENTRY(at, struct link, link);
 
         switch (link->phase) {
-            case LINK_BEGINS:
-            case LINK_DIALS:
-            case LINK_GREETS: /* its session, if any, is resumed later */
+            case LINK_NEW:
+            case LINK_CONNECTING:
+            case LINK_AUTHENTICATING: /* its session, if any, is resumed later */
                 link_destroy(link);
                 break;
-            case LINK_PASSES:
+            case LINK_RELAYING:
                 busy += relay->open_are_others ? 0 : 1;
                 break;
             case LINK_HELD:
                 busy++;
-                link_end(link);
+                link_close_held_session(link);
                 break;
-            case LINK_ASKS:
-            case LINK_RESUMES:
-            case LINK_TESTS:
-            case LINK_CLOSES:
+            case LINK_PROBING_SERVER:
+            case LINK_RESUMING:
+            case LINK_CHECKING_OWNER:
+            case LINK_CLOSING:
                 busy++;
                 break;
         }
@@ -212,7 +212,7 @@ static size_t end_links(struct relay *relay)
 
 /* Runs after any link has changed. Resumes accepting if it was paused, and
  * continues closing sessions. */
-static void on_changed(evutil_socket_t fd, short what, void *arg)
+static void on_link_changed(evutil_socket_t fd, short what, void *arg)
 {
     struct relay *relay = arg;
     const struct session_file *file = &relay->settings.state->file;
@@ -222,7 +222,7 @@ static void on_changed(evutil_socket_t fd, short what, void *arg)
     (void)what;
     if (relay->full) {
         relay->full = false;
-        relay_open(relay);
+        relay_start_accepting(relay);
     }
     if (relay->links.save_failed && !relay->warned_of_file) {
         relay->warned_of_file = true;
@@ -233,33 +233,33 @@ static void on_changed(evutil_socket_t fd, short what, void *arg)
     if (relay->done == NULL) {
         return;
     }
-    busy = end_links(relay);
+    busy = close_link_sessions(relay);
     for (size_t i = 0; i < file->count && busy < RESUMES_MAX; i++) {
         if (link_find(&relay->links, file->sessions[i].id) == NULL) {
-            link_resume(&relay->links, &file->sessions[i]);
+            link_resume_and_close(&relay->links, &file->sessions[i]);
             busy++;
         }
     }
     if (busy == 0) {
-        finish(relay);
+        finish_closing_sessions(relay);
     }
 }
 
-static void on_save(evutil_socket_t fd, short what, void *links)
+static void on_save_timer(evutil_socket_t fd, short what, void *links)
 {
     (void)fd;
     (void)what;
     links_save(links);
 }
 
-static void on_limit(evutil_socket_t fd, short what, void *arg)
+static void on_close_deadline(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
     (void)what;
-    finish(arg);
+    finish_closing_sessions(arg);
 }
 
-static void on_open_limit(evutil_socket_t fd, short what, void *arg)
+static void on_open_links_timeout(evutil_socket_t fd, short what, void *arg)
 {
     struct relay *relay = arg;
 
@@ -267,13 +267,13 @@ static void on_open_limit(evutil_socket_t fd, short what, void *arg)
     LIST_EACH (&relay->links.all, at, after) {
         struct link *link = LIST_ENTRY(at, struct link, link);
 
-        if (link->phase == LINK_PASSES) {
+        if (link->phase == LINK_RELAYING) {
             (void)session_file_remove(&relay->settings.state->file,
                                       link->session);
         }
     }
     links_save(&relay->links);
-    on_changed(fd, what, arg);
+    on_link_changed(fd, what, arg);
 }
 
 void relay_end_sessions(struct relay *relay, int limit_ms,
@@ -301,7 +301,7 @@ int relay_create(const struct relay_settings *settings, struct relay **relay,
 
     made->settings = *settings;
     made->fds[IPV4] = made->fds[IPV6] = -1;
-    if (!listen_at(made, settings->port)) {
+    if (!listen_on_both_families(made, settings->port)) {
         *why = errno_text(errno);
         mem_free(made);
         return ERR_IO;
@@ -311,15 +311,15 @@ int relay_create(const struct relay_settings *settings, struct relay **relay,
                                      on_accept, made);
     }
     servers.own_port = made->port;
-    made->limit = evtimer_new(base, on_limit, made);
-    made->open_limit = evtimer_new(base, on_open_limit, made);
+    made->limit = evtimer_new(base, on_close_deadline, made);
+    made->open_limit = evtimer_new(base, on_open_links_timeout, made);
     made->links = (struct links){
         .base = base,
         .servers = servers_create(&servers),
         .credentials = &made->settings.credentials,
         .state = settings->state,
-        .changed = evtimer_new(base, on_changed, made),
-        .save = evtimer_new(base, on_save, &made->links),
+        .changed = evtimer_new(base, on_link_changed, made),
+        .save = evtimer_new(base, on_save_timer, &made->links),
         .chunk = mem_alloc(LINK_CHUNK),
     };
     list_init(&made->links.all);

@@ -31,13 +31,13 @@ struct relay_settings {
 };
 
 /* Creates a relay that listens on 127.0.0.1 and, if available, on ::1.
- * Connections are not accepted until relay_open() is called. settings is
+ * Connections are not accepted until relay_start_accepting() is called. settings is
  * copied, but the objects that it points to must outlive the relay. On failure,
  * returns ERR_IO with the reason in *why. */
 int relay_create(const struct relay_settings *settings, struct relay **relay,
                  const char **why);
 void relay_destroy(struct relay *relay); /* accepts NULL */
-void relay_open(struct relay *relay);
+void relay_start_accepting(struct relay *relay);
 uint16_t relay_port(const struct relay *relay);
 
 /* Closes the sessions in the state file that still belong to the program, which

@@ -16,7 +16,7 @@
 
 /* Returns the path DIR/version-2 if it exists, and otherwise DIR. The caller
  * must free the result. */
-static char *find_version(const char *dir)
+static char *resolve_version_dir(const char *dir)
 {
     char *below = text_printf("%s/version-2", dir);
 
@@ -44,7 +44,7 @@ void apache_directory_finish(struct apache_directory *directory)
 
 /* Parses a file name that consists of prefix and a hexadecimal zxid. A
  * snapshot's name may also end in .gz or .snappy. */
-static bool take_zxid(const char *name, const char *prefix, zxid_t *zxid)
+static bool parse_file_zxid(const char *name, const char *prefix, zxid_t *zxid)
 {
     char *end;
 
@@ -62,7 +62,7 @@ static bool take_zxid(const char *name, const char *prefix, zxid_t *zxid)
                                                 strcmp(end, ".snappy") == 0)));
 }
 
-static int by_zxid(const void *left, const void *right)
+static int compare_by_zxid(const void *left, const void *right)
 {
     zxid_t a = ((const struct apache_name *)left)->zxid;
     zxid_t b = ((const struct apache_name *)right)->zxid;
@@ -70,7 +70,7 @@ static int by_zxid(const void *left, const void *right)
     return a < b ? -1 : a > b;
 }
 
-static int read_names(const char *dir, const char *prefix,
+static int list_files_with_prefix(const char *dir, const char *prefix,
                       struct apache_name **names, size_t *count,
                       char text[APACHE_TEXT_SIZE])
 {
@@ -86,7 +86,7 @@ static int read_names(const char *dir, const char *prefix,
     }
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): nobody else reads this dir */
     while ((entry = readdir(listing)) != NULL) {
-        if (take_zxid(entry->d_name, prefix, &zxid)) {
+        if (parse_file_zxid(entry->d_name, prefix, &zxid)) {
             *names = mem_grow(*names, &capacity, *count + 1, sizeof(**names));
             (*names)[(*count)++] = (struct apache_name){
                 text_printf("%s/%s", dir, entry->d_name), zxid};
@@ -94,12 +94,12 @@ static int read_names(const char *dir, const char *prefix,
     }
     (void)closedir(listing);
     if (*count > 0) {
-        qsort(*names, *count, sizeof(**names), by_zxid);
+        qsort(*names, *count, sizeof(**names), compare_by_zxid);
     }
     return 0;
 }
 
-static void reverse(struct apache_name *names, size_t count)
+static void reverse_names(struct apache_name *names, size_t count)
 {
     for (size_t i = 0; i < count / 2; i++) {
         struct apache_name name = names[i];
@@ -130,18 +130,18 @@ int apache_directory_read(const char *data_dir, const char *log_dir,
                           struct apache_directory *directory,
                           char text[APACHE_TEXT_SIZE])
 {
-    char *snapshots = find_version(data_dir);
-    char *logs = find_version(log_dir != NULL ? log_dir : data_dir);
+    char *snapshots = resolve_version_dir(data_dir);
+    char *logs = resolve_version_dir(log_dir != NULL ? log_dir : data_dir);
     int err;
 
     *directory = (struct apache_directory){0};
-    err = read_names(snapshots, "snapshot.", &directory->snapshots,
+    err = list_files_with_prefix(snapshots, "snapshot.", &directory->snapshots,
                      &directory->snapshots_count, text);
     if (err == 0) {
-        err = read_names(logs, "log.", &directory->logs, &directory->logs_count,
+        err = list_files_with_prefix(logs, "log.", &directory->logs, &directory->logs_count,
                          text);
     }
-    reverse(directory->snapshots, directory->snapshots_count);
+    reverse_names(directory->snapshots, directory->snapshots_count);
     directory->epoch_accepted = read_epoch(snapshots, "acceptedEpoch");
     directory->epoch_current = read_epoch(snapshots, "currentEpoch");
     mem_free(snapshots);

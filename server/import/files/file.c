@@ -23,10 +23,10 @@ enum {
 
 static const uint8_t snappy_magic[8] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
 
-enum kind { PLAIN, GZIP, SNAPPY };
+enum compression { PLAIN, GZIP, SNAPPY };
 
 struct apache_file {
-    enum kind kind;
+    enum compression kind;
     char *path;
     FILE *stream;
     gzFile gzip;
@@ -34,21 +34,21 @@ struct apache_file {
     struct buf packed, piece;
 };
 
-static bool ends_in(const char *path, const char *end)
+static bool has_suffix(const char *path, const char *end)
 {
     size_t len = strlen(path);
 
     return len >= strlen(end) && strcmp(path + len - strlen(end), end) == 0;
 }
 
-static int fail(const struct apache_file *file, char text[APACHE_TEXT_SIZE])
+static int report_io_error(const struct apache_file *file, char text[APACHE_TEXT_SIZE])
 {
     (void)snprintf(text, APACHE_TEXT_SIZE, "%s: %s", file->path,
                    errno_text(errno));
     return ERR_IO;
 }
 
-static int damaged(const struct apache_file *file, const char *what,
+static int report_corruption(const struct apache_file *file, const char *what,
                    char text[APACHE_TEXT_SIZE])
 {
     (void)snprintf(text, APACHE_TEXT_SIZE, "%s: offset %" PRIu64 ": %s",
@@ -62,13 +62,13 @@ static int open_stream(struct apache_file *file, char text[APACHE_TEXT_SIZE])
 
     file->stream = fopen(file->path, "re");
     if (file->stream == NULL || fstat(fileno(file->stream), &stat) != 0) {
-        return fail(file, text);
+        return report_io_error(file, text);
     }
     file->size = (uint64_t)stat.st_size;
     if (file->kind == GZIP) {
         file->gzip = gzopen(file->path, "rbe");
         if (file->gzip == NULL) {
-            return fail(file, text);
+            return report_io_error(file, text);
         }
         /* If this call fails, zlib uses a smaller buffer. */
         (void)gzbuffer(file->gzip, PIECE_SIZE);
@@ -100,8 +100,8 @@ int apache_file_open(const char *path, struct apache_file **file,
     int err;
 
     made->path = mem_copy_text(path);
-    made->kind = ends_in(path, ".gz")       ? GZIP
-                 : ends_in(path, ".snappy") ? SNAPPY
+    made->kind = has_suffix(path, ".gz")       ? GZIP
+                 : has_suffix(path, ".snappy") ? SNAPPY
                                             : PLAIN;
     err = open_stream(made, text);
     if (err != 0) {
@@ -122,7 +122,7 @@ static int read_bytes(struct apache_file *file, struct buf *out, size_t len,
     got = fread(buf_extend(out, len), 1, len, file->stream);
     out->len = got;
     file->at += got;
-    return got < len && ferror(file->stream) ? fail(file, text) : 0;
+    return got < len && ferror(file->stream) ? report_io_error(file, text) : 0;
 }
 
 static int read_gzip(struct apache_file *file, char text[APACHE_TEXT_SIZE])
@@ -139,16 +139,16 @@ static int read_gzip(struct apache_file *file, char text[APACHE_TEXT_SIZE])
         (void)gzerror(file->gzip, &code);
     }
     if (code == Z_ERRNO) {
-        return fail(file, text);
+        return report_io_error(file, text);
     }
     return got < 0 || code != Z_OK
-               ? damaged(file, "the gzip stream is damaged", text)
+               ? report_corruption(file, "the gzip stream is damaged", text)
                : 0;
 }
 
 /* Skips the rest of a snappy header whose first four bytes have been read, and
  * reads the four bytes that follow the header. */
-static int skip_header(struct apache_file *file, char text[APACHE_TEXT_SIZE])
+static int skip_snappy_header(struct apache_file *file, char text[APACHE_TEXT_SIZE])
 {
     int err = read_bytes(file, &file->packed, SNAPPY_HEADER_SIZE - 4, text);
 
@@ -157,7 +157,7 @@ static int skip_header(struct apache_file *file, char text[APACHE_TEXT_SIZE])
     }
     if (file->packed.len < SNAPPY_HEADER_SIZE - 4 ||
         memcmp(file->packed.data, snappy_magic + 4, 4) != 0) {
-        return damaged(file, "the snappy header is damaged", text);
+        return report_corruption(file, "the snappy header is damaged", text);
     }
     return read_bytes(file, &file->packed, 4, text);
 }
@@ -173,7 +173,7 @@ static int read_snappy(struct apache_file *file, char text[APACHE_TEXT_SIZE])
     buf_clear(&file->piece);
     while (err == 0 && file->packed.len == 4 &&
            memcmp(file->packed.data, snappy_magic, 4) == 0) {
-        err = skip_header(file, text);
+        err = skip_snappy_header(file, text);
     }
     if (err != 0 || file->packed.len == 0) {
         return err;
@@ -182,7 +182,7 @@ static int read_snappy(struct apache_file *file, char text[APACHE_TEXT_SIZE])
         len = bytes_load32(file->packed.data);
     }
     if (len == 0 || len > SNAPPY_BLOCK_MAX) {
-        return damaged(file, "a snappy block has no length", text);
+        return report_corruption(file, "a snappy block has no length", text);
     }
     err = read_bytes(file, &file->packed, len, text);
     if (err != 0) {
@@ -196,7 +196,7 @@ static int read_snappy(struct apache_file *file, char text[APACHE_TEXT_SIZE])
                           (char *)buf_extend(&file->piece, len),
                           &len) != SNAPPY_OK) {
         buf_clear(&file->piece);
-        return damaged(file, "a snappy block is damaged", text);
+        return report_corruption(file, "a snappy block is damaged", text);
     }
     return 0;
 }

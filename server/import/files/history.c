@@ -57,12 +57,12 @@ void apache_history_destroy(struct apache_history *history)
     }
 }
 
-const char *apache_history_torn(struct apache_history *history)
+const char *apache_history_torn_tails(struct apache_history *history)
 {
     return buf_text(&history->torn);
 }
 
-static int damaged(const struct apache_history *history,
+static int report_corruption(const struct apache_history *history,
                    const struct apache_error *error,
                    char text[APACHE_TEXT_SIZE])
 {
@@ -71,7 +71,7 @@ static int damaged(const struct apache_history *history,
     return ERR_MALFORMED;
 }
 
-static int open_next(struct apache_history *history,
+static int open_next_log(struct apache_history *history,
                      char text[APACHE_TEXT_SIZE])
 {
     const struct apache_directory *directory = history->directory;
@@ -88,7 +88,7 @@ static int open_next(struct apache_history *history,
     return err;
 }
 
-static int next_record(struct apache_history *history,
+static int read_next_record(struct apache_history *history,
                        struct apache_log_record *record,
                        char text[APACHE_TEXT_SIZE])
 {
@@ -101,7 +101,7 @@ static int next_record(struct apache_history *history,
         int err = apache_log_next(history->log, record, &error);
 
         if (err == ERR_MALFORMED) {
-            return damaged(history, &error, text);
+            return report_corruption(history, &error, text);
         }
         if (err == 0) {
             return 0;
@@ -120,7 +120,7 @@ static int next_record(struct apache_history *history,
             apache_log_feed(history->log, piece);
         }
     }
-    if (apache_log_ended(history->log, &offset) == APACHE_LOG_TORN) {
+    if (apache_log_end_status(history->log, &offset) == APACHE_LOG_TORN) {
         buf_printf(&history->torn, "%s: offset %" PRIu64 "\n", history->path,
                    offset);
     }
@@ -130,7 +130,7 @@ static int next_record(struct apache_history *history,
 /* Returns true if zxid can directly follow before. The counter restarts at 1 in
  * each epoch. Without a snapshot, the logs must start with the very first
  * transaction. */
-static bool follows(zxid_t before, zxid_t zxid)
+static bool is_next_zxid(zxid_t before, zxid_t zxid)
 {
     if (zxid_epoch(before) == zxid_epoch(zxid)) {
         return zxid == before + 1;
@@ -147,12 +147,12 @@ int apache_history_next(struct apache_history *history, struct apache_txn *txn,
         int err;
 
         if (history->log == NULL) {
-            err = open_next(history, text);
+            err = open_next_log(history, text);
             if (err != 0) {
                 return err;
             }
         }
-        err = next_record(history, &record, text);
+        err = read_next_record(history, &record, text);
         if (err == ERR_NOT_FOUND) {
             close_log(history);
             continue;
@@ -164,13 +164,13 @@ int apache_history_next(struct apache_history *history, struct apache_txn *txn,
         err = apache_txn_decode(record.bytes, history->arena, txn, &error);
         if (err != 0) {
             error.offset = record.offset;
-            return damaged(history, &error, text);
+            return report_corruption(history, &error, text);
         }
         if (txn->zxid <= history->last) {
             continue; /* already in the snapshot, or logged twice */
         }
-        if (!follows(history->last, txn->zxid)) {
-            return damaged(
+        if (!is_next_zxid(history->last, txn->zxid)) {
+            return report_corruption(
                 history,
                 &(struct apache_error){
                     .offset = record.offset,

@@ -24,6 +24,6 @@ int apache_history_next(struct apache_history *history, struct apache_txn *txn,
                         char text[APACHE_TEXT_SIZE]);
 /* Returns the file name and offset of each partially written record found so
  * far, one per line, or "" if there were none. */
-const char *apache_history_torn(struct apache_history *history);
+const char *apache_history_torn_tails(struct apache_history *history);
 
 #endif

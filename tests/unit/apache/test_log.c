@@ -50,7 +50,7 @@ static struct outcome read_log(struct slice bytes, size_t piece)
             bytes = slice_after(bytes, len);
         }
     }
-    out.end = apache_log_ended(log, &out.offset);
+    out.end = apache_log_end_status(log, &out.offset);
     apache_log_destroy(log);
     return out;
 }
@@ -68,7 +68,7 @@ Test(apache_log, a_whole_log_may_be_padded)
 
             cr_assert_eq(out.err, ERR_NOT_FOUND);
             cr_assert_eq(out.records, APACHE_SAMPLES);
-            cr_assert_eq(out.end, APACHE_LOG_WHOLE);
+            cr_assert_eq(out.end, APACHE_LOG_COMPLETE);
             cr_assert_eq(out.offset, end);
         }
         memset(buf_extend(&file, PADDING), 0, PADDING);
@@ -131,5 +131,5 @@ Test(apache_log, an_empty_file_was_about_to_be_written)
 
     cr_assert_eq(out.err, ERR_NOT_FOUND);
     cr_assert_eq(out.records, 0);
-    cr_assert_eq(out.end, APACHE_LOG_WHOLE);
+    cr_assert_eq(out.end, APACHE_LOG_COMPLETE);
 }

@@ -104,7 +104,7 @@ Test(quorum, an_observer_knows_no_configuration)
 {
     struct buf info = {0};
 
-    quorum_learner_info(7, &info);
+    quorum_learner_info_encode(7, &info);
     cr_assert_eq(info.len, 20);
     cr_assert_eq(bytes_load64(info.data), 7);
     cr_assert_eq(bytes_load32(info.data + 8), 0x10000);

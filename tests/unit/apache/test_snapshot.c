@@ -49,13 +49,13 @@ static void write_sample(struct buf *out)
     for (size_t i = 0; i < NODES; i++) {
         struct znode_record record = node(i);
 
-        apache_writer_acl(writer, record.acl, record.acl_count);
+        apache_writer_add_acl(writer, record.acl, record.acl_count);
     }
     apache_writer_begin(writer, sessions, SESSIONS, out);
     for (size_t i = 0; i < NODES; i++) {
         struct znode_record record = node(i);
 
-        apache_writer_node(writer, &record, out);
+        apache_writer_add_znode(writer, &record, out);
     }
     apache_writer_end(writer, out);
     apache_writer_destroy(writer);
@@ -225,7 +225,7 @@ Test(apache_snapshot, a_leaders_copy_ends_with_its_signature)
     cr_assert_eq(read_all(snapshot, slice_after(buf_bytes(&file), HEADER),
                           file.len, &last, &error),
                  NODES + SESSIONS);
-    cr_assert_eq(apache_snapshot_left(snapshot).len, 4);
+    cr_assert_eq(apache_snapshot_unconsumed(snapshot).len, 4);
     apache_snapshot_destroy(snapshot);
     buf_finish(&file);
 }

@@ -65,7 +65,7 @@ static void check_all(void)
         cr_assert_eq(link != NULL, items[i].added);
     }
     for (size_t i = 0; i < table.buckets_count; i++) {
-        const struct hash_link *link = hash_table_at(&table, i)->first;
+        const struct hash_link *link = hash_table_bucket_at(&table, i)->first;
 
         for (; link != NULL; link = link->chain) {
             seen++;
@@ -104,5 +104,5 @@ Test(znode_hash_table, buckets_follow_the_elements)
         drained += count;
     }
     cr_assert_eq(drained, added);
-    cr_assert_eq(at, hash_table_end(&table));
+    cr_assert_eq(at, hash_table_drain_end(&table));
 }

@@ -42,7 +42,7 @@ Test(json, spaced_is_as_zookeeper_writes_it)
     json_close(&json, '}');
     json_int(&json, NULL, 2);
     json_close(&json, ']');
-    json_open_under(&json, SLICE_LITERAL("/\""), '[');
+    json_open_escaped_key(&json, SLICE_LITERAL("/\""), '[');
     json_close(&json, ']');
     json_close(&json, '}');
     cr_expect(slice_equal_text(buf_bytes(&out),

@@ -45,7 +45,7 @@ static void flood(enum log_level level, int lines)
 
 static void set_up(void)
 {
-    log_limit_lines();
+    log_enable_rate_limit();
 }
 
 TestSuite(base_log_flood, .init = set_up);
@@ -60,12 +60,12 @@ Test(base_log_flood, lines_that_come_by_the_thousand_are_counted)
     for (size_t i = 0; i < 3; i++) {
         flood(levels[i], 1000);
     }
-    cr_assert_geq(count.lines, LOG_FREE_LINES);
-    cr_assert_leq(count.lines, LOG_FREE_LINES + 30);
+    cr_assert_geq(count.lines, LOG_BURST_LINES);
+    cr_assert_leq(count.lines, LOG_BURST_LINES + 30);
     log_flush();
     cr_assert_eq(count.lines - 1 + count.suppressed, 3000);
     log_flush();
-    log_sweep();
+    log_report_suppressed();
     cr_assert_eq(count.lines - 1 + count.suppressed, 3000);
 }
 
@@ -77,14 +77,14 @@ Test(base_log_flood, an_event_that_goes_on_costs_ever_fewer_lines)
     log_set_sink(count_line, &count);
     for (int i = 0; i < 3600; i++, later_s++) {
         flood(LOG_WARN, 10);
-        log_sweep();
+        log_report_suppressed();
         minute = i == 60 ? count.lines : minute;
     }
     hour = count.lines;
-    cr_assert_leq(minute, LOG_FREE_LINES + 10);
-    cr_assert_leq(hour, LOG_FREE_LINES + 10 + 3600000 / LOG_LINE_MS_MAX);
+    cr_assert_leq(minute, LOG_BURST_LINES + 10);
+    cr_assert_leq(hour, LOG_BURST_LINES + 10 + 3600000 / LOG_LINE_MS_MAX);
     later_s += LOG_LINE_MS_MAX / 1000;
-    log_sweep(); /* it has ended */
+    log_report_suppressed(); /* it has ended */
     cr_assert_eq(count.lines, hour + 1);
     cr_assert_eq(count.lines - 1 + count.suppressed, 36000);
 }
@@ -97,8 +97,8 @@ Test(base_log_flood, one_event_is_no_reason_to_leave_out_another)
     for (int i = 0; i < 1000; i++) {
         log_event(LOG_WARN, "other", "n=%d", i);
     }
-    flood(LOG_WARN, LOG_FREE_LINES);
-    cr_assert_eq(count.lines, LOG_FREE_LINES);
+    flood(LOG_WARN, LOG_BURST_LINES);
+    cr_assert_eq(count.lines, LOG_BURST_LINES);
     cr_assert_eq(count.suppressed, 0);
 }
 
@@ -118,7 +118,7 @@ Test(base_log_flood, nor_is_one_reason_for_another)
     cr_assert_eq(count.suppressed, 0);
     log_flush();
     cr_assert_eq(count.lines, 4);
-    cr_assert_eq(count.suppressed, 1000 - LOG_FREE_LINES);
+    cr_assert_eq(count.suppressed, 1000 - LOG_BURST_LINES);
 }
 
 static void check_quotes(void *arg, struct slice line)
@@ -144,7 +144,7 @@ Test(base_log_flood, reasons_of_lines_left_out_are_whole)
 
     log_set_sink(check_quotes, &lines);
     for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++) {
-        for (int n = 0; n <= LOG_FREE_LINES; n++) {
+        for (int n = 0; n <= LOG_BURST_LINES; n++) {
             struct log_line line;
 
             log_begin(&line, LOG_WARN, "flood");
@@ -168,7 +168,7 @@ Test(base_log_flood, at_debug_level_each_line_is_there)
     cr_assert_eq(count.lines, 1000);
 }
 
-/* Before log_limit_lines(): here a suite without it. */
+/* Before log_enable_rate_limit(): here a suite without it. */
 Test(base_log_start, while_a_program_starts_each_line_is_there)
 {
     struct count count = {0};

@@ -64,14 +64,14 @@ Test(base_text_file, lines_end_in_three_ways)
     struct slice text = SLICE_LITERAL("a\r\n\rb \n\n\r\nc"), line;
     struct buf all = {0};
 
-    while (text_take_line(&text, &line)) {
+    while (text_next_line(&text, &line)) {
         buf_append(&all, line);
         buf_append_text(&all, "|");
     }
     cr_expect(slice_equal_text(buf_bytes(&all), "a||b |||c|"), "%.*s",
               (int)all.len, (const char *)all.data);
     buf_finish(&all);
-    text = text_without_end(SLICE_LITERAL(" a\nb \r\n\n\r"));
+    text = text_trim_newlines(SLICE_LITERAL(" a\nb \r\n\n\r"));
     cr_expect(slice_equal_text(text, " a\nb "));
 }
 
@@ -84,7 +84,7 @@ static void first_line_is(struct slice bytes, const char *wanted, int wrong)
 
     cr_assert_eq(write(fd, bytes.ptr, bytes.len), (ssize_t)bytes.len);
     (void)close(fd);
-    cr_expect_eq(text_file_line(path, &line, &why), wrong, "%s", wanted);
+    cr_expect_eq(text_file_read_first_line(path, &line, &why), wrong, "%s", wanted);
     cr_expect_str_eq((const char *)line.data, wanted);
     buf_wipe(&line);
     (void)unlink(path);
@@ -117,10 +117,10 @@ Test(base_text_file, variables_come_from_files_too)
         char *text;
 
         cr_assert_eq(setenv("CORRAL_TEST", values[i][0], 1), 0);
-        text = text_of_variable("CORRAL_TEST");
+        text = text_copy_env("CORRAL_TEST");
         cr_expect_str_eq(text, values[i][1]);
         mem_free(text);
     }
     cr_assert_eq(unsetenv("CORRAL_TEST"), 0);
-    cr_expect_null(text_of_variable("CORRAL_TEST"));
+    cr_expect_null(text_copy_env("CORRAL_TEST"));
 }

@@ -128,10 +128,10 @@ static void take_connection(struct fake *fake)
 
 void fake_turn(struct fake *fake, int wait_ms)
 {
-    struct drive_wants wants;
+    struct drive_interest wants;
     struct pollfd polled[4];
 
-    drive_wants(fake->client, &wants);
+    drive_get_interest(fake->client, &wants);
     if (wants.timeout_ms >= 0 && wants.timeout_ms < wait_ms) {
         wait_ms = wants.timeout_ms;
     }
@@ -173,7 +173,7 @@ static bool next_frame(struct fake *fake, struct slice *frame)
         return false;
     }
     switch (frame_next(bytes, FRAME_MAX, frame, &used)) {
-        case FRAME_WHOLE:
+        case FRAME_COMPLETE:
             fake->in_at += used;
             return true;
         case FRAME_MORE:

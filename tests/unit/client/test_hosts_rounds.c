@@ -74,7 +74,7 @@ Test(hosts_rounds, without_a_round_there_is_none)
     struct hosts *hosts = made(false, 7);
 
     cr_assert_eq(next(hosts), 0);
-    cr_assert_eq(hosts_pause_ms(hosts), 0);
+    cr_assert_eq(hosts_backoff_ms(hosts), 0);
     hosts_destroy(hosts);
 }
 
@@ -121,7 +121,7 @@ Test(hosts_rounds, the_one_that_was_lost_comes_last)
 
         begin(hosts, 5);
         lost = next(hosts);
-        hosts_succeeded(hosts);
+        hosts_reset_backoff(hosts);
         begin(hosts, 5);
         for (int port = next(hosts); port != 0; port = next(hosts)) {
             last = port;
@@ -139,7 +139,7 @@ Test(hosts_rounds, in_a_kept_order_too)
 
     begin(hosts, 3);
     cr_assert_eq(next(hosts), 1);
-    hosts_succeeded(hosts);
+    hosts_reset_backoff(hosts);
     begin(hosts, 3);
     cr_assert_eq(next(hosts), 2);
     cr_assert_eq(next(hosts), 3);
@@ -164,13 +164,13 @@ Test(hosts_rounds, no_pause_before_a_whole_round_failed)
 {
     struct hosts *hosts = made(false, 7);
 
-    cr_assert_eq(hosts_pause_ms(hosts), 0);
+    cr_assert_eq(hosts_backoff_ms(hosts), 0);
     begin(hosts, 2);
     (void)next(hosts);
     (void)next(hosts);
-    cr_assert_eq(hosts_pause_ms(hosts), 0);
+    cr_assert_eq(hosts_backoff_ms(hosts), 0);
     (void)next(hosts);
-    cr_assert_gt(hosts_pause_ms(hosts), 0);
+    cr_assert_gt(hosts_backoff_ms(hosts), 0);
     hosts_destroy(hosts);
 }
 
@@ -180,7 +180,7 @@ Test(hosts_rounds, a_round_of_nobody_is_a_failed_one)
 
     hosts_begin_round(hosts, NULL, 0);
     cr_assert_eq(next(hosts), 0);
-    cr_assert_gt(hosts_pause_ms(hosts), 0);
+    cr_assert_gt(hosts_backoff_ms(hosts), 0);
     hosts_destroy(hosts);
 }
 
@@ -193,8 +193,8 @@ Test(hosts_rounds, pauses_double_within_their_bounds)
         for (int round = 0; round < 40; round++) {
             begin(hosts, 1);
             end_round(hosts);
-            cr_assert_geq(hosts_pause_ms(hosts), whole / 2);
-            cr_assert_leq(hosts_pause_ms(hosts), whole);
+            cr_assert_geq(hosts_backoff_ms(hosts), whole / 2);
+            cr_assert_leq(hosts_backoff_ms(hosts), whole);
             whole =
                 whole * 2 > HOSTS_PAUSE_MAX_MS ? HOSTS_PAUSE_MAX_MS : whole * 2;
         }
@@ -209,10 +209,10 @@ Test(hosts_rounds, asking_twice_changes_no_pause)
 
     begin(hosts, 1);
     end_round(hosts);
-    pause = hosts_pause_ms(hosts);
+    pause = hosts_backoff_ms(hosts);
     end_round(hosts);
     end_round(hosts);
-    cr_assert_eq(hosts_pause_ms(hosts), pause);
+    cr_assert_eq(hosts_backoff_ms(hosts), pause);
     hosts_destroy(hosts);
 }
 
@@ -226,11 +226,11 @@ Test(hosts_rounds, a_success_ends_the_pauses)
     }
     begin(hosts, 1);
     (void)next(hosts);
-    hosts_succeeded(hosts);
-    cr_assert_eq(hosts_pause_ms(hosts), 0);
+    hosts_reset_backoff(hosts);
+    cr_assert_eq(hosts_backoff_ms(hosts), 0);
     begin(hosts, 1);
     end_round(hosts);
-    cr_assert_leq(hosts_pause_ms(hosts), HOSTS_PAUSE_FIRST_MS);
+    cr_assert_leq(hosts_backoff_ms(hosts), HOSTS_PAUSE_FIRST_MS);
     hosts_destroy(hosts);
 }
 
@@ -246,7 +246,7 @@ Test(hosts_rounds, clients_do_not_come_back_together)
             begin(hosts, 1);
             end_round(hosts);
         }
-        buckets[(hosts_pause_ms(hosts) - HOSTS_PAUSE_MAX_MS / 2) * 5 /
+        buckets[(hosts_backoff_ms(hosts) - HOSTS_PAUSE_MAX_MS / 2) * 5 /
                 (HOSTS_PAUSE_MAX_MS / 2 + 1)]++;
         hosts_destroy(hosts);
     }

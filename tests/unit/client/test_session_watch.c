@@ -517,7 +517,7 @@ Test(auth, answered_early_it_leaves_nothing_in_flight)
     fake_until_called(&fake, &get);
     call_was(&auth, CORRAL_OK);
     call_was(&get, CORRAL_OK);
-    cr_assert_eq(sent_in_flight(&fake.client->conn.outbox.sent), 0);
+    cr_assert_eq(request_queue_in_flight(&fake.client->conn.outbox.sent), 0);
     fake_finish(&fake);
 }
 

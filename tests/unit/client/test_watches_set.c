@@ -72,7 +72,7 @@ static bool leaves(struct watches *watches, int kind, char *name)
 {
     struct corral_watch one = watch(name);
 
-    return watches_would_leave(watches, slice_from_text("/n"), kind,
+    return watches_others_remain(watches, slice_from_text("/n"), kind,
                                name == NULL ? NULL : &one);
 }
 
@@ -112,7 +112,7 @@ Test(watches_remove, would_leave_tells_of_the_others)
     cr_assert(leaves(watches, CORRAL_WATCHES_RECURSIVE, b));
     cr_assert(leaves(watches, CORRAL_WATCHES_ANY, b));
     cr_assert_not(leaves(watches, CORRAL_WATCHES_ANY, NULL));
-    cr_assert_not(watches_would_leave(watches, slice_from_text("/m"),
+    cr_assert_not(watches_others_remain(watches, slice_from_text("/m"),
                                       CORRAL_WATCHES_ANY, NULL));
     watches_destroy(watches);
 }

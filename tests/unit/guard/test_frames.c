@@ -32,7 +32,7 @@ Test(guard_frames, are_found_in_pieces_of_any_size)
             struct slice piece =
                 slice_make(stream.data + at, min_size(size, stream.len - at));
 
-            while (frames_next(&frames, &piece)) {
+            while (frames_next_head(&frames, &piece)) {
                 struct slice head = frames_head(&frames);
 
                 cr_assert_eq(head.len, min_size(sizes[found], 60));
@@ -43,7 +43,7 @@ Test(guard_frames, are_found_in_pieces_of_any_size)
         }
         cr_assert_eq(found, count);
         cr_assert_eq(frames.count, count);
-        cr_assert(frames_is_between(&frames));
+        cr_assert(frames_at_boundary(&frames));
     }
     buf_finish(&stream);
 }
@@ -53,14 +53,14 @@ Test(guard_frames, are_open_until_their_last_byte)
     struct buf stream = {0};
     struct frames frames = {0};
 
-    cr_expect(frames_is_between(&frames));
+    cr_expect(frames_at_boundary(&frames));
     add_frame(&stream, 100, 1);
     for (size_t at = 0; at < stream.len; at++) {
         struct slice piece = slice_make(stream.data + at, 1);
 
-        while (frames_next(&frames, &piece)) {
+        while (frames_next_head(&frames, &piece)) {
         }
-        cr_expect_eq(frames_is_between(&frames), at + 1 == stream.len);
+        cr_expect_eq(frames_at_boundary(&frames), at + 1 == stream.len);
     }
     buf_finish(&stream);
 }

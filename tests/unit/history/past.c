@@ -218,7 +218,7 @@ static void checkpoint(void)
 {
     struct buf list = {0};
 
-    while (!tree_dirty_take(past.tree, 1000, &list)) {
+    while (!tree_encode_dirty(past.tree, 1000, &list)) {
     }
     put_marker(&list);
     run(STORE_CHECKPOINT, &list);
@@ -239,11 +239,11 @@ void settle(void)
         past.now.monotonic_ms += 2000;
         do {
             advance();
-        } while (history_work(past.history));
+        } while (history_do_background_work(past.history));
         if (past.now.zxid > 0) {
             checkpoint();
         }
-        cr_assert_eq(store_idle(past.store), 0);
+        cr_assert_eq(store_run_idle_tasks(past.store), 0);
     }
     advance();
 }
@@ -252,7 +252,7 @@ void begin_chapter(void)
 {
     atomic_store(&store_chapters(past.store)->wanted, 1 + past.now.zxid);
     checkpoint();
-    cr_assert_eq(store_idle(past.store), 0);
+    cr_assert_eq(store_run_idle_tasks(past.store), 0);
     advance();
 }
 
@@ -313,7 +313,7 @@ static void ask_page(struct zk_history_request request)
     const struct zk_history_response *response = &past.reply.history;
     char id[64];
     struct zk_auth auth = {.scheme = SLICE_LITERAL("digest")};
-    struct history_question question = {.conn_id = past.conn_id,
+    struct history_client_query question = {.conn_id = past.conn_id,
                                         .auth = &auth,
                                         .auth_count = past.user != NULL,
                                         .now = past.now.zxid,
@@ -332,11 +332,11 @@ static void ask_page(struct zk_history_request request)
     question.frame = slice_after(buf_bytes(&frame), 4);
     buf_clear(&past.packet);
     past.tries = 0;
-    for (advance(); !history_answer(past.history, &question, &past.packet);
+    for (advance(); !history_answer_query(past.history, &question, &past.packet);
          advance()) {
         cr_assert_lt(past.tries++, 1000, "%s", buf_text(&past.log));
         checkpoint();
-        cr_assert_eq(store_idle(past.store), 0);
+        cr_assert_eq(store_run_idle_tasks(past.store), 0);
     }
     buf_finish(&frame);
     past.reply = (struct client_reply){0};

@@ -226,7 +226,7 @@ static leveldb_t *open_first_index(void)
 static void lose_batch(void)
 {
     leveldb_writeoptions_t *writing = leveldb_writeoptions_create();
-    struct progress progress = {.has_base = 1, .zxid = 1};
+    struct index_progress progress = {.has_base = 1, .zxid = 1};
     leveldb_t *db = open_first_index();
     char *error = NULL;
 

@@ -218,7 +218,7 @@ static int rings(void)
     int count = 0;
 
     history_advance(past.history, past.now);
-    (void)history_ring(past.history, count_ring, &count);
+    (void)history_notify_subscribers(past.history, count_ring, &count);
     return count;
 }
 

@@ -286,10 +286,10 @@ Test(history_steps, followers_that_may_not_read_much_take_turns)
     come_and_go("create", "/b/", 2);
     change("create /a/news");
     expect_text(log_of("/a/news"), "created /a/news@4");
-    cr_expect(history_ring(past.history, count_ring, &rung));
+    cr_expect(history_notify_subscribers(past.history, count_ring, &rung));
     cr_expect_lt(rung, FOLLOWERS);
     for (int i = 0; i < FOLLOWERS; i++) {
-        (void)history_ring(past.history, count_ring, &rung);
+        (void)history_notify_subscribers(past.history, count_ring, &rung);
     }
     cr_expect_eq(rung, FOLLOWERS);
 }
@@ -297,7 +297,7 @@ Test(history_steps, followers_that_may_not_read_much_take_turns)
 Test(history_steps, a_value_is_not_lost_for_want_of_a_descriptor)
 {
     struct zk_history_request request = about(ZK_HISTORY_STATE, "/a", 1);
-    struct history_question question = {.now = change("create /a 1")};
+    struct history_client_query question = {.now = change("create /a 1")};
     struct buf frame = {0};
     struct rlimit limit;
     bool answered;
@@ -311,7 +311,7 @@ Test(history_steps, a_value_is_not_lost_for_want_of_a_descriptor)
     cr_assert_eq(getrlimit(RLIMIT_NOFILE, &limit), 0);
     /* Criterion's checks need descriptors. */
     (void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){3, limit.rlim_max});
-    answered = history_answer(past.history, &question, &past.packet);
+    answered = history_answer_query(past.history, &question, &past.packet);
     (void)setrlimit(RLIMIT_NOFILE, &limit);
     cr_expect_not(answered);
     buf_finish(&frame);

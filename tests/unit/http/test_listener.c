@@ -42,7 +42,7 @@ static void echo(void *arg, struct http_request *request)
 
 static void tell_who(void *arg, struct http_request *request)
 {
-    const char *certificate = http_certificate(request);
+    const char *certificate = http_certificate_id(request);
     struct buf text = {0};
 
     (void)arg;
@@ -62,7 +62,7 @@ static void keep(void *arg, struct http_request *request)
 {
     (void)arg;
     kept = request;
-    http_on_gone(request, on_event, NULL);
+    http_on_disconnect(request, on_event, NULL);
     sem_post(&happened);
 }
 
@@ -79,13 +79,13 @@ static void write_much(void *arg)
     static char piece[50 * 1000];
 
     while (written < 10 * 1000 * 1000 &&
-           http_waiting(request) < HTTP_WAITING_MAX) {
+           http_unsent_bytes(request) < HTTP_UNSENT_MAX) {
         memset(piece, 'a' + (int)(written / sizeof(piece) % 26), sizeof(piece));
         http_write(request, slice_make(piece, sizeof(piece)));
         written += sizeof(piece);
     }
     if (written == 10 * 1000 * 1000) {
-        http_end(request);
+        http_end_stream(request);
     }
 }
 
@@ -93,7 +93,7 @@ static void stream(void *arg, struct http_request *request)
 {
     (void)arg;
     written = 0;
-    http_begin(request, 200, "text/plain");
+    http_begin_stream(request, 200, "text/plain");
     http_on_drained(request, write_much, request);
     write_much(request);
 }
@@ -103,14 +103,14 @@ static void hoard(void *arg, struct http_request *request)
 {
     (void)arg;
     kept = request;
-    http_hold(request, strtoul(http_query(request, "q"), NULL, 10));
+    http_set_handler_memory(request, strtoul(http_query(request, "q"), NULL, 10));
     sem_post(&happened);
 }
 
 static void last(void *arg, struct http_request *request)
 {
     (void)arg;
-    if (http_may_last(request)) {
+    if (http_try_mark_long_lived(request)) {
         sem_post(&happened);
     } else {
         http_error(request, 503, "BUSY", "too many");
@@ -138,7 +138,7 @@ static void begin_work(void *arg, struct http_request *request)
     (void)arg;
     for (int i = 0; i < PIECES; i++) {
         cr_assert_eq(
-            event_base_once(http_base(http), -1, EV_TIMEOUT, work, NULL, &now),
+            event_base_once(http_event_base(http), -1, EV_TIMEOUT, work, NULL, &now),
             0);
     }
     http_answer(request, 200, NULL, (struct slice){0});
@@ -304,7 +304,7 @@ Test(listener, takes_writes_of_its_pages_behind_a_proxy)
 
         buf_printf(&request, "POST / HTTP/1.1\r\n" LAST "%s", cases[i].headers);
         if (cases[i].token) {
-            buf_printf(&request, "Corral-Token: %s\r\n", http_token(http));
+            buf_printf(&request, "Corral-Token: %s\r\n", http_csrf_token(http));
         }
         buf_append(&request, slice_make("\r\n", 3));
         answer = talk(http, (char *)request.data);
@@ -329,16 +329,16 @@ Test(listener, answers_when_another_thread_has_the_answer)
 static void begin_kept(void *arg)
 {
     (void)arg;
-    http_begin(kept, 200, "text/event-stream");
+    http_begin_stream(kept, 200, "text/event-stream");
     http_write(kept, SLICE_LITERAL(": hello\n\n"));
 }
 
 static void end_kept(void *arg)
 {
     (void)arg;
-    cr_assert(http_is_gone(kept));
+    cr_assert(http_is_disconnected(kept));
     http_write(kept, SLICE_LITERAL("to nobody"));
-    http_end(kept);
+    http_end_stream(kept);
     sem_post(&happened);
 }
 
@@ -554,7 +554,7 @@ static void ask_by_tls(const struct certificate *own,
     while ((got = tls_handshake(stream)) == ERR_BUSY) {
         await_input(fd);
     }
-    cr_assert_eq(got, 0, "%s", tls_reason(stream));
+    cr_assert_eq(got, 0, "%s", tls_error_message(stream));
     cr_assert_eq(tls_send(stream, request.ptr, request.len),
                  (ssize_t)request.len);
     cr_assert_eq(tls_flush(stream), 0);

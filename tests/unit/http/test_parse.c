@@ -92,13 +92,13 @@ static int take(const char *bytes, size_t first, struct buf *body)
 {
     struct http_chunks chunks = {0};
     struct slice all = slice_from_text(bytes);
-    ssize_t used = http_chunks_take(&chunks, slice_make(bytes, first), body);
+    ssize_t used = http_chunks_decode(&chunks, slice_make(bytes, first), body);
 
     if (used < 0) {
         return (int)used;
     }
     cr_assert_leq((size_t)used, first);
-    used = http_chunks_take(&chunks, slice_after(all, (size_t)used), body);
+    used = http_chunks_decode(&chunks, slice_after(all, (size_t)used), body);
     return used < 0 ? (int)used : chunks.done;
 }
 

@@ -12,7 +12,7 @@ Test(server_state, apaches_answers_are_read)
 {
     struct server_state state;
 
-    state_read(&state, APACHE "Zxid: 0x200000010\nMode: leader\n",
+    diagnose_parse_replies(&state, APACHE "Zxid: 0x200000010\nMode: leader\n",
                "zk_version\t3.9.3\nzk_quorum_size\t3.0\n"
                "zk_synced_followers\t1.0\n",
                NULL);
@@ -23,7 +23,7 @@ Test(server_state, apaches_answers_are_read)
     cr_expect_eq(state.connections, 3);
     cr_expect_eq(state.outstanding, 1);
     cr_expect_eq(state.disk_free_bytes, STATE_UNKNOWN);
-    cr_expect(state_judge(&state, 1));
+    cr_expect(diagnose_ensemble(&state, 1));
     cr_expect_str_eq(state.problem, "1 of 2 followers are synced");
 }
 
@@ -32,13 +32,13 @@ Test(server_state, a_leader_is_well_while_those_it_misses_are_known)
     struct server_state states[3];
     const char *leader = "zk_quorum_size\t3\nzk_synced_followers\t1\n";
 
-    state_read(&states[0], "Zxid: 0x200000010\nMode: leader\n", leader, NULL);
-    state_read(&states[1], "Zxid: 0x200000010\nMode: follower\n", NULL, NULL);
-    state_read(&states[2], NULL, NULL, NULL);
-    cr_expect(state_judge(states, 3));
+    diagnose_parse_replies(&states[0], "Zxid: 0x200000010\nMode: leader\n", leader, NULL);
+    diagnose_parse_replies(&states[1], "Zxid: 0x200000010\nMode: follower\n", NULL, NULL);
+    diagnose_parse_replies(&states[2], NULL, NULL, NULL);
+    cr_expect(diagnose_ensemble(states, 3));
     cr_expect_str_eq(states[0].problem, "");
     cr_expect_str_neq(states[2].problem, "");
-    cr_expect(state_judge(states, 2));
+    cr_expect(diagnose_ensemble(states, 2));
     cr_expect_str_eq(states[0].problem, "1 of 2 followers are synced");
 }
 
@@ -46,16 +46,16 @@ Test(server_state, problems_are_told)
 {
     struct server_state states[6];
 
-    state_read(&states[0], "Zxid: 0x200000010\nMode: leader\n", NULL, NULL);
-    state_read(&states[1], "Zxid: 0x20000000e\nMode: follower\n",
+    diagnose_parse_replies(&states[0], "Zxid: 0x200000010\nMode: leader\n", NULL, NULL);
+    diagnose_parse_replies(&states[1], "Zxid: 0x20000000e\nMode: follower\n",
                "zk_disk_low\t1\n", NULL);
-    state_read(&states[2], "Zxid: 0x1ffff0000\nMode: leader\n", NULL, NULL);
-    state_read(&states[3],
+    diagnose_parse_replies(&states[2], "Zxid: 0x1ffff0000\nMode: leader\n", NULL, NULL);
+    diagnose_parse_replies(&states[3],
                "This ZooKeeper instance is not currently serving requests\n",
                NULL, NULL);
-    state_read(&states[4], "Zxid: 0x200000001\nMode: read-only\n", NULL, NULL);
-    state_read(&states[5], "Zxid: 0x200000010\nMode: observer\n", NULL, NULL);
-    cr_expect(state_judge(states, 6));
+    diagnose_parse_replies(&states[4], "Zxid: 0x200000001\nMode: read-only\n", NULL, NULL);
+    diagnose_parse_replies(&states[5], "Zxid: 0x200000010\nMode: observer\n", NULL, NULL);
+    cr_expect(diagnose_ensemble(states, 6));
     cr_expect_str_eq(states[0].problem, "");
     cr_expect_eq(states[1].lag, 2);
     cr_expect_str_eq(states[1].problem, "disk full");
@@ -65,7 +65,7 @@ Test(server_state, problems_are_told)
     cr_expect_str_eq(states[3].problem, "does not serve");
     cr_expect_str_eq(states[4].problem, "read-only: it has no leader");
     cr_expect_str_eq(states[5].problem, "");
-    cr_expect_not(state_judge(&states[3], 2));
+    cr_expect_not(diagnose_ensemble(&states[3], 2));
 }
 
 static bool refuses_writes(const char *leader, const char *one,
@@ -73,10 +73,10 @@ static bool refuses_writes(const char *leader, const char *one,
 {
     struct server_state states[3];
 
-    state_read(&states[0], "Zxid: 0x200000010\nMode: leader\n", leader, NULL);
-    state_read(&states[1], "Zxid: 0x200000010\nMode: follower\n", one, NULL);
-    state_read(&states[2], "Zxid: 0x200000010\nMode: follower\n", other, NULL);
-    return state_refuses_writes(states, 3);
+    diagnose_parse_replies(&states[0], "Zxid: 0x200000010\nMode: leader\n", leader, NULL);
+    diagnose_parse_replies(&states[1], "Zxid: 0x200000010\nMode: follower\n", one, NULL);
+    diagnose_parse_replies(&states[2], "Zxid: 0x200000010\nMode: follower\n", other, NULL);
+    return diagnose_writes_refused(states, 3);
 }
 
 Test(server_state, writes_need_room_on_a_quorum_of_disks_and_on_the_leaders)
@@ -94,9 +94,9 @@ Test(server_state, old_data_are_a_problem)
 {
     struct server_state states[2];
 
-    state_read(&states[0], "Zxid: 0x200005000\nMode: leader\n", NULL, NULL);
-    state_read(&states[1], "Zxid: 0x200000010\nMode: follower\n", NULL, NULL);
-    cr_expect(state_judge(states, 2));
+    diagnose_parse_replies(&states[0], "Zxid: 0x200005000\nMode: leader\n", NULL, NULL);
+    diagnose_parse_replies(&states[1], "Zxid: 0x200000010\nMode: follower\n", NULL, NULL);
+    cr_expect(diagnose_ensemble(states, 2));
     cr_expect_str_eq(states[1].problem, "behind the leader: it shows old data");
 }
 
@@ -104,16 +104,16 @@ Test(server_state, a_server_that_waits_says_why_and_what_helps)
 {
     struct server_state states[3];
 
-    state_read(&states[0], "This ZooKeeper instance is not currently serving\n",
+    diagnose_parse_replies(&states[0], "This ZooKeeper instance is not currently serving\n",
                NULL,
                "server\t2\nwaits\tno quorum of the voters is connected; no "
                "link to: 1, 3\ndisk_free_bytes\t500\ndisk_low\t0\n");
-    state_read(&states[1], "Zxid: 0x100000001\nMode: follower\n", NULL,
+    diagnose_parse_replies(&states[1], "Zxid: 0x100000001\nMode: follower\n", NULL,
                "server\t1\ndisk_free_bytes\t500\ndisk_low\t0\ndamaged\t2\n");
-    state_read(&states[2], "Zxid: 0x100000001\nMode: leader\n", NULL,
+    diagnose_parse_replies(&states[2], "Zxid: 0x100000001\nMode: leader\n", NULL,
                "server\t3\ndisk_free_bytes\t500\ndisk_low\t0\ndamaged\t0\n"
                "certificate_days\t13\n");
-    cr_expect(state_judge(states, 3));
+    cr_expect(diagnose_ensemble(states, 3));
     cr_expect_eq(states[0].number, 2);
     cr_expect_eq(states[0].disk_free_bytes, 500);
     cr_expect_str_eq(states[0].problem,
@@ -142,9 +142,9 @@ Test(server_state, certificates_that_end_are_told_in_time)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct server_state state;
 
-        state_read(&state, "Zxid: 0x100000001\nMode: leader\n", NULL,
+        diagnose_parse_replies(&state, "Zxid: 0x100000001\nMode: leader\n", NULL,
                    cases[i][0]);
-        cr_expect(state_judge(&state, 1));
+        cr_expect(diagnose_ensemble(&state, 1));
         cr_expect_str_eq(state.warning, cases[i][1]);
     }
 }
@@ -154,11 +154,11 @@ Test(server_state, an_expired_certificate_is_why_a_server_waits)
 {
     struct server_state state;
 
-    state_read(&state, "This ZooKeeper instance is not currently serving\n",
+    diagnose_parse_replies(&state, "This ZooKeeper instance is not currently serving\n",
                NULL,
                "server\t1\nwaits\tno quorum of the voters is connected\n"
                "certificate_days\t0\ncertificate_ended\t1\n");
-    cr_expect_not(state_judge(&state, 1));
+    cr_expect_not(diagnose_ensemble(&state, 1));
     cr_expect_str_eq(state.problem, "its certificate has expired; no quorum of "
                                     "the voters is connected");
     cr_expect_not_null(strstr(state.advice, "renew the certificate"));
@@ -181,9 +181,9 @@ Test(server_state, a_slow_or_restless_server_is_told)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct server_state state;
 
-        state_read(&state, "Zxid: 0x100000001\nMode: follower\n", NULL,
+        diagnose_parse_replies(&state, "Zxid: 0x100000001\nMode: follower\n", NULL,
                    cases[i][0]);
-        (void)state_judge(&state, 1);
+        (void)diagnose_ensemble(&state, 1);
         cr_expect_str_eq(state.warning, cases[i][1]);
         cr_expect_eq(state.advice != NULL, cases[i][1][0] != '\0');
     }
@@ -196,17 +196,17 @@ Test(server_state, the_one_server_with_data_has_to_act)
                                "corrald --new-ensemble goes on\n";
     struct server_state states[3];
 
-    state_read(&states[0], "", NULL, "waits\tonly this server has data\n");
-    state_read(&states[1], "", NULL, lost);
-    state_read(&states[2], "", NULL, lost);
-    cr_expect_not(state_judge(states, 3));
+    diagnose_parse_replies(&states[0], "", NULL, "waits\tonly this server has data\n");
+    diagnose_parse_replies(&states[1], "", NULL, lost);
+    diagnose_parse_replies(&states[2], "", NULL, lost);
+    cr_expect_not(diagnose_ensemble(states, 3));
     cr_expect_not_null(strstr(states[0].advice, "--new-ensemble"));
     cr_expect_str_eq(states[1].problem,
                      "empty, waiting for the server with data");
     cr_expect_null(states[1].advice);
-    cr_expect_not(state_judge(&states[1], 2));
-    state_read(&states[1], "", NULL, lost);
-    cr_expect_not(state_judge(&states[1], 1));
+    cr_expect_not(diagnose_ensemble(&states[1], 2));
+    diagnose_parse_replies(&states[1], "", NULL, lost);
+    cr_expect_not(diagnose_ensemble(&states[1], 1));
     cr_expect_not_null(strstr(states[1].advice, "When most are lost"));
 }
 
@@ -215,18 +215,18 @@ Test(server_state, a_standalone_server_does_not_serve_for_an_ensemble)
 {
     struct server_state states[2];
 
-    state_read(&states[0], "", NULL, "waits\tno quorum of the voters\n");
-    state_read(&states[1], "Mode: standalone\n", NULL, NULL);
-    cr_expect_not(state_judge(states, 2));
+    diagnose_parse_replies(&states[0], "", NULL, "waits\tno quorum of the voters\n");
+    diagnose_parse_replies(&states[1], "Mode: standalone\n", NULL, NULL);
+    cr_expect_not(diagnose_ensemble(states, 2));
     cr_expect_str_eq(states[1].problem, "it runs alone, with data of its own");
 
-    state_read(&states[0], "Mode: leader\n", NULL, NULL);
-    state_read(&states[1], "Mode: standalone\n", NULL, NULL);
-    cr_expect(state_judge(states, 2));
+    diagnose_parse_replies(&states[0], "Mode: leader\n", NULL, NULL);
+    diagnose_parse_replies(&states[1], "Mode: standalone\n", NULL, NULL);
+    cr_expect(diagnose_ensemble(states, 2));
     cr_expect_str_eq(states[1].problem, "it runs alone, with data of its own");
 
-    state_read(&states[0], "", NULL, "waits\tno member yet: waiting\n");
-    state_read(&states[1], "Mode: standalone\n", NULL, NULL);
-    cr_expect(state_judge(states, 2));
+    diagnose_parse_replies(&states[0], "", NULL, "waits\tno member yet: waiting\n");
+    diagnose_parse_replies(&states[1], "Mode: standalone\n", NULL, NULL);
+    cr_expect(diagnose_ensemble(states, 2));
     cr_expect_str_empty(states[1].problem);
 }

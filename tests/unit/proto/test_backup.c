@@ -37,7 +37,7 @@ static int read_file(struct slice file, struct backup_head *found)
         if (file.len < BACKUP_BLOCK_HEAD_SIZE) {
             return ERR_CORRUPT;
         }
-        len = backup_get_length(file);
+        len = backup_get_block_length(file);
         if (len < 0 ||
             (size_t)len > file.len - (size_t)BACKUP_BLOCK_HEAD_SIZE) {
             return ERR_CORRUPT;

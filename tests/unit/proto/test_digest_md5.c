@@ -13,14 +13,14 @@ Test(digest_md5, each_item_has_a_value)
     };
 
     for (size_t i = 0; i < sizeof(good) / sizeof(*good); i++) {
-        cr_expect(digest_md5_is_token(slice_from_text(good[i])), "%s", good[i]);
+        cr_expect(digest_md5_token_is_valid(slice_from_text(good[i])), "%s", good[i]);
     }
     for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++) {
-        cr_expect_not(digest_md5_is_token(slice_from_text(bad[i])), "%s",
+        cr_expect_not(digest_md5_token_is_valid(slice_from_text(bad[i])), "%s",
                       bad[i]);
     }
-    cr_expect_not(digest_md5_is_token((struct slice){NULL, 0}));
-    cr_expect_not(digest_md5_is_token(SLICE_LITERAL("a=b,c\0=d")));
+    cr_expect_not(digest_md5_token_is_valid((struct slice){NULL, 0}));
+    cr_expect_not(digest_md5_token_is_valid(SLICE_LITERAL("a=b,c\0=d")));
 }
 
 Test(digest_md5, an_item_is_found_by_its_whole_name)
@@ -40,7 +40,7 @@ static void expect_hashed(const char *text, const char *bytes)
 {
     struct buf got = {0};
 
-    digest_md5_to_hash(text, &got);
+    digest_md5_encode_for_hash(text, &got);
     cr_expect_eq(got.len, strlen(bytes) + 1);
     cr_expect_str_eq((const char *)got.data, bytes);
     buf_finish(&got);

@@ -5,7 +5,7 @@
 
 static bool glob(const char *pattern, const char *name)
 {
-    return find_glob(slice_from_text(pattern), slice_from_text(name));
+    return find_glob_matches(slice_from_text(pattern), slice_from_text(name));
 }
 
 Test(find, patterns_match_as_in_a_shell)

@@ -20,7 +20,7 @@ Test(proto_frame, comes_out_when_it_is_whole_and_not_sooner)
     for (size_t len = 7; len <= sizeof(bytes); len++) {
         cr_assert_eq(
             frame_next(slice_make(bytes, len), FRAME_SIZE_MAX, &frame, &used),
-            FRAME_WHOLE);
+            FRAME_COMPLETE);
         cr_assert(slice_equal_text(frame, "abc"));
         cr_assert_eq(used, 7);
     }
@@ -33,7 +33,7 @@ Test(proto_frame, of_length_zero_is_whole)
     size_t used;
 
     cr_assert_eq(frame_next(slice_make(bytes, 4), 0, &frame, &used),
-                 FRAME_WHOLE);
+                 FRAME_COMPLETE);
     cr_assert_eq(frame.len, 0);
     cr_assert_eq(used, 4);
 }

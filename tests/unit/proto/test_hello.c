@@ -248,14 +248,14 @@ Test(proto_hello, the_highest_version_that_both_know)
 {
     struct hello a = sample(), b = sample();
 
-    cr_assert_eq(hello_version(&a, &b), 2);
+    cr_assert_eq(hello_common_version(&a, &b), 2);
     b.version_max = 1;
-    cr_assert_eq(hello_version(&a, &b), 1);
-    cr_assert_eq(hello_version(&b, &a), 1);
+    cr_assert_eq(hello_common_version(&a, &b), 1);
+    cr_assert_eq(hello_common_version(&b, &a), 1);
     b.version_min = 2;
     b.version_max = 3;
-    cr_assert_eq(hello_version(&a, &b), 2);
+    cr_assert_eq(hello_common_version(&a, &b), 2);
     b.version_min = 3;
-    cr_assert_eq(hello_version(&a, &b), 0);
-    cr_assert_eq(hello_version(&b, &a), 0);
+    cr_assert_eq(hello_common_version(&a, &b), 0);
+    cr_assert_eq(hello_common_version(&b, &a), 0);
 }

@@ -48,11 +48,11 @@ Test(proto_members, come_back_in_front_of_a_transaction)
     struct txn txn = {.op = ZK_OP_MULTI, .request_op = ZK_OP_MULTI}, txn_again;
 
     txn_encode(&txn, &bytes);
-    cr_assert_not(members_in(buf_bytes(&bytes)));
+    cr_assert_not(members_payload_has_record(buf_bytes(&bytes)));
     buf_clear(&bytes);
     members_encode(&joint, &bytes);
     txn_encode(&txn, &bytes);
-    cr_assert(members_in(buf_bytes(&bytes)));
+    cr_assert(members_payload_has_record(buf_bytes(&bytes)));
     cr_assert_eq(members_decode(buf_bytes(&bytes), arena, &again), 0);
     cr_assert(members_are_joint(&again));
     check_equal(&joint.old, &again.old);

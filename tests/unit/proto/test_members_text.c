@@ -21,7 +21,7 @@ static void expect_printed(const char *given, const char *printed)
 {
     struct member_list list;
     struct buf out = {0};
-    const char *wrong = members_text_read(slice_from_text(given), arena, &list);
+    const char *wrong = members_text_parse(slice_from_text(given), arena, &list);
 
     cr_assert_null(wrong, "%s", wrong);
     members_text_print(&list, 0x10000001f, &out);
@@ -63,7 +63,7 @@ Test(proto_members_text, tells_what_is_wrong)
 
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
         cr_expect_not_null(
-            members_text_read(slice_from_text(wrong[i]), arena, &list), "%s",
+            members_text_parse(slice_from_text(wrong[i]), arena, &list), "%s",
             wrong[i]);
     }
 }
@@ -81,7 +81,7 @@ static struct member member_of(const char *line)
 {
     struct member member;
 
-    cr_assert_null(members_text_server(slice_from_text(line), arena, &member));
+    cr_assert_null(members_text_parse_server(slice_from_text(line), arena, &member));
     return member;
 }
 
@@ -94,10 +94,10 @@ Test(proto_members_text, servers_collide_at_one_address)
     struct member any_too = member_of("4=127.0.0.1:1:2;0.0.0.0:3");
     struct member items[] = {a, any, same_port};
 
-    cr_expect(members_collide(&a, &(struct member_list){items, 3}));
-    cr_expect_not(members_collide(&a, &(struct member_list){items, 2}));
-    cr_expect_not(members_collide(&a, &(struct member_list){&other, 1}));
-    cr_expect_not(members_collide(&any, &(struct member_list){&any_too, 1}));
+    cr_expect(members_address_conflicts(&a, &(struct member_list){items, 3}));
+    cr_expect_not(members_address_conflicts(&a, &(struct member_list){items, 2}));
+    cr_expect_not(members_address_conflicts(&a, &(struct member_list){&other, 1}));
+    cr_expect_not(members_address_conflicts(&any, &(struct member_list){&any_too, 1}));
 }
 
 Test(proto_members_text, lists_stay_sorted)
@@ -106,13 +106,13 @@ Test(proto_members_text, lists_stay_sorted)
     struct member moved = member_of("2=c:1:2");
     struct member_list list = {0};
 
-    list = members_with(&list, &two, arena);
-    list = members_with(&list, &one, arena);
-    list = members_with(&list, &moved, arena);
+    list = members_copy_with(&list, &two, arena);
+    list = members_copy_with(&list, &one, arena);
+    list = members_copy_with(&list, &moved, arena);
     cr_assert_eq(list.count, 2);
     cr_expect_eq(list.items[0].id, 1);
     cr_expect(slice_equal(list.items[1].address, moved.address));
-    list = members_without(&list, 1, arena);
+    list = members_copy_without(&list, 1, arena);
     cr_assert_eq(list.count, 1);
     cr_expect_eq(list.items[0].id, 2);
 }
@@ -162,8 +162,8 @@ Test(proto_members_text, one_of_many_machines_needs_an_address)
         const struct member *hidden;
 
         cr_assert_null(
-            members_text_read(slice_from_text(cases[i].text), arena, &list));
-        hidden = members_find_hidden(&list);
+            members_text_parse(slice_from_text(cases[i].text), arena, &list));
+        hidden = members_find_unreachable(&list);
         cr_expect_eq(hidden == NULL ? 0 : hidden->id, cases[i].hidden, "%s",
                      cases[i].text);
     }

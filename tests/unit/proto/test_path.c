@@ -82,12 +82,12 @@ Test(path, bytes_that_are_no_utf8_are_refused)
 
 Test(path, the_weaker_check_wants_a_slash_and_no_nul)
 {
-    cr_assert(path_is_plausible(SLICE_LITERAL("/a/")));
-    cr_assert(path_is_plausible(SLICE_LITERAL("a/b")));
-    cr_assert_not(path_is_plausible(SLICE_LITERAL("a")));
-    cr_assert_not(path_is_plausible(SLICE_LITERAL("")));
-    cr_assert_not(path_is_plausible((struct slice){NULL, 0}));
-    cr_assert_not(path_is_plausible(SLICE_LITERAL("/a\0b")));
+    cr_assert(path_is_loosely_valid(SLICE_LITERAL("/a/")));
+    cr_assert(path_is_loosely_valid(SLICE_LITERAL("a/b")));
+    cr_assert_not(path_is_loosely_valid(SLICE_LITERAL("a")));
+    cr_assert_not(path_is_loosely_valid(SLICE_LITERAL("")));
+    cr_assert_not(path_is_loosely_valid((struct slice){NULL, 0}));
+    cr_assert_not(path_is_loosely_valid(SLICE_LITERAL("/a\0b")));
 }
 
 Test(path, four_paths_are_builtin)

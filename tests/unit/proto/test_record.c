@@ -113,7 +113,7 @@ Test(proto_record, the_crc_is_over_key_and_value)
 
     record_put_znode(&list, sample_znodes(&count));
     take_apart(&key, &sealed);
-    cr_assert_eq(record_open(key, sealed, &value), 0);
+    cr_assert_eq(record_verify_value(key, sealed, &value), 0);
     cr_assert_eq(value.len, sealed.len - 4);
     crc = crc32c(crc32c(0, key), value);
     cr_assert_eq(bytes_load32(sealed.ptr + value.len), crc);
@@ -131,11 +131,11 @@ Test(proto_record, every_flipped_bit_is_seen)
     take_apart(&key, &sealed);
     for (size_t bit = 8 * 8; bit < list.len * 8; bit++) {
         list.data[bit / 8] ^= (uint8_t)(1U << bit % 8);
-        cr_assert_eq(record_open(key, sealed, &value), ERR_CORRUPT);
+        cr_assert_eq(record_verify_value(key, sealed, &value), ERR_CORRUPT);
         list.data[bit / 8] ^= (uint8_t)(1U << bit % 8);
     }
     for (size_t len = 0; len < sealed.len; len++) {
-        cr_assert_eq(record_open(key, slice_make(sealed.ptr, len), &value),
+        cr_assert_eq(record_verify_value(key, slice_make(sealed.ptr, len), &value),
                      ERR_CORRUPT);
     }
 }

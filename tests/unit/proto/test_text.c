@@ -67,7 +67,7 @@ Test(proto_text, a_session_password_is_never_shown)
                       .op = ZK_OP_CREATE_SESSION,
                       .create_session = {30000, "passwordpassword"}};
 
-    txn_text(&txn, &out);
+    txn_format(&txn, &out);
     assert_text("createSession session=0x10 cxid=1 timeout=30000");
 }
 
@@ -82,11 +82,11 @@ Test(proto_text, a_long_multi_is_cut)
     }
     txn.multi.ops = ops;
     txn.multi.count = 2;
-    txn_text(&txn, &out);
+    txn_format(&txn, &out);
     assert_text("multi session=0x1 cxid=0 [delete path=\"/a\"; "
                 "delete path=\"/a\"]");
     txn.multi.count = 20;
-    txn_text(&txn, &out);
+    txn_format(&txn, &out);
     cr_assert(out_has("; and 12 more]"));
 }
 
@@ -96,20 +96,20 @@ Test(proto_text, txns_name_what_happened)
     struct txn txn = {
         .session_id = 1, .cxid = 2, .op = ZK_OP_MULTI, .multi = {&part, 1}};
 
-    txn_text(&txn, &out);
+    txn_format(&txn, &out);
     assert_text("multi session=0x1 cxid=2 [check path=\"/c\"]");
     txn = (struct txn){.session_id = 1,
                        .op = ZK_OP_CREATE,
                        .create = {.path = SLICE_LITERAL("/d"),
                                   .ephemeral_owner = 1,
                                   .parent_sequence = 4}};
-    txn_text(&txn, &out);
+    txn_format(&txn, &out);
     assert_text("create session=0x1 cxid=0 path=\"/d\" data=null acls=0 "
                 "owner=0x1 sequence=4");
     txn = (struct txn){
         .session_id = 1,
         .op = ZK_OP_SET_DATA,
         .set_data = {SLICE_LITERAL("/a"), SLICE_LITERAL("secret"), 1}};
-    txn_text(&txn, &out);
+    txn_format(&txn, &out);
     assert_text("setData session=0x1 cxid=0 path=\"/a\" data=6B version=1");
 }

@@ -9,28 +9,28 @@ Test(claim_line, names_of_kazoo_and_curator_are_known)
 {
     static const struct {
         const char *name;
-        enum line_role role;
+        enum lock_role role;
         int64_t number;
     } cases[] = {
-        {"0123456789abcdef0123456789abcdef__lock__0000000012", LINE_WRITER, 12},
-        {"0123456789abcdef0123456789abcdef__rlock__0000000013", LINE_READER,
+        {"0123456789abcdef0123456789abcdef__lock__0000000012", LOCK_ROLE_WRITER, 12},
+        {"0123456789abcdef0123456789abcdef__rlock__0000000013", LOCK_ROLE_READER,
          13},
-        {"_c_8b3a-lock-0000000014", LINE_WRITER, 14},
-        {"lock-0000000014", LINE_WRITER, 14},
-        {"_c_8b3a-latch-0000000015", LINE_WRITER, 15},
-        {"_c_8b3a-__WRIT__0000000016", LINE_WRITER, 16},
-        {"_c_8b3a-__READ__0000000017", LINE_READER, 17},
-        {"_c_8b3a-lease-0000000018", LINE_LEASE, 18},
-        {"x__lock__2147483647", LINE_WRITER, 2147483647},
-        {"x__lock__-2147483648", LINE_WRITER, -2147483648LL},
-        {"x__lock__-000000001", LINE_WRITER, -1},
-        {"_c_x-lock--2147483648", LINE_WRITER, -2147483648LL},
-        {"x__lock__2147483648", LINE_WRITER, 2147483648LL},
-        {"x__lock__12345678901", LINE_WRITER, 12345678901LL},
+        {"_c_8b3a-lock-0000000014", LOCK_ROLE_WRITER, 14},
+        {"lock-0000000014", LOCK_ROLE_WRITER, 14},
+        {"_c_8b3a-latch-0000000015", LOCK_ROLE_WRITER, 15},
+        {"_c_8b3a-__WRIT__0000000016", LOCK_ROLE_WRITER, 16},
+        {"_c_8b3a-__READ__0000000017", LOCK_ROLE_READER, 17},
+        {"_c_8b3a-lease-0000000018", LOCK_ROLE_LEASE, 18},
+        {"x__lock__2147483647", LOCK_ROLE_WRITER, 2147483647},
+        {"x__lock__-2147483648", LOCK_ROLE_WRITER, -2147483648LL},
+        {"x__lock__-000000001", LOCK_ROLE_WRITER, -1},
+        {"_c_x-lock--2147483648", LOCK_ROLE_WRITER, -2147483648LL},
+        {"x__lock__2147483648", LOCK_ROLE_WRITER, 2147483648LL},
+        {"x__lock__12345678901", LOCK_ROLE_WRITER, 12345678901LL},
     };
 
     for (size_t i = 0; i < COUNT(cases); i++) {
-        struct line_place place = line_place(cases[i].name);
+        struct lock_queue_entry place = lock_queue_parse_name(cases[i].name);
 
         cr_expect_eq(place.role, cases[i].role, "%s", cases[i].name);
         cr_expect_eq(place.number, cases[i].number, "%s", cases[i].name);
@@ -55,23 +55,23 @@ Test(claim_line, other_names_are_nobody)
     };
 
     for (size_t i = 0; i < COUNT(names); i++) {
-        cr_expect_eq(line_place(names[i]).role, LINE_NOBODY, "%s", names[i]);
+        cr_expect_eq(lock_queue_parse_name(names[i]).role, LOCK_ROLE_NONE, "%s", names[i]);
     }
 }
 
 Test(claim_line, numbers_go_on_past_two_to_the_31)
 {
     /* Apache's: below zero; Corral's: above. */
-    cr_expect(line_is_before(1, 2));
-    cr_expect_not(line_is_before(2, 1));
-    cr_expect_not(line_is_before(2, 2));
-    cr_expect(line_is_before(INT32_MAX, INT32_MIN));
-    cr_expect_not(line_is_before(INT32_MIN, INT32_MAX));
-    cr_expect(line_is_before(-1, 0));
-    cr_expect_not(line_is_before(0, -1));
-    cr_expect(line_is_before(INT32_MAX, (int64_t)INT32_MAX + 1));
-    cr_expect_not(line_is_before((int64_t)INT32_MAX + 1, INT32_MAX));
-    cr_expect(line_is_before(9999999999, 10000000000));
+    cr_expect(lock_queue_is_before(1, 2));
+    cr_expect_not(lock_queue_is_before(2, 1));
+    cr_expect_not(lock_queue_is_before(2, 2));
+    cr_expect(lock_queue_is_before(INT32_MAX, INT32_MIN));
+    cr_expect_not(lock_queue_is_before(INT32_MIN, INT32_MAX));
+    cr_expect(lock_queue_is_before(-1, 0));
+    cr_expect_not(lock_queue_is_before(0, -1));
+    cr_expect(lock_queue_is_before(INT32_MAX, (int64_t)INT32_MAX + 1));
+    cr_expect_not(lock_queue_is_before((int64_t)INT32_MAX + 1, INT32_MAX));
+    cr_expect(lock_queue_is_before(9999999999, 10000000000));
 }
 
 static const char *wait_for(const char *own, bool *found)
@@ -82,7 +82,7 @@ static const char *wait_for(const char *own, bool *found)
         "b__rlock__0000000002", "_c_c-lock-0000000003",
         "_c_f-lease-0000000000"};
 
-    return line_wait_for(names, COUNT(names), own, found);
+    return lock_queue_predecessor(names, COUNT(names), own, found);
 }
 
 Test(claim_line, a_writer_waits_for_the_one_before_it)
@@ -125,11 +125,11 @@ Test(claim_line, the_line_goes_on_over_the_wrap)
     bool found;
 
     cr_expect_null(
-        line_wait_for(names, COUNT(names), "a__lock__2147483646", &found));
+        lock_queue_predecessor(names, COUNT(names), "a__lock__2147483646", &found));
     cr_expect_str_eq(
-        line_wait_for(names, COUNT(names), "c__lock__-2147483648", &found),
+        lock_queue_predecessor(names, COUNT(names), "c__lock__-2147483648", &found),
         "b__lock__2147483647");
     cr_expect_str_eq(
-        line_wait_for(names, COUNT(names), "d__lock__-2147483647", &found),
+        lock_queue_predecessor(names, COUNT(names), "d__lock__-2147483647", &found),
         "c__lock__-2147483648");
 }

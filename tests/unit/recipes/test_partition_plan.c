@@ -10,7 +10,7 @@ enum { MEMBERS = 9, SHARES = 31 };
 static size_t quota(size_t before, size_t members, size_t shares)
 {
     return partition_quota(
-        (struct partition_place){.before = before, .members = members}, shares);
+        (struct partition_rank){.before = before, .members = members}, shares);
 }
 
 Test(partition_plan, all_shares_are_somebodys_and_evenly)
@@ -55,13 +55,13 @@ Test(partition_plan, the_place_is_that_of_the_number)
     static const char *const names[] = {
         "b__lock__0000000012", "ours__lock__0000000010", "lost+found",
         "c__lock__0000000009", "a__lock__0000000011"};
-    struct partition_place place = partition_place(names, 5, names[1]);
+    struct partition_rank place = partition_member_rank(names, 5, names[1]);
 
     cr_assert_eq(place.before, 1);
     cr_assert_eq(place.members, 4);
-    cr_assert_eq(partition_place(names, 5, "x__lock__0000000001").members, 0);
+    cr_assert_eq(partition_member_rank(names, 5, "x__lock__0000000001").members, 0);
     cr_assert_eq(
-        partition_quota((struct partition_place){.members = 0}, SHARES), 0);
+        partition_quota((struct partition_rank){.members = 0}, SHARES), 0);
 }
 
 /* Behind the greatest number of 32 bits Apache's go on below zero. */
@@ -70,6 +70,6 @@ Test(partition_plan, the_place_survives_a_number_that_turns_over)
     static const char *const names[] = {"a__lock__2147483647",
                                         "b__lock__-2147483648"};
 
-    cr_assert_eq(partition_place(names, 2, names[0]).before, 0);
-    cr_assert_eq(partition_place(names, 2, names[1]).before, 1);
+    cr_assert_eq(partition_member_rank(names, 2, names[0]).before, 0);
+    cr_assert_eq(partition_member_rank(names, 2, names[1]).before, 1);
 }

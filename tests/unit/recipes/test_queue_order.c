@@ -7,7 +7,7 @@ static void expect_in_order(const char *const *names, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         for (size_t j = 0; j < count; j++) {
-            int order = queue_compare(names[i], names[j]);
+            int order = queue_compare_entries(names[i], names[j]);
 
             cr_expect_eq((order > 0) - (order < 0), (i > j) - (i < j),
                          "%s and %s", names[i], names[j]);

@@ -178,8 +178,8 @@ Test(retry, what_is_too_long_for_the_servers_is_given_up)
     struct fake fake;
 
     start_large(&fake, &verdict);
-    retry_alone(fake.client, send_large, keep_result, &verdict);
-    for (int i = 0; i < RETRY_TOO_LONG; i++) {
+    retry_start_detached(fake.client, send_large, keep_result, &verdict);
+    for (int i = 0; i < RETRY_OVERSIZE_LIMIT; i++) {
         hang_up_on(&fake, ZK_OP_SET_DATA);
     }
     expect_too_long(&fake, &verdict);
@@ -200,7 +200,7 @@ Test(retry, a_node_that_is_too_long_for_the_servers_is_given_up)
 
     start_large(&fake, &verdict);
     node = recipe_node_create(fake.client, &options, keep_code, &verdict);
-    for (int i = 0; i < RETRY_TOO_LONG; i++) {
+    for (int i = 0; i < RETRY_OVERSIZE_LIMIT; i++) {
         struct client_request request;
 
         hang_up_on(&fake, ZK_OP_CREATE2);

@@ -224,7 +224,7 @@ static void hear(struct peers *peers, uint64_t id,
         hear_vote(peers, id, msg);
     } else if (!peers->peer[id].up) {
         return; /* lost */
-    } else if (peer_msg_is_replicas(msg->type)) {
+    } else if (peer_msg_is_for_replica(msg->type)) {
         peers_write_down(peers, id, msg);
     } else if (e->link == PEER_LINK_LEARNER) {
         hear_leader(peers, id, msg);

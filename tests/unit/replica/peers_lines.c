@@ -49,7 +49,7 @@ static void write_order(struct peers *peers,
     const struct peer_msg *msg = &effect->message;
     struct buf *order = &peers->order;
 
-    if ((!peer_msg_is_replicas(msg->type) && msg->type != PEER_PROPOSE &&
+    if ((!peer_msg_is_for_replica(msg->type) && msg->type != PEER_PROPOSE &&
          msg->type != PEER_COMMIT && msg->type != PEER_ACK) ||
         msg->type == PEER_STATUS || msg->type == PEER_RECLAIM) {
         return;
@@ -94,7 +94,7 @@ static void write_entries(struct peers *peers, const struct peer_msg *msg)
                 bytes_load32(bytes.ptr + at + 16));
         }
     } else if (msg->type == PEER_STATUS) {
-        for (size_t at = 0; at < bytes.len; at += peer_status_size(msg)) {
+        for (size_t at = 0; at < bytes.len; at += peer_status_entry_size(msg)) {
             buf_printf(&peers->lines, " 0x%" PRIx64,
                        bytes_load64(bytes.ptr + at));
             if (msg->status.owned) {

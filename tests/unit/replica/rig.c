@@ -138,7 +138,7 @@ static void carry_out(struct rig *rig)
                         ? "gone"
                         : (const char *)effect->token.ptr);
                 break;
-            case REPLICA_ASK_HISTORY:
+            case REPLICA_QUERY_HISTORY:
                 buf_printf(&rig->log, "history conn=%llu now=%llx\n",
                            (unsigned long long)effect->question->conn_id,
                            (unsigned long long)effect->question->now);

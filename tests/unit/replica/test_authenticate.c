@@ -47,7 +47,7 @@ Test(replica_authenticate, tokens_go_to_and_fro_until_the_client_is_known)
     rig_token(&rig, client, "");
     rig_expect_tokens(&rig, "\n");
     rig_expect(client, "");
-    rig_authenticated(&rig, client, REPLICA_SASL_GOES_ON, "who?", "");
+    rig_authenticated(&rig, client, REPLICA_SASL_CONTINUE, "who?", "");
     rig_expect(client, "1 sasl z0 'who?'\n");
     rig_token(&rig, client, "bob");
     rig_expect_tokens(&rig, "bob\n");
@@ -69,7 +69,7 @@ Test(replica_authenticate, later_requests_wait_for_the_token)
     rig_expect(client, "");
     cr_assert(client->paused);
     rig_make(&rig, other, "/b", "");
-    rig_authenticated(&rig, client, REPLICA_SASL_GOES_ON, "y", "");
+    rig_authenticated(&rig, client, REPLICA_SASL_CONTINUE, "y", "");
     rig_expect(client, "1 sasl z0 'y'\n-2 ping z0\n2 create z4 /a\n");
     cr_assert_not(client->paused);
 }
@@ -153,7 +153,7 @@ Test(replica_authenticate, the_end_of_a_connection_ends_its_exchange)
     rig_hang_up(&rig, client);
     rig_authenticated(&rig, client, REPLICA_SASL_DONE, NULL, "bob");
     rig_token(&rig, other, "y");
-    rig_authenticated(&rig, other, REPLICA_SASL_GOES_ON, "z", "");
+    rig_authenticated(&rig, other, REPLICA_SASL_CONTINUE, "z", "");
     rig_hang_up(&rig, other);
     rig_expect_tokens(&rig, "x\ngone\ny\ngone\n");
 }

@@ -360,7 +360,7 @@ Test(replica_budget, rejected_rule_changes_are_not_rate_limited)
         rig_send(rig, client,
                  request_create(FENCES_PATH "/x", "", ZK_PERSISTENT));
     }
-    cr_assert(wait_rules_possible(rig->replica));
+    cr_assert(forwarded_may_change_rules(rig->replica));
     rig_settle(rig);
     cr_assert_eq(client->asked_count, 0);
 }

@@ -11,7 +11,7 @@ enum { NODES = 5000, SESSION = 77 };
 static const struct zk_acl open_acl[] = {
     {31, {SLICE_LITERAL("world"), SLICE_LITERAL("anyone")}}};
 
-static void put_node(struct copy *copy, const char *path, uint64_t owner)
+static void put_node(struct snapshot_builder *copy, const char *path, uint64_t owner)
 {
     struct znode_record record = {.path = slice_from_text(path),
                                   .data = SLICE_LITERAL("some data"),
@@ -23,31 +23,31 @@ static void put_node(struct copy *copy, const char *path, uint64_t owner)
                                   .acl = open_acl,
                                   .acl_count = 1};
 
-    cr_assert_eq(copy_znode(copy, &record), 0, "%s", path);
+    cr_assert_eq(snapshot_builder_add_znode(copy, &record), 0, "%s", path);
 }
 
-static struct copy *make(void)
+static struct snapshot_builder *make(void)
 {
-    struct copy *copy = copy_create(1);
+    struct snapshot_builder *copy = snapshot_builder_create(1);
     struct session_record session = {.id = SESSION, .timeout_ms = 4000};
     char path[32];
 
-    cr_assert_eq(copy_session(copy, &session), 0);
-    cr_assert_eq(copy_session(copy, &session), ERR_CORRUPT);
+    cr_assert_eq(snapshot_builder_add_session(copy, &session), 0);
+    cr_assert_eq(snapshot_builder_add_session(copy, &session), ERR_CORRUPT);
     put_node(copy, "/a", 0);
     for (int i = 0; i < NODES; i++) {
         (void)snprintf(path, sizeof(path), "/a/%d", i);
         put_node(copy, path, i == 0 ? SESSION : 0);
     }
-    copy_loaded(copy);
+    snapshot_builder_end_records(copy);
     return copy;
 }
 
 /* Loads what copy gives into another one; counts chunks. */
-static struct copy *pass_on(struct copy *copy, struct marker_record *marker,
+static struct snapshot_builder *pass_on(struct snapshot_builder *copy, struct marker_record *marker,
                             int *chunks)
 {
-    struct copy *other = copy_create(2);
+    struct snapshot_builder *other = snapshot_builder_create(2);
     struct arena *arena = arena_create(4096);
     struct buf list = {0};
     bool last = false;
@@ -57,7 +57,7 @@ static struct copy *pass_on(struct copy *copy, struct marker_record *marker,
         struct slice left;
 
         buf_clear(&list);
-        last = copy_take(copy, ZXID, &list);
+        last = snapshot_builder_next_chunk(copy, ZXID, &list);
         left = buf_bytes(&list);
         while (record_next(&left, &entry) == 0) {
             struct session_record session;
@@ -68,14 +68,14 @@ static struct copy *pass_on(struct copy *copy, struct marker_record *marker,
                 cr_assert_eq(record_get_marker(&entry, marker), 0);
             } else if (entry.key.ptr[0] == 's') {
                 cr_assert_eq(record_get_session(&entry, &session), 0);
-                cr_assert_eq(copy_session(other, &session), 0);
+                cr_assert_eq(snapshot_builder_add_session(other, &session), 0);
             } else {
                 cr_assert_eq(record_get_znode(&entry, arena, &znode), 0);
-                cr_assert_eq(copy_znode(other, &znode), 0);
+                cr_assert_eq(snapshot_builder_add_znode(other, &znode), 0);
             }
         }
     }
-    copy_loaded(other);
+    snapshot_builder_end_records(other);
     buf_finish(&list);
     arena_destroy(arena);
     return other;
@@ -83,7 +83,7 @@ static struct copy *pass_on(struct copy *copy, struct marker_record *marker,
 
 Test(copy, comes_in_chunks_and_is_the_same)
 {
-    struct copy *first = make(), *second, *third;
+    struct snapshot_builder *first = make(), *second, *third;
     struct marker_record marker = {0}, again = {0};
     int chunks;
 
@@ -95,15 +95,15 @@ Test(copy, comes_in_chunks_and_is_the_same)
     third = pass_on(second, &again, &chunks);
     cr_assert_eq(again.tree_digest, marker.tree_digest);
     cr_assert_eq(again.session_digest, marker.session_digest);
-    copy_destroy(first);
-    copy_destroy(second);
-    copy_destroy(third);
+    snapshot_builder_destroy(first);
+    snapshot_builder_destroy(second);
+    snapshot_builder_destroy(third);
 }
 
 /* The snapshot had some of what the transactions do. */
 Test(copy, transactions_may_overlap_the_records)
 {
-    struct copy *copy = make(), *other;
+    struct snapshot_builder *copy = make(), *other;
     struct marker_record marker = {0};
     struct txn create = {.session_id = SESSION + 1,
                          .op = ZK_OP_CREATE_SESSION,
@@ -117,14 +117,14 @@ Test(copy, transactions_may_overlap_the_records)
                        .remove.path = SLICE_LITERAL("/not/there")};
     int chunks;
 
-    copy_txn(copy, 5, &create);
-    copy_txn(copy, 5, &create);
-    copy_txn(copy, 6, &gone);
-    copy_txn(copy, 7, &end);
-    copy_txn(copy, 7, &end);
+    snapshot_builder_apply_txn(copy, 5, &create);
+    snapshot_builder_apply_txn(copy, 5, &create);
+    snapshot_builder_apply_txn(copy, 6, &gone);
+    snapshot_builder_apply_txn(copy, 7, &end);
+    snapshot_builder_apply_txn(copy, 7, &end);
     other = pass_on(copy, &marker, &chunks);
     cr_assert_eq(marker.session_count, 1);
     cr_assert_eq(marker.znode_count, NODES + 4); /* without the ephemeral */
-    copy_destroy(copy);
-    copy_destroy(other);
+    snapshot_builder_destroy(copy);
+    snapshot_builder_destroy(other);
 }

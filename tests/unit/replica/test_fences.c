@@ -360,13 +360,13 @@ Test(replica_fences, such_a_member_gets_no_link_once_there_is_one)
     serve();
     peers_cut(&peers, 1);
     cr_assert_eq(fence(TRY_SHOP, ZK_PERM_ALL), 0);
-    cr_assert_lt(replica_version_least(rig->replica), PEER_VERSION_FENCES);
+    cr_assert_lt(replica_min_peer_version(rig->replica), PEER_VERSION_FENCES);
     rig_send(rig, super, with_acl(SHOP, &acl));
     peers.version = PEER_VERSION_FENCES - 1;
     peers_join(&peers, 1);
     peers_pass(&peers, 40);
     cr_expect_not(peers.peer[1].up);
-    cr_expect_eq(replica_version_least(rig->replica), PEER_VERSION_FENCES);
+    cr_expect_eq(replica_min_peer_version(rig->replica), PEER_VERSION_FENCES);
 }
 
 /* A follower applies what its leader sends, of whichever release. */

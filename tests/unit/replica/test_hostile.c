@@ -190,7 +190,7 @@ static void say_anything(uint64_t id)
         case PEER_STATUS:
             msg.status.disk_low = below(2) == 0;
             msg.status.owned = below(2) == 0;
-            payload = some_bytes(peer_status_size(&msg));
+            payload = some_bytes(peer_status_entry_size(&msg));
             break;
         default:
             msg.digest.tree = below(2);

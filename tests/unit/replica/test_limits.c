@@ -223,30 +223,30 @@ Test(replica_limits, what_is_held_for_a_client_is_counted)
     struct test_client *client = serve(), *other = rig_connect(&rig);
     uint64_t id = client->conn_id;
 
-    cr_assert_eq(inspect_held(rig.replica), 0);
+    cr_assert_eq(inspect_client_memory(rig.replica), 0);
     rig_send(&rig, client, request_set("/", "", -1));
     rig_send(&rig, client, request_watch(ZK_OP_EXISTS, "/0123456789", false));
-    cr_assert_geq(inspect_held(rig.replica), 10);
-    cr_assert_eq(inspect_conn_held(rig.replica, id), inspect_held(rig.replica));
+    cr_assert_geq(inspect_client_memory(rig.replica), 10);
+    cr_assert_eq(inspect_conn_memory(rig.replica, id), inspect_client_memory(rig.replica));
     rig_settle(&rig);
-    cr_assert_eq(inspect_held(rig.replica), 0);
+    cr_assert_eq(inspect_client_memory(rig.replica), 0);
     rig_ask(&rig, client, request_watch(ZK_OP_EXISTS, "/0123456789", true));
     rig_ask(&rig, other, request_watch(ZK_OP_EXISTS, "/0123456789", true));
-    cr_assert_geq(inspect_conn_held(rig.replica, id), 11);
+    cr_assert_geq(inspect_conn_memory(rig.replica, id), 11);
     rig_ask(&rig, client, request_auth("digest", "a:b"));
     inspect_hold(rig.replica);
     rig_send(&rig, client, request_watch(ZK_OP_EXISTS, "/0123456789", false));
-    cr_assert_eq(inspect_held(rig.replica),
-                 inspect_conn_held(rig.replica, id) +
-                     inspect_conn_held(rig.replica, other->conn_id));
+    cr_assert_eq(inspect_client_memory(rig.replica),
+                 inspect_conn_memory(rig.replica, id) +
+                     inspect_conn_memory(rig.replica, other->conn_id));
     rig_hang_up(&rig, client);
-    cr_assert_eq(inspect_conn_held(rig.replica, id), 0);
-    cr_assert_eq(inspect_held(rig.replica),
-                 inspect_conn_held(rig.replica, other->conn_id));
+    cr_assert_eq(inspect_conn_memory(rig.replica, id), 0);
+    cr_assert_eq(inspect_client_memory(rig.replica),
+                 inspect_conn_memory(rig.replica, other->conn_id));
     inspect_release(rig.replica);
     rig_hang_up(&rig, other);
     rig_settle(&rig);
-    cr_assert_eq(inspect_held(rig.replica), 0);
+    cr_assert_eq(inspect_client_memory(rig.replica), 0);
 }
 
 /* In its turn, and the session goes on. */

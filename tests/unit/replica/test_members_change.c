@@ -205,14 +205,14 @@ Test(replica_members_change, old_data_wait_for_the_end_of_the_upgrade)
     rig.config.data_is_new = false;
     serve();
     become_super();
-    cr_expect_eq(replica_version_least(rig.replica), 1);
+    cr_expect_eq(replica_min_peer_version(rig.replica), 1);
     cr_expect_eq(change(ZK_MEMBERS_ADD, "2=b:1:2:observer;3"),
                  ZK_RECONFIG_DISABLED);
     cr_expect_eq(change(ZK_MEMBERS_UPGRADE, ""), ZK_OK);
-    cr_expect_eq(replica_version_least(rig.replica), 3);
+    cr_expect_eq(replica_min_peer_version(rig.replica), 3);
     cr_expect_eq(change(ZK_MEMBERS_ADD, "2=b:1:2:observer;3"), ZK_OK);
     rig_restart(&rig);
-    cr_expect_eq(replica_version_least(rig.replica), 3);
+    cr_expect_eq(replica_min_peer_version(rig.replica), 3);
 }
 
 /* This member by the last record that was proposed, a FINAL; no address. */

@@ -16,7 +16,7 @@ static void offer(const char *path, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         if (!samples_skip(&samples, 3)) {
-            samples_keep(
+            samples_add(
                 &samples,
                 &(struct sample){.path = slice_from_text(path), .requests = 3});
         }

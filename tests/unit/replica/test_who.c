@@ -211,7 +211,7 @@ Test(replica_who, names_cannot_pass_for_others)
         id_of("super", ""), id_of("x509", "CN=a b,O=c")};
 
     cr_assert(slice_equal_text(
-        auth_who(ids, 4, arena),
+        auth_format_author(ids, 4, arena),
         "::1 x509:CN=a b%2CO=c,digest:a%2Csasl%25%0A%C2%9B%FF\xc3\xa4"));
 }
 
@@ -231,7 +231,7 @@ Test(replica_who, a_long_text_ends_after_a_whole_character)
         }
         buf_append_text(&name, "x:HASH");
         ids[1].id = buf_bytes(&name);
-        who = auth_who(ids, 3, arena);
+        who = auth_format_author(ids, 3, arena);
         /* 20 bytes, and 78 characters or escapes of three. */
         cr_assert_eq(who.len, 254);
         cr_assert(

@@ -277,7 +277,7 @@ uint64_t scene_mark(const struct sim *sim, enum zab_mark mark)
 
     for (unsigned server = 1; server <= sim_servers(sim); server++) {
         if (sim_up(sim, server)) {
-            count += zab_marks(scene_zab(sim, server))[mark];
+            count += zab_coverage_marks(scene_zab(sim, server))[mark];
         }
     }
     return count;

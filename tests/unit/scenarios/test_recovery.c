@@ -257,7 +257,7 @@ Test(scenario_13, a_longer_log_of_an_old_epoch_is_cut_at_the_common_point)
     scene_make(sim, 1, "/m", 20);
     sim_heal_all(sim);
     scene_until_phase(sim, old, "promising");
-    cr_expect_eq(zab_logged(scene_zab(sim, old)), common + 3);
+    cr_expect_eq(zab_last_logged_zxid(scene_zab(sim, old)), common + 3);
     while (scene_mark(sim, ZAB_MARK_SYNC_TRUNC) == 0) {
         scene_steps(sim, 1);
     }

@@ -40,12 +40,12 @@ bool loop_has_migrated(const struct loop *loop)
     (void)loop;
     return false;
 }
-uint32_t loop_move_attempt(const struct loop *loop)
+uint32_t loop_migration_attempt(const struct loop *loop)
 {
     (void)loop;
     return 0;
 }
-int loop_migrate_order(struct loop *loop, struct slice order,
+int loop_run_migrate_command(struct loop *loop, struct slice order,
                        char why[LOOP_WHY_SIZE])
 {
     (void)loop;
@@ -60,7 +60,7 @@ bool inspect_cluster_id(const struct replica *replica,
     (void)id;
     return false;
 }
-struct admin_state *loop_admin(struct loop *loop)
+struct admin_state *loop_admin_state(struct loop *loop)
 {
     (void)loop;
     return &fake.admin;

@@ -72,12 +72,12 @@ void loop_input(struct loop *loop, struct replica_input *input)
     }
 }
 
-bool loop_full(struct loop *loop)
+bool loop_budget_exhausted(struct loop *loop)
 {
     return loop->frames_max != 0 && loop->frames_now >= loop->frames_max;
 }
 
-bool loop_half_full(struct loop *loop)
+bool loop_budget_half_used(struct loop *loop)
 {
     return loop->frames_max != 0 && loop->frames_now >= loop->frames_max / 2;
 }
@@ -92,17 +92,17 @@ void loop_prefetch(const struct loop *loop,
     }
 }
 
-struct arena *loop_bytes(struct loop *loop)
+struct arena *loop_output_arena(struct loop *loop)
 {
     return loop->bytes;
 }
 
-size_t loop_clients_held(const struct loop *loop)
+size_t loop_total_client_memory(const struct loop *loop)
 {
     return loop->held_each * net_client_count(loop->net);
 }
 
-size_t loop_client_held(const struct loop *loop, uint64_t conn_id)
+size_t loop_client_memory(const struct loop *loop, uint64_t conn_id)
 {
     (void)conn_id;
     return loop->held_each;
@@ -111,7 +111,7 @@ size_t loop_client_held(const struct loop *loop, uint64_t conn_id)
 /* ---- config.c, admin.c: the word ruok says imok, mntr a long text, stmk
  * wants eight bytes, the rest is refused ---- */
 
-bool config_word_allowed(const struct config *config, const char *word)
+bool config_four_letter_allowed(const struct config *config, const char *word)
 {
     (void)config;
     return strcmp(word, "ruok") == 0 || strcmp(word, "mntr") == 0 ||
@@ -163,7 +163,7 @@ bool admin_may_dump(struct loop *loop)
     return false;
 }
 
-bool admin_wants_bytes(const char *word, struct slice rest)
+bool admin_needs_argument(const char *word, struct slice rest)
 {
     return strcmp(word, "stmk") == 0 && rest.len < 8;
 }

@@ -50,7 +50,7 @@ bool loop_is_backlogged(const struct loop *loop)
     return false;
 }
 
-bool loop_peers_full(struct loop *loop)
+bool loop_peer_budget_exhausted(struct loop *loop)
 {
     return loop->frames_max != 0 && loop->frames_now >= loop->frames_max;
 }
@@ -61,12 +61,12 @@ bool loop_cluster_id(const struct loop *loop, uint8_t *id)
     return loop->has_cluster;
 }
 
-uint32_t loop_version_least(const struct loop *loop)
+uint32_t loop_min_peer_version(const struct loop *loop)
 {
     return loop->version_least;
 }
 
-struct slice loop_operator(const struct loop *loop)
+struct slice loop_operator_digest(const struct loop *loop)
 {
     (void)loop;
     return SLICE_LITERAL("super:D/InIHSb7yEEbrWz8b9l71RjZJU=");
@@ -77,7 +77,7 @@ void loop_fail(struct loop *loop, int err)
     loop->failure = err;
 }
 
-void loop_replaced(struct loop *loop)
+void loop_stop_as_replaced(struct loop *loop)
 {
     loop->replaced = true;
 }

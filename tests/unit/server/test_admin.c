@@ -475,9 +475,9 @@ Test(server_admin, mask_is_eight_bytes_behind_the_word)
     int slices;
     char *text;
 
-    cr_expect(admin_wants_bytes("stmk", SLICE_LITERAL("1234567")));
-    cr_expect_not(admin_wants_bytes("stmk", SLICE_LITERAL("12345678")));
-    cr_expect_not(admin_wants_bytes("ruok", SLICE_LITERAL("")));
+    cr_expect(admin_needs_argument("stmk", SLICE_LITERAL("1234567")));
+    cr_expect_not(admin_needs_argument("stmk", SLICE_LITERAL("12345678")));
+    cr_expect_not(admin_needs_argument("ruok", SLICE_LITERAL("")));
     text = ask("stmk", SLICE_LITERAL("\0\0\0\0\0\0\2\2"), &slices);
     cr_expect_str_eq(text, "514");
     mem_free(text);

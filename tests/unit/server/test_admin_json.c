@@ -7,7 +7,7 @@
 
 static char *answer(const struct admin_request *request, int status)
 {
-    struct admin_job *job = admin_ask(admin_rig_loop(), request);
+    struct admin_job *job = admin_begin_http(admin_rig_loop(), request);
     struct buf out = {0};
 
     while (!admin_step(job, &out)) {
@@ -79,7 +79,7 @@ Test(server_admin_json, every_word_has_a_command_that_answers)
     for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
         char *got;
 
-        cr_assert_eq(admin_find_word(words[i]), admin_find_command(words[i]));
+        cr_assert_eq(admin_find_four_letter(words[i]), admin_find_command(words[i]));
         got = answer(&(struct admin_request){.name = words[i], .address = ""},
                      200);
         cr_expect_not_null(strstr(got, "\"error\" : null\n}\n"), "%s", got);
@@ -208,13 +208,13 @@ Test(server_admin_json, metrics_have_all_of_mntr)
     struct inspect_server server;
     struct buf out = {0};
     struct admin_job *job =
-        admin_ask(admin_rig_loop(), &(struct admin_request){.name = "mntr"});
+        admin_begin_http(admin_rig_loop(), &(struct admin_request){.name = "mntr"});
     char *line, *rest;
 
     fake.config.ensemble = true;
     walk.out = &out;
-    admin_look(job, &server);
-    mntr_walk(job, &server, &walk);
+    admin_inspect_server(job, &server);
+    mntr_write_metrics(job, &server, &walk);
     admin_end(job);
     buf_append(&out, slice_make("", 1));
     rest = (char *)out.data;

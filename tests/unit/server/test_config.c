@@ -23,11 +23,11 @@ Test(server_config, bare_start_is_safe_and_complete)
     cr_expect_str_eq(config.log_dir, "./corral-data");
     cr_expect_eq(config.client_port, 2181);
     cr_expect(config.force_sync && config.ttl_nodes && config.hard_quotas);
-    cr_expect(config_word_allowed(&config, "mntr"));
-    cr_expect(config_word_allowed(&config, "stat"));
-    cr_expect_not(config_word_allowed(&config, "wchs"));
-    cr_expect_not(config_word_allowed(&config, "wchp"));
-    cr_expect_not(config_word_allowed(&config, "wchc"));
+    cr_expect(config_four_letter_allowed(&config, "mntr"));
+    cr_expect(config_four_letter_allowed(&config, "stat"));
+    cr_expect_not(config_four_letter_allowed(&config, "wchs"));
+    cr_expect_not(config_four_letter_allowed(&config, "wchp"));
+    cr_expect_not(config_four_letter_allowed(&config, "wchc"));
     cr_expect_null(config.super_digest);
     config_finish(&config);
     config_finish(&config); /* twice is fine */
@@ -47,8 +47,8 @@ Test(server_config, file_starts_from_zookeepers_defaults)
     cr_expect_eq(config.conns_per_address_max, 60);
     cr_expect_eq(config.frame_size_max, 1048575);
     cr_expect_eq(config.output_max, 32 * 1024 * 1024);
-    cr_expect(config_word_allowed(&config, "srvr"));
-    cr_expect_not(config_word_allowed(&config, "ruok"));
+    cr_expect(config_four_letter_allowed(&config, "srvr"));
+    cr_expect_not(config_four_letter_allowed(&config, "ruok"));
     config_finish(&config);
 }
 
@@ -76,8 +76,8 @@ Test(server_config, srvr_is_allowed_whatever_the_whitelist_says)
                        lists[i]);
         config_init(&config);
         config_rig_accept(&config, text);
-        cr_expect(config_word_allowed(&config, "srvr"));
-        cr_expect_not(config_word_allowed(&config, "mntr"));
+        cr_expect(config_four_letter_allowed(&config, "srvr"));
+        cr_expect_not(config_four_letter_allowed(&config, "mntr"));
         config_finish(&config);
     }
 }
@@ -137,7 +137,7 @@ Test(server_config, working_keys_reach_their_fields)
     cr_expect_not(config.ttl_nodes || config.hard_quotas ||
                   config.digest_enabled || config.skip_acl);
     cr_expect_str_eq(config.ensemble_name, "blue");
-    cr_expect(config_word_allowed(&config, "wchp"));
+    cr_expect(config_four_letter_allowed(&config, "wchp"));
     config_finish(&config);
 }
 

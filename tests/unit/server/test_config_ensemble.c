@@ -29,7 +29,7 @@ static void expect_members(const struct config *config, const char *text)
 {
     struct buf members = {0};
 
-    config_members_text(config, &members);
+    config_format_members(config, &members);
     buf_append(&members, slice_make("", 1));
     cr_expect_str_eq((const char *)members.data, text);
     buf_finish(&members);
@@ -47,9 +47,9 @@ Test(server_config_ensemble, servers_are_members_by_rising_id)
     cr_assert_eq(config.servers_count, 4);
     cr_expect(config.ensemble);
     cr_expect_eq(config.my_id, 0);
-    cr_expect_null(config_self(&config));
+    cr_expect_null(config_own_server_line(&config));
     config.my_id = 3;
-    cr_expect_eq(config_self(&config), &config.servers[2]);
+    cr_expect_eq(config_own_server_line(&config), &config.servers[2]);
     cr_expect_eq(config.servers[0].client_port, 2181);
     cr_expect_str_eq(config.servers[0].client_host, "10.0.0.1");
     cr_expect_null(config.servers[1].client_host);

@@ -46,7 +46,7 @@ Test(server_config_found, container)
     cr_expect_not(config.ensemble);
     cr_expect_eq(config.client_port, 2181);
     cr_expect_str_eq(config.log_dir, "/datalog");
-    cr_expect(config_word_allowed(&config, "mntr"));
+    cr_expect(config_four_letter_allowed(&config, "mntr"));
     config_finish(&config);
 }
 

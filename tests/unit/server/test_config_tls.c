@@ -167,7 +167,7 @@ static void expect_context(const struct config *config, const char *reason)
 {
     struct tls_context *context;
     struct buf why = {0};
-    int err = config_tls_context(&config->client_tls, true, &context, &why);
+    int err = config_tls_create_context(&config->client_tls, true, &context, &why);
 
     buf_append(&why, slice_make("", 1));
     cr_expect_str_eq((const char *)why.data, reason);
@@ -222,11 +222,11 @@ Test(server_config_tls, stamp_changes_with_the_files)
     certificate_make(&own, "own", "localhost", NULL);
     config_rig_accept(&config, BASE);
     config.client_tls.trust_store.file = mem_copy_text(own.file);
-    before = config_tls_stamp(&config.client_tls);
-    cr_expect_eq(config_tls_stamp(&config.client_tls), before);
+    before = config_tls_files_hash(&config.client_tls);
+    cr_expect_eq(config_tls_files_hash(&config.client_tls), before);
     cr_expect_eq(truncate(own.file, 1), 0);
-    cr_expect_neq(config_tls_stamp(&config.client_tls), before);
+    cr_expect_neq(config_tls_files_hash(&config.client_tls), before);
     (void)unlink(own.file);
-    cr_expect_neq(config_tls_stamp(&config.client_tls), before);
+    cr_expect_neq(config_tls_files_hash(&config.client_tls), before);
     config_finish(&config);
 }

@@ -6,13 +6,13 @@
 #include "server/deferred_timer.h"
 
 static struct event_base *base;
-static struct due due;
+static struct deferred_timer due;
 
 static void begin(void)
 {
     base = event_base_new();
-    due = (struct due){0};
-    due_init(&due, base);
+    due = (struct deferred_timer){0};
+    deferred_timer_init(&due, base);
 }
 
 static void end(void)
@@ -24,27 +24,27 @@ TestSuite(due, .init = begin, .fini = end, .timeout = 10);
 
 Test(due, comes_once)
 {
-    due_set(&due, 1002, 1000);
-    cr_assert_not(due_take(&due));
+    deferred_timer_set(&due, 1002, 1000);
+    cr_assert_not(deferred_timer_consume(&due));
     cr_assert_eq(event_base_loop(base, EVLOOP_ONCE), 0);
-    cr_assert(due_take(&due));
-    cr_assert_not(due_take(&due));
+    cr_assert(deferred_timer_consume(&due));
+    cr_assert_not(deferred_timer_consume(&due));
 }
 
 Test(due, does_not_come_when_it_is_not_wanted)
 {
-    due_set(&due, 1002, 1000);
-    due_set(&due, 0, 1001);
+    deferred_timer_set(&due, 1002, 1000);
+    deferred_timer_set(&due, 0, 1001);
     cr_assert_eq(event_base_get_num_events(base, EVENT_BASE_COUNT_ADDED), 0);
 }
 
 /* When it came, the time may not be there by the loop's own clock. */
 Test(due, comes_again_for_the_same_time)
 {
-    due_set(&due, 1002, 1000);
+    deferred_timer_set(&due, 1002, 1000);
     cr_assert_eq(event_base_loop(base, EVLOOP_ONCE), 0);
-    cr_assert(due_take(&due));
-    due_set(&due, 1002, 1001);
+    cr_assert(deferred_timer_consume(&due));
+    deferred_timer_set(&due, 1002, 1001);
     cr_assert_eq(event_base_loop(base, EVLOOP_ONCE), 0);
-    cr_assert(due_take(&due));
+    cr_assert(deferred_timer_consume(&due));
 }

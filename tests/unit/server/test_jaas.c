@@ -88,7 +88,7 @@ static void take(struct config *config, const char *text, const char *reports)
                                    .report = config_rig_collect,
                                    .arg = &said};
 
-    config_sasl_take(&parser, slice_from_text(text));
+    config_sasl_parse_jaas(&parser, slice_from_text(text));
     buf_append(&said, slice_make("", 1));
     cr_expect_str_eq((const char *)said.data, reports, "of %s:\n%s", text,
                      (const char *)said.data);

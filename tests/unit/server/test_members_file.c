@@ -147,7 +147,7 @@ static void change(const struct member_list *list)
     config_init(&config);
     cr_assert_eq(config_read(&config, path("zoo.cfg"), NULL), 0);
     if (members_find(list, 1) == NULL) {
-        lines[count++] = server_line_copy(config_self(&config));
+        lines[count++] = server_line_copy(config_own_server_line(&config));
     }
     for (size_t i = 0; i < list->count; i++) {
         cr_assert_null(
@@ -326,7 +326,7 @@ static struct member draw_member(struct prng *prng, uint64_t id, bool voter,
                    2888 + (unsigned)prng_below(prng, 2),
                    2889 + (unsigned)prng_below(prng, 2),
                    voter ? "" : ":observer", clients[prng_below(prng, 6)]);
-    cr_assert_null(members_text_server(arena_copy(arena, slice_from_text(line)),
+    cr_assert_null(members_text_parse_server(arena_copy(arena, slice_from_text(line)),
                                        arena, &member),
                    "%s", line);
     return member;
@@ -339,7 +339,7 @@ static struct member_list draw_list(struct prng *prng, struct arena *arena)
     bool groups = prng_below(prng, 4) == 0;
 
     for (unsigned i = 0; i < 1 + prng_below(prng, 6); i++) {
-        uint64_t id = server_id_of(prng_below(prng, 5));
+        uint64_t id = server_id_from_number(prng_below(prng, 5));
         struct member member =
             draw_member(prng, id, i == 0 || prng_below(prng, 2) == 0, arena);
 
@@ -350,7 +350,7 @@ static struct member_list draw_list(struct prng *prng, struct arena *arena)
             member.group = 1 + (uint32_t)prng_below(prng, 2);
             member.weight = 1 + (uint32_t)prng_below(prng, 3);
         }
-        list = members_with(&list, &member, arena);
+        list = members_copy_with(&list, &member, arena);
     }
     return list;
 }
@@ -364,12 +364,12 @@ static void expect_read_back(const struct member_list *list, const char *text,
 
     config_init(&config);
     cr_assert_eq(config_read(&config, path("zoo.cfg"), NULL), 0, "%s", text);
-    cr_assert_not_null(config_self(&config), "%s", text);
+    cr_assert_not_null(config_own_server_line(&config), "%s", text);
     cr_expect_eq(config.servers_count,
                  list->count + (members_find(list, 1) == NULL), "%s", text);
     config.ensemble = true; /* shows one server, too */
-    config_members_text(&config, &shown);
-    cr_assert_null(members_text_read(buf_bytes(&shown), arena, &back), "%s",
+    config_format_members(&config, &shown);
+    cr_assert_null(members_text_parse(buf_bytes(&shown), arena, &back), "%s",
                    text);
     for (size_t i = 0; i < list->count; i++) {
         const struct member *member = &list->items[i];

@@ -83,7 +83,7 @@ Test(migrate_login, tokens_that_do_not_parse_end_it)
 
         cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
         link.stream.fd = fds[0];
-        quorum_auth_encode(QUORUM_AUTH_GOES_ON, slice_from_text(tokens[i]),
+        quorum_auth_encode(QUORUM_AUTH_IN_PROGRESS, slice_from_text(tokens[i]),
                            &packet);
         cr_assert_eq(write(fds[1], packet.data, packet.len),
                      (ssize_t)packet.len);

@@ -256,7 +256,7 @@ Test(net_peer_hello, many_that_say_nothing_leave_room_and_few_lines)
     static int fds[COUNT];
     int fd;
 
-    log_limit_lines();
+    log_enable_rate_limit();
     for (int i = 0; i < COUNT; i++) {
         fds[i] = raw_connect(&rig, rig.election_ports[1]);
         rig_turn(&rig);
@@ -264,7 +264,7 @@ Test(net_peer_hello, many_that_say_nothing_leave_room_and_few_lines)
     cr_assert(raw_at_end(&rig, fds[0])); /* the oldest made room */
     fd = raw_link(&rig, HELLO_ELECTION, 3, 2);
     RIG_UNTIL(&rig, rig_told(two, REPLICA_PEER_UP, PEER_LINK_ELECTION, 3) == 1);
-    cr_assert_leq(lines, LOG_FREE_LINES + 120); /* at most one a second */
+    cr_assert_leq(lines, LOG_BURST_LINES + 120); /* at most one a second */
     for (int i = 0; i < COUNT; i++) {
         (void)close(fds[i]);
     }

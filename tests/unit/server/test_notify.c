@@ -23,7 +23,7 @@ static int listen_as_manager(void)
                       (socklen_t)(sizeof(at.sun_family) + (size_t)len)),
                  0);
     cr_assert_eq(setenv("NOTIFY_SOCKET", name, 1), 0);
-    notify_find();
+    notify_init();
     return fd;
 }
 
@@ -64,7 +64,7 @@ Test(notify, a_busy_manager_hears_the_last_of_each_kind)
     }
     receive(fd, text, sizeof(text));
     cr_expect_null(strstr(text, "READY=1"));
-    notify_again();
+    notify_retry_unsent();
     receive(fd, text, sizeof(text));
     cr_expect_str_eq(text, "WATCHDOG_USEC=2 READY=1 STATUS=8 ");
 

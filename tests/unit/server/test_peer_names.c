@@ -239,8 +239,8 @@ Test(peer_names, who_has_any_address_is_where_it_comes_from)
 
     peer_name_init(&member.name, any);
     memcpy(&from, &at, sizeof(at));
-    peer_name_seen(&member, &from);
-    peer_name_seen(&other, &from);
+    peer_name_use_source_address(&member, &from);
+    peer_name_use_source_address(&other, &from);
     at.sin_port = htons(2888);
     from = peer_name_address(&member.name, 0, 2888);
     cr_assert_eq(memcmp(&from, &at, sizeof(at)), 0);
@@ -248,6 +248,6 @@ Test(peer_names, who_has_any_address_is_where_it_comes_from)
     cr_assert_eq(other.name.count, 0);
     at.sin_addr.s_addr = htonl(INADDR_LOOPBACK); /* one machine */
     memcpy(&from, &at, sizeof(at));
-    peer_name_seen(&member, &from);
+    peer_name_use_source_address(&member, &from);
     cr_assert_not(peer_name_is_local(&member.name));
 }

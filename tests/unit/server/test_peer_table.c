@@ -48,7 +48,7 @@ static void name(struct loop *loop, uint64_t first, uint64_t last)
                                                     .line = &rig.lines[id - 1],
                                                     .named = true};
     }
-    net_peer_members(loop->net, members, count);
+    net_peer_set_members(loop->net, members, count);
 }
 
 Test(peer_table, who_is_added_is_dialled_and_gets_what_is_for_its_slot)

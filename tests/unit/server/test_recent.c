@@ -10,17 +10,17 @@ Test(recent, a_slow_disk_is_told_until_it_is_quick_or_idle)
     struct recent_syncs syncs = {0};
     int64_t now_ms = 5 * MINUTE_MS;
 
-    cr_expect_eq(recent_syncs_ms(&syncs, now_ms), 0);
+    cr_expect_eq(recent_syncs_average_ms(&syncs, now_ms), 0);
     for (int i = 0; i < 30; i++) {
         recent_syncs_add(&syncs, 600, now_ms);
     }
-    cr_expect_geq(recent_syncs_ms(&syncs, now_ms), 580);
-    cr_expect_geq(recent_syncs_ms(&syncs, now_ms + MINUTE_MS), 580);
-    cr_expect_eq(recent_syncs_ms(&syncs, now_ms + MINUTE_MS + 1), 0);
+    cr_expect_geq(recent_syncs_average_ms(&syncs, now_ms), 580);
+    cr_expect_geq(recent_syncs_average_ms(&syncs, now_ms + MINUTE_MS), 580);
+    cr_expect_eq(recent_syncs_average_ms(&syncs, now_ms + MINUTE_MS + 1), 0);
     for (int i = 0; i < 60; i++) {
         recent_syncs_add(&syncs, 0, now_ms);
     }
-    cr_expect_eq(recent_syncs_ms(&syncs, now_ms), 0);
+    cr_expect_eq(recent_syncs_average_ms(&syncs, now_ms), 0);
 }
 
 /* One slow sync is no slow disk. */
@@ -29,7 +29,7 @@ Test(recent, one_slow_sync_is_soon_forgotten)
     struct recent_syncs syncs = {0};
 
     recent_syncs_add(&syncs, 800, 1);
-    cr_expect_eq(recent_syncs_ms(&syncs, 1), 100);
+    cr_expect_eq(recent_syncs_average_ms(&syncs, 1), 100);
 }
 
 Test(recent, what_happened_ten_minutes_ago_no_longer_counts)
@@ -37,15 +37,15 @@ Test(recent, what_happened_ten_minutes_ago_no_longer_counts)
     struct recent_count recent = {0};
     int64_t now_ms = 123 * MINUTE_MS;
 
-    recent_count_look(&recent, 7, now_ms); /* what was before is not known */
+    recent_count_sample(&recent, 7, now_ms); /* what was before is not known */
     cr_expect_eq(recent_count_get(&recent, 7), 0);
     cr_expect_eq(recent_count_get(&recent, 12), 5);
     for (int minute = 1; minute < RECENT_MINUTES - 1; minute++) {
-        recent_count_look(&recent, 12, now_ms + minute * MINUTE_MS);
+        recent_count_sample(&recent, 12, now_ms + minute * MINUTE_MS);
         cr_expect_eq(recent_count_get(&recent, 12), 5, "minute %d", minute);
     }
-    recent_count_look(&recent, 12, now_ms + RECENT_MINUTES * MINUTE_MS);
+    recent_count_sample(&recent, 12, now_ms + RECENT_MINUTES * MINUTE_MS);
     cr_expect_eq(recent_count_get(&recent, 12), 0);
-    recent_count_look(&recent, 20, now_ms + 500 * MINUTE_MS);
+    recent_count_sample(&recent, 20, now_ms + 500 * MINUTE_MS);
     cr_expect_eq(recent_count_get(&recent, 20), 0);
 }

@@ -103,7 +103,7 @@ static void expect_sent(struct person person, const char *name, bool charset,
             err = gsasl_step(client, (const char *)answer.token.data,
                              answer.token.len, &token, &len);
         }
-    } while (answer.outcome == REPLICA_SASL_GOES_ON);
+    } while (answer.outcome == REPLICA_SASL_CONTINUE);
     if (answer.outcome == REPLICA_SASL_FAILED) {
         buf_printf(&got, "failed: %s (%.*s)", answer.why, (int)answer.id.len,
                    (const char *)answer.id.data);
@@ -185,7 +185,7 @@ Test(server_sasl, tokens_of_strangers_fail)
 
             if (late != 0) {
                 sasl_exchange_step(exchange, SLICE_LITERAL(""), &answer);
-                cr_assert_eq(answer.outcome, REPLICA_SASL_GOES_ON);
+                cr_assert_eq(answer.outcome, REPLICA_SASL_CONTINUE);
                 sasl_answer_finish(&answer);
             }
             sasl_exchange_step(exchange, slice_from_text(tokens[i]), &answer);
@@ -217,7 +217,7 @@ Test(server_sasl, answers_to_the_challenge_that_do_not_parse_fail)
         const uint8_t *nonce;
 
         sasl_exchange_step(exchange, SLICE_LITERAL(""), &answer);
-        cr_assert_eq(answer.outcome, REPLICA_SASL_GOES_ON);
+        cr_assert_eq(answer.outcome, REPLICA_SASL_CONTINUE);
         buf_append_text(&token, tokens[i]);
         if (strcmp(tokens[i], PARTS) == 0) { /* whole, but for the realm */
             nonce = memmem(answer.token.data, answer.token.len, "nonce=", 6);

@@ -167,17 +167,17 @@ Test(server_zookeeper_data, data_that_were_given_up_count_when_they_change)
     make(&place);
     put(&place, "data/version-2/snapshot.1", "ZKSN", path);
     expect(&place, path);
-    cr_expect(zookeeper_data_is_new(place.data, place.log));
-    cr_assert_eq(zookeeper_data_give_up(place.data), 0);
+    cr_expect(zookeeper_data_needs_import(place.data, place.log));
+    cr_assert_eq(zookeeper_data_mark_obsolete(place.data), 0);
     expect(&place, NULL);
-    cr_expect_not(zookeeper_data_is_new(place.data, place.log));
+    cr_expect_not(zookeeper_data_needs_import(place.data, place.log));
     cr_assert_eq(
         utimensat(AT_FDCWD, path, (struct timespec[]){later, later}, 0), 0);
     expect(&place, path);
     (void)snprintf(mark, sizeof(mark), "%s/zookeeper.old", place.data);
     cr_assert_eq(unlink(mark), 0);
     put(&place, "data/operator.auth", "", mark);
-    cr_expect_not(zookeeper_data_is_new(place.data, place.log),
+    cr_expect_not(zookeeper_data_needs_import(place.data, place.log),
                   "Corral has run here");
     expect(&place, path);
     cr_assert_eq(unlink(mark), 0);

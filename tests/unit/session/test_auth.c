@@ -31,7 +31,7 @@ static enum zk_code packet(const char *scheme, const char *auth)
     struct zk_auth_request request = {.scheme = text(scheme),
                                       .auth = text(auth)};
 
-    return auth_packet(&list, &request, &policy);
+    return auth_handle_packet(&list, &request, &policy);
 }
 
 static bool has(const char *scheme, const char *id)
@@ -74,7 +74,7 @@ Test(session_auth, certificates_are_ids_and_may_be_super)
 
 Test(session_auth, a_certificate_may_have_two_ids)
 {
-    auth_add_certificate(&list, text("CN=a" UTF8_NEVER "CN=\\00a"),
+    auth_add_certificate(&list, text("CN=a" UTF8_INVALID_BYTE "CN=\\00a"),
                          text("CN=\\00a"));
     cr_assert_eq(list.count, 3);
     cr_assert(has("x509", "CN=a") && has("x509", "CN=\\00a"));

@@ -32,7 +32,7 @@ static struct session *add(uint64_t id, int32_t timeout_ms)
 static size_t expired(int64_t now_ms, uint64_t **ids)
 {
     arena_reset(arena);
-    return session_expired(table, now_ms, 100, arena, ids);
+    return session_find_expired(table, now_ms, 100, arena, ids);
 }
 
 Test(session_expiry, without_a_deadline_nothing_expires)
@@ -73,9 +73,9 @@ Test(session_expiry, the_earliest_come_first_and_come_again)
     cr_assert_eq(ids[1], 4);
     cr_assert_eq(ids[2], 3);
     cr_assert_eq(ids[3], 1);
-    cr_assert_eq(session_expired(table, 2000, 2, arena, &ids), 2);
+    cr_assert_eq(session_find_expired(table, 2000, 2, arena, &ids), 2);
     cr_assert_eq(ids[1], 4);
-    cr_assert_eq(session_expired(table, 2000, 0, arena, &ids), 0);
+    cr_assert_eq(session_find_expired(table, 2000, 0, arena, &ids), 0);
     session_remove(table, session_find(table, 2));
     cr_assert_eq(expired(500, &ids), 2);
     cr_assert_eq(ids[0], 4);
@@ -112,7 +112,7 @@ Test(session_expiry, a_new_leader_gives_everybody_the_whole_time)
     cr_assert_eq(expired(1099, &ids), 0);
     cr_assert_eq(expired(1100, &ids), 1);
     cr_assert_eq(expired(1300, &ids), 2);
-    session_forget_deadlines(table);
+    session_clear_deadlines(table);
     cr_assert_eq(expired(10000, &ids), 0);
     cr_assert_eq(session_deadline_ms(session_find(table, 1)), 0);
 }

@@ -28,7 +28,7 @@ Test(session_order, an_empty_queue_has_no_head)
     cr_assert(reply_queue_empty(order));
     cr_assert_eq(reply_queue_count(order), 0);
     cr_assert_not(reply_queue_head(order, &head));
-    cr_assert_not(reply_queue_answer(order, 1, blob("nobody waits")));
+    cr_assert_not(reply_queue_set_reply(order, 1, blob("nobody waits")));
     reply_queue_destroy(order);
     reply_queue_destroy(NULL);
 }
@@ -43,19 +43,19 @@ Test(session_order, answers_leave_in_the_order_of_requests)
     reply_queue_push_waiting(order, 11);
     reply_queue_push_reply(order, blob("refused"));
     cr_assert_eq(reply_queue_count(order), 4);
-    cr_assert_eq(reply_queue_frames(order), 1);
-    cr_assert(reply_queue_answer(order, 11, blob("second")));
+    cr_assert_eq(reply_queue_read_count(order), 1);
+    cr_assert(reply_queue_set_reply(order, 11, blob("second")));
     cr_assert(reply_queue_head(order, &head));
     cr_assert_eq(head.type, REPLY_QUEUE_WAITING);
     cr_assert_eq(head.origin_request, 10);
     cr_assert_null(head.bytes);
-    cr_assert(reply_queue_answer(order, 10, blob("first")));
-    cr_assert_not(reply_queue_answer(order, 10, blob("twice")));
+    cr_assert(reply_queue_set_reply(order, 10, blob("first")));
+    cr_assert_not(reply_queue_set_reply(order, 10, blob("twice")));
     cr_assert(head_is(order, REPLY_QUEUE_REPLY, "first"));
     reply_queue_pop(order);
     cr_assert(head_is(order, REPLY_QUEUE_FRAME, "read"));
     reply_queue_pop(order);
-    cr_assert_eq(reply_queue_frames(order), 0);
+    cr_assert_eq(reply_queue_read_count(order), 0);
     cr_assert(head_is(order, REPLY_QUEUE_REPLY, "second"));
     reply_queue_pop(order);
     cr_assert(head_is(order, REPLY_QUEUE_REPLY, "refused"));
@@ -105,7 +105,7 @@ Test(session_order, random_use_gives_what_an_array_gives)
             bool waits =
                 types[which] == REPLY_QUEUE_WAITING && !answered[which];
 
-            cr_assert_eq(reply_queue_answer(order, which, blob("r")), waits);
+            cr_assert_eq(reply_queue_set_reply(order, which, blob("r")), waits);
             answered[which] = true;
         } else if (end > first) {
             struct reply_queue_head head;

@@ -153,7 +153,7 @@ Test(session_table, what_is_written_loads_the_same)
         add(table, id);
     }
     cr_assert_eq(session_dirty_count(table), 10);
-    while (!session_dirty_take(table, 3, &list)) {
+    while (!session_encode_dirty(table, 3, &list)) {
         takes++;
     }
     cr_assert_eq(takes, 4);
@@ -180,7 +180,7 @@ Test(session_table, removals_are_written_once_and_only_when_needed)
     for (uint64_t id = 1; id <= 6; id++) {
         add(table, id);
     }
-    cr_assert(session_dirty_take(table, 100, &list));
+    cr_assert(session_encode_dirty(table, 100, &list));
     buf_clear(&list);
     session_remove(table, add(table, 7)); /* never on disk */
     cr_assert_eq(session_dirty_count(table), 0);
@@ -189,9 +189,9 @@ Test(session_table, removals_are_written_once_and_only_when_needed)
     }
     add(table, 8);
     cr_assert_eq(session_dirty_count(table), 6);
-    cr_assert_not(session_dirty_take(table, 4, &list));
+    cr_assert_not(session_encode_dirty(table, 4, &list));
     cr_assert_eq(session_dirty_count(table), 2);
-    cr_assert(session_dirty_take(table, 4, &list));
+    cr_assert(session_encode_dirty(table, 4, &list));
     left = buf_bytes(&list);
     for (size_t i = 0; i < 6; i++) {
         cr_assert_eq(record_next(&left, &entry), 0);
@@ -200,7 +200,7 @@ Test(session_table, removals_are_written_once_and_only_when_needed)
     cr_assert_eq(record_next(&left, &entry), ERR_NOT_FOUND);
     cr_assert_eq(deleted, 5);
     buf_clear(&list);
-    cr_assert(session_dirty_take(table, 4, &list));
+    cr_assert(session_encode_dirty(table, 4, &list));
     cr_assert_eq(list.len, 0);
     buf_finish(&list);
     session_table_destroy(table);

@@ -71,7 +71,7 @@ static void read_file(const char *name, zxid_t *before, zxid_t *first,
     file = slice_after(file, BACKUP_HEAD_SIZE);
     do {
         records = slice_make(file.ptr + BACKUP_BLOCK_HEAD_SIZE,
-                             (size_t)backup_get_length(file));
+                             (size_t)backup_get_block_length(file));
         cr_assert_eq(backup_check_block(&chain, file, records), 0);
         file = slice_after(file, BACKUP_BLOCK_HEAD_SIZE + records.len);
         for (struct slice list = records;
@@ -92,7 +92,7 @@ Test(store_archive, it_gets_each_record_of_what_is_purged)
     fill();
     cr_assert(find_file(&bench, "", "kept.", "", name));
     cr_assert_eq(mkdir(dir, 0700), 0);
-    while (archive_next(&archive) > 0) {
+    while (archive_next_segment(&archive) > 0) {
         char archived[300];
 
         (void)snprintf(name, sizeof(name), "log.%016llx-",
@@ -134,7 +134,7 @@ Test(store_archive, a_new_ensemble_leaves_the_files_of_the_old_one)
     (void)snprintf(second, sizeof(second), "%s/second", bench.dir);
     cr_assert_eq(link(kept, second), 0);
     cr_assert_eq(mkdir(dir, 0700), 0);
-    cr_assert_eq(archive_next(&archive), 1);
+    cr_assert_eq(archive_next_segment(&archive), 1);
     cr_assert(find_file(&bench, "archive", "log.", "", name));
     (void)snprintf(archived, sizeof(archived), "%s/%s", bench.dir, name);
     cr_assert_eq(stat(archived, &before), 0);
@@ -142,7 +142,7 @@ Test(store_archive, a_new_ensemble_leaves_the_files_of_the_old_one)
     cr_assert_eq(rename(second, kept), 0);
     cluster_id_advance(id, 0);
     change_cluster_id(id);
-    cr_assert_eq(archive_next(&archive), 1);
+    cr_assert_eq(archive_next_segment(&archive), 1);
     cr_assert_eq(stat(archived, &after), 0);
     cr_expect_eq(after.st_ino, before.st_ino);
     cr_expect_neq(access(kept, F_OK), 0);
@@ -153,16 +153,16 @@ Test(store_archive, what_it_cannot_take_waits_or_is_given_up)
     size_t waiting;
 
     fill();
-    cr_assert_eq(archive_next(&archive), ERR_IO);
+    cr_assert_eq(archive_next_segment(&archive), ERR_IO);
     cr_assert(strstr(archive.error, "archive") != NULL, "%s", archive.error);
     waiting = archive.waiting;
     cr_assert_gt(waiting, 0);
-    cr_assert_eq(archive_give_up(&archive), 0);
+    cr_assert_eq(archive_discard_oldest(&archive), 0);
     cr_assert_eq(mkdir(dir, 0700), 0);
     for (; waiting > 1; waiting--) {
-        cr_assert_eq(archive_next(&archive), 1);
+        cr_assert_eq(archive_next_segment(&archive), 1);
     }
-    cr_assert_eq(archive_next(&archive), 0);
+    cr_assert_eq(archive_next_segment(&archive), 0);
 }
 
 Test(store_archive, an_old_segment_is_finished)
@@ -182,11 +182,11 @@ Test(store_archive, only_its_own_files_get_too_old)
 {
     fill();
     cr_assert_eq(mkdir(dir, 0700), 0);
-    cr_assert_eq(archive_next(&archive), 1);
+    cr_assert_eq(archive_next_segment(&archive), 1);
     cr_assert_eq(archive_expire(&archive, INT64_MAX / 1000), 1);
     /* Even where somebody archives into the directory of the log. */
     archive.dir = bench.dir;
-    while (archive_next(&archive) > 0) {
+    while (archive_next_segment(&archive) > 0) {
     }
     cr_assert_gt(archive_expire(&archive, INT64_MAX / 1000), 0);
     bench_close(&bench);
@@ -203,11 +203,11 @@ Test(store_archive, it_tells_what_a_damaged_segment_has_lost)
     cr_assert_eq(mkdir(dir, 0700), 0);
     cr_assert(find_file(&bench, "", "kept.1.100000001", "", name));
     file_flip(&bench, name, (uint64_t)bench.options.segment_size / 2);
-    cr_assert_eq(archive_next(&archive), ERR_CORRUPT);
+    cr_assert_eq(archive_next_segment(&archive), ERR_CORRUPT);
     cr_assert(strstr(archive.error, name) != NULL, "%s", archive.error);
     cr_assert(find_file(&bench, "archive", "log.0000000100000001-", "", name));
     read_file(name, &before, &first, &last);
     cr_assert_eq(first, E1 + 1);
     cr_assert_eq(last, E1 + 2);
-    cr_assert_eq(archive_next(&archive), 1); /* it does not stop there */
+    cr_assert_eq(archive_next_segment(&archive), 1); /* it does not stop there */
 }

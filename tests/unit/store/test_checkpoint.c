@@ -40,8 +40,8 @@ Test(store_checkpoint, is_read_back_in_chunks)
     cr_assert_eq(zxid, E1 + 5);
     bench_close(&bench);
     bench_open(&bench);
-    cr_assert_eq(store_durable(bench.store)->zxid_checkpoint, E1 + 5);
-    cr_assert_eq(store_durable(bench.store)->zxid_committed, E1 + 5);
+    cr_assert_eq(store_durable_state(bench.store)->zxid_checkpoint, E1 + 5);
+    cr_assert_eq(store_durable_state(bench.store)->zxid_committed, E1 + 5);
     cr_assert_eq(read_checkpoint(&bench, 1, 1 << 20, &zxid), 1000);
 }
 
@@ -178,7 +178,7 @@ static void expect_new(struct bench *b)
 
     cr_assert_eq(read_checkpoint(b, 1, 1000, &zxid), 50);
     cr_assert_eq(zxid, 2 * E1 + 77);
-    cr_assert_eq(store_durable(b->store)->zxid_last, 0);
+    cr_assert_eq(store_durable_state(b->store)->zxid_last, 0);
 }
 
 Test(store_checkpoint, a_received_snapshot_takes_over_at_its_end)
@@ -193,7 +193,7 @@ Test(store_checkpoint, a_received_snapshot_takes_over_at_its_end)
     expect_log(&bench, 2 * E1 + 77, 0, 0);
     put_range(&bench, 2 * E1 + 78, 2 * E1 + 90);
     for (int i = 0; i < 10; i++) {
-        cr_assert_eq(store_idle(bench.store), 0);
+        cr_assert_eq(store_run_idle_tasks(bench.store), 0);
     }
     cr_assert_not(find_file(&bench, "", "log.1.", "", name), "%s", name);
     cr_assert_not(has_file(&bench, "checkpoint"));
@@ -225,7 +225,7 @@ Test(store_checkpoint, an_interrupted_transfer_changes_nothing)
             expect_new(&bench);
         }
         for (int i = 0; i < 3; i++) {
-            cr_assert_eq(store_idle(bench.store), 0);
+            cr_assert_eq(store_run_idle_tasks(bench.store), 0);
         }
         receive(&bench, 4);
         bench_close(&bench);

@@ -62,9 +62,9 @@ Test(store_damage, a_torn_last_batch_is_cut_at_every_byte)
         file_zero(&bench, SEGMENT, at, batch_at[3]);
         cr_assert_eq(verify(&bench), 0, "%lu: %s", at, bench.error);
         bench_open(&bench);
-        cr_assert_geq(store_durable(bench.store)->zxid_last, E1 + 10);
-        cr_assert_leq(store_durable(bench.store)->zxid_last, E1 + 15);
-        expect_log(&bench, 0, E1 + 1, store_durable(bench.store)->zxid_last);
+        cr_assert_geq(store_durable_state(bench.store)->zxid_last, E1 + 10);
+        cr_assert_leq(store_durable_state(bench.store)->zxid_last, E1 + 15);
+        expect_log(&bench, 0, E1 + 1, store_durable_state(bench.store)->zxid_last);
         put(&bench, E1 + 16);
         bench_close(&bench);
         bench_open(&bench);
@@ -83,7 +83,7 @@ Test(store_damage, a_torn_last_batch_may_lack_its_beginning)
         bench_restore(&bench);
         file_zero(&bench, SEGMENT, batch_at[2], at);
         bench_open(&bench);
-        cr_assert_eq(store_durable(bench.store)->zxid_last, E1 + 10);
+        cr_assert_eq(store_durable_state(bench.store)->zxid_last, E1 + 10);
         put_range(&bench, E1 + 11, E1 + 12);
         bench_close(&bench);
         cr_assert_eq(verify(&bench), 0, "%s", bench.error);
@@ -365,5 +365,5 @@ Test(store_damage, a_planted_header_is_no_later_batch)
     bench_restore(&bench);
     file_flip(&bench, SEGMENT, 70);
     bench_open(&bench);
-    cr_assert_eq(store_durable(bench.store)->zxid_last, 0);
+    cr_assert_eq(store_durable_state(bench.store)->zxid_last, 0);
 }

@@ -62,7 +62,7 @@ Test(store_log, what_was_appended_is_there_after_a_restart)
     put_range(&bench, E1 + 2, E1 + 500);
     bench_close(&bench);
     bench_open(&bench);
-    durable = store_durable(bench.store);
+    durable = store_durable_state(bench.store);
     cr_assert_eq(durable->zxid_first, E1 + 1);
     cr_assert_eq(durable->zxid_last, E1 + 500);
     cr_assert_eq(durable->epoch_ends_count, 1);
@@ -83,7 +83,7 @@ Test(store_log, each_epoch_has_its_end)
     put_range(&bench, E2 + 2, E2 + 9);
     bench_close(&bench);
     bench_open(&bench);
-    durable = store_durable(bench.store);
+    durable = store_durable_state(bench.store);
     cr_assert_eq(durable->epoch_ends_count, 2);
     cr_assert_eq(durable->epoch_ends[0], E1 + 5);
     cr_assert_eq(durable->epoch_ends[1], E2 + 9);
@@ -110,7 +110,7 @@ Test(store_log, goes_on_in_the_next_segment)
 Test(store_log, a_prepared_segment_is_used)
 {
     bench_open(&bench);
-    cr_assert_eq(store_idle(bench.store), 0);
+    cr_assert_eq(store_run_idle_tasks(bench.store), 0);
     cr_assert(has_file(&bench, "log.next"));
     put(&bench, E1 + 1);
     cr_assert_not(has_file(&bench, "log.next"));
@@ -150,8 +150,8 @@ Test(store_log, purge_drops_whole_segments_below_the_checkpoint)
     }
     bench_close(&bench);
     bench_open(&bench);
-    cr_assert_leq(store_durable(bench.store)->zxid_first, E1 + 26);
-    cr_assert_gt(store_durable(bench.store)->zxid_first, E1 + 1);
+    cr_assert_leq(store_durable_state(bench.store)->zxid_first, E1 + 26);
+    cr_assert_gt(store_durable_state(bench.store)->zxid_first, E1 + 1);
     expect_log(&bench, E1 + 25, E1 + 26, E1 + 40);
 }
 
@@ -168,7 +168,7 @@ Test(store_log, truncation_cuts_within_a_batch)
     bench_close(&bench);
     bench_open(&bench);
     expect_log(&bench, E1 + 15, E2 + 1, E2 + 4);
-    cr_assert_eq(store_durable(bench.store)->epoch_ends[0], E1 + 15);
+    cr_assert_eq(store_durable_state(bench.store)->epoch_ends[0], E1 + 15);
 }
 
 Test(store_log, truncation_takes_later_segments_away)
@@ -193,7 +193,7 @@ Test(store_log, everything_can_be_truncated)
     expect_log(&bench, 0, 0, 0);
     bench_close(&bench);
     bench_open(&bench);
-    cr_assert_eq(store_durable(bench.store)->zxid_last, 0);
+    cr_assert_eq(store_durable_state(bench.store)->zxid_last, 0);
     put_range(&bench, E2 + 1, E2 + 2);
     bench_close(&bench);
     bench_open(&bench);
@@ -216,7 +216,7 @@ Test(store_log, truncate_append_crash_keeps_what_was_appended)
     bench_in_child(&bench, truncate_and_append);
     bench_open(&bench);
     expect_log(&bench, E1 + 8, E2 + 1, E2 + 2);
-    cr_assert_eq(store_durable(bench.store)->epoch_ends[0], E1 + 8);
+    cr_assert_eq(store_durable_state(bench.store)->epoch_ends[0], E1 + 8);
 }
 
 Test(store_log, an_empty_batch_follows_the_last_real_one)
@@ -227,11 +227,11 @@ Test(store_log, an_empty_batch_follows_the_last_real_one)
     bench_open(&bench);
     put(&bench, E1 + 1);
     store_stats(bench.store, &before);
-    cr_assert_eq(store_idle(bench.store), 0);
+    cr_assert_eq(store_run_idle_tasks(bench.store), 0);
     store_stats(bench.store, &after);
     cr_assert_geq(after.bytes_written, before.bytes_written + 48);
     store_stats(bench.store, &before);
-    cr_assert_eq(store_idle(bench.store), 0);
+    cr_assert_eq(store_run_idle_tasks(bench.store), 0);
     store_stats(bench.store, &after);
     cr_assert_eq(after.bytes_written, before.bytes_written, "one is enough");
 }

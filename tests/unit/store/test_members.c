@@ -48,7 +48,7 @@ static void keep(struct buf *list, zxid_t zxid)
 
 static void expect(size_t count, const zxid_t *zxids)
 {
-    const struct durable_state *durable = store_durable(bench.store);
+    const struct durable_state *durable = store_durable_state(bench.store);
 
     cr_assert_eq(durable->members_count, count);
     for (size_t i = 0; i < count; i++) {
@@ -136,10 +136,10 @@ Test(store_members, are_read_with_the_checkpoint)
 
 Test(store_members, and_the_id_of_the_data_stays)
 {
-    uint64_t id = store_durable(bench.store)->data_id;
+    uint64_t id = store_durable_state(bench.store)->data_id;
 
     cr_assert_neq(id, 0);
     bench_close(&bench);
     bench_open(&bench);
-    cr_assert_eq(store_durable(bench.store)->data_id, id);
+    cr_assert_eq(store_durable_state(bench.store)->data_id, id);
 }

@@ -83,7 +83,7 @@ static void expect_taken_over(zxid_t marker, unsigned count)
 {
     zxid_t zxid;
 
-    cr_assert_eq(store_durable(bench.store)->zxid_checkpoint, marker);
+    cr_assert_eq(store_durable_state(bench.store)->zxid_checkpoint, marker);
     cr_assert_eq(read_checkpoint(&bench, 1, 1000, &zxid), count);
     cr_assert_eq(zxid, marker);
     expect_log(&bench, marker, marker + 1, E1 + 40);

@@ -36,7 +36,7 @@ Test(store_open, an_empty_directory_is_a_new_one)
     const struct durable_state *durable;
 
     bench_open(&bench);
-    durable = store_durable(bench.store);
+    durable = store_durable_state(bench.store);
     cr_assert_eq(durable->epoch_accepted, 0);
     cr_assert_eq(durable->zxid_checkpoint, 0);
     cr_assert_eq(durable->zxid_last, 0);
@@ -159,7 +159,7 @@ Test(store_open, epochs_survive)
     epochs(&bench, 6, 6);
     bench_close(&bench);
     bench_open(&bench);
-    durable = store_durable(bench.store);
+    durable = store_durable_state(bench.store);
     cr_assert_eq(durable->epoch_accepted, 6);
     cr_assert_eq(durable->epoch_current, 6);
     cr_assert_eq(durable->cluster_id[1], 2);
@@ -179,7 +179,7 @@ Test(store_open, one_good_state_file_is_enough)
         for (uint64_t offset = 0; offset < 128; offset++) {
             file_flip(&bench, names[i], offset);
             bench_open(&bench);
-            cr_assert_eq(store_durable(bench.store)->epoch_accepted, 6);
+            cr_assert_eq(store_durable_state(bench.store)->epoch_accepted, 6);
             bench_close(&bench);
             cr_assert_eq(verify(&bench), 0, "repaired: %s", bench.error);
         }
@@ -318,7 +318,7 @@ Test(store_open, leftovers_are_harmless)
     (void)snprintf(path, sizeof(path), "%s/checkpoint.copy", bench.dir);
     cr_assert_eq(mkdir(path, 0700), 0);
     bench_open(&bench);
-    cr_assert_eq(store_idle(bench.store), 0);
+    cr_assert_eq(store_run_idle_tasks(bench.store), 0);
     cr_assert_not(has_file(&bench, "log.7.5"));
     cr_assert(has_file(&bench, "log.junk"), "not ours to remove");
     cr_assert_not(has_file(&bench, "reserve"));
@@ -333,7 +333,7 @@ Test(store_open, the_reserve_is_kept_when_idle)
     bench.options.reserve_size = 1 << 20;
     bench_open(&bench);
     cr_assert_not(has_file(&bench, "reserve"));
-    cr_assert_eq(store_idle(bench.store), 0);
+    cr_assert_eq(store_run_idle_tasks(bench.store), 0);
     cr_assert_eq(file_length(&bench, "reserve"), 1 << 20);
     store_space(bench.store, &space);
     cr_assert_not(space.low);
@@ -341,7 +341,7 @@ Test(store_open, the_reserve_is_kept_when_idle)
     bench_close(&bench);
     bench.options.reserve_size = 2 << 20;
     bench_open(&bench);
-    cr_assert_eq(store_idle(bench.store), 0);
+    cr_assert_eq(store_run_idle_tasks(bench.store), 0);
     cr_assert_eq(file_length(&bench, "reserve"), 2 << 20);
 }
 
@@ -451,7 +451,7 @@ Test(store_open, another_servers_damaged_data_are_not_set_aside)
     put(&bench, E1 + 1);
     bench_close(&bench);
     file_flip(&bench, "log.1.100000001", 40);
-    bench.options.set_aside = true;
+    bench.options.quarantine = true;
     expect_not_of_two();
     as_server(1);
     cr_assert(has_file(&bench, "damaged.1"));

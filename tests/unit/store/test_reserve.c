@@ -89,7 +89,7 @@ static bool is_low(void)
 static void rest(int rounds)
 {
     for (int i = 0; i < rounds; i++) {
-        cr_assert_eq(store_idle(bench.store), 0);
+        cr_assert_eq(store_run_idle_tasks(bench.store), 0);
     }
 }
 
@@ -260,7 +260,7 @@ Test(store_reserve, a_disk_may_be_too_full_for_a_new_file)
     bench_creates_refused = 0;
     bench_close(&bench);
     bench_open(&bench);
-    cr_assert_eq(store_durable(bench.store)->zxid_last, zxid);
+    cr_assert_eq(store_durable_state(bench.store)->zxid_last, zxid);
 }
 
 /* ---- deletes make room on a full disk ---- */

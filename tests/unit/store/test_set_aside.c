@@ -22,7 +22,7 @@ static void start(void)
 {
     bench_init(&bench);
     bench.options.sync = false; /* hundreds of starts, and no power cut */
-    bench.options.set_aside = true;
+    bench.options.quarantine = true;
     log_set_level(LOG_ERROR); /* each time is a warning */
 }
 
@@ -31,7 +31,7 @@ static void stop(void)
     bench_finish(&bench);
 }
 
-TestSuite(store_set_aside, .init = start, .fini = stop, .timeout = 300);
+TestSuite(store_quarantine, .init = start, .fini = stop, .timeout = 300);
 
 static void fill(struct bench *b)
 {
@@ -52,7 +52,7 @@ static void fill_and_stop(void)
 /* Empty, and known to be: no vote can come of it. */
 static void expect_recovering(uint32_t accepted)
 {
-    const struct durable_state *durable = store_durable(bench.store);
+    const struct durable_state *durable = store_durable_state(bench.store);
     zxid_t zxid;
 
     cr_assert(durable->recovering);
@@ -69,9 +69,9 @@ static void expect_whole(void)
 {
     zxid_t zxid;
 
-    cr_assert_not(store_durable(bench.store)->recovering);
-    cr_assert_eq(store_durable(bench.store)->epoch_accepted, 5);
-    cr_assert_eq(store_durable(bench.store)->epoch_current, 5);
+    cr_assert_not(store_durable_state(bench.store)->recovering);
+    cr_assert_eq(store_durable_state(bench.store)->epoch_accepted, 5);
+    cr_assert_eq(store_durable_state(bench.store)->epoch_current, 5);
     cr_assert_eq(read_checkpoint(&bench, 1, 4096, &zxid), 100);
     cr_assert_eq(zxid, E5 + 10);
     expect_log(&bench, 0, E5 + 1, E5 + 40);
@@ -89,20 +89,20 @@ static void receive_copy(void)
     put_range(&bench, E5 + 51, E5 + 60);
 }
 
-Test(store_set_aside, damage_is_kept_and_the_promise_is_not_forgotten)
+Test(store_quarantine, damage_is_kept_and_the_promise_is_not_forgotten)
 {
     fill_and_stop();
     file_flip(&bench, SEGMENT, 60);
     bench_open(&bench);
     expect_recovering(5);
-    cr_assert_eq(store_durable(bench.store)->cluster_id[1], 2);
+    cr_assert_eq(store_durable_state(bench.store)->cluster_id[1], 2);
     cr_assert(has_file(&bench, "damaged.1/" SEGMENT));
     cr_assert(has_file(&bench, "damaged.1/checkpoint/base.1"));
     cr_assert(has_file(&bench, "damaged.1/state.0"));
     cr_assert_not(has_file(&bench, SEGMENT));
 }
 
-Test(store_set_aside, it_recovers_until_it_takes_up_an_epoch)
+Test(store_quarantine, it_recovers_until_it_takes_up_an_epoch)
 {
     zxid_t zxid;
 
@@ -116,18 +116,18 @@ Test(store_set_aside, it_recovers_until_it_takes_up_an_epoch)
     receive_copy();
     bench_close(&bench);
     bench_open(&bench);
-    cr_assert(store_durable(bench.store)->recovering);
+    cr_assert(store_durable_state(bench.store)->recovering);
     epochs(&bench, 7, 7);
     bench_close(&bench);
     bench_open(&bench);
-    cr_assert_not(store_durable(bench.store)->recovering);
-    cr_assert_eq(store_durable(bench.store)->epoch_current, 7);
+    cr_assert_not(store_durable_state(bench.store)->recovering);
+    cr_assert_eq(store_durable_state(bench.store)->epoch_current, 7);
     cr_assert_eq(read_checkpoint(&bench, 1, 4096, &zxid), 70);
     cr_assert_eq(zxid, E5 + 50);
     expect_log(&bench, E5 + 50, E5 + 51, E5 + 60);
 }
 
-Test(store_set_aside, without_state_files_nothing_is_known_of_promises)
+Test(store_quarantine, without_state_files_nothing_is_known_of_promises)
 {
     fill_and_stop();
     file_flip(&bench, "state.0", 50);
@@ -136,7 +136,7 @@ Test(store_set_aside, without_state_files_nothing_is_known_of_promises)
     expect_recovering(0);
 }
 
-Test(store_set_aside, a_lost_log_beside_a_checkpoint_is_damage)
+Test(store_quarantine, a_lost_log_beside_a_checkpoint_is_damage)
 {
     char path[512];
 
@@ -147,14 +147,14 @@ Test(store_set_aside, a_lost_log_beside_a_checkpoint_is_damage)
     expect_recovering(5);
 }
 
-Test(store_set_aside, an_empty_directory_is_a_new_one)
+Test(store_quarantine, an_empty_directory_is_a_new_one)
 {
     bench_open(&bench);
-    cr_assert_not(store_durable(bench.store)->recovering);
-    cr_assert_eq(store_durable(bench.store)->epoch_accepted, 0);
+    cr_assert_not(store_durable_state(bench.store)->recovering);
+    cr_assert_eq(store_durable_state(bench.store)->epoch_accepted, 0);
 }
 
-Test(store_set_aside, what_is_not_the_servers_own_stays)
+Test(store_quarantine, what_is_not_the_servers_own_stays)
 {
     char path[512];
     int fd;
@@ -170,7 +170,7 @@ Test(store_set_aside, what_is_not_the_servers_own_stays)
     cr_assert(has_file(&bench, "myid"));
 }
 
-Test(store_set_aside, both_directories_keep_their_own)
+Test(store_quarantine, both_directories_keep_their_own)
 {
     char log_dir[512];
 
@@ -184,24 +184,24 @@ Test(store_set_aside, both_directories_keep_their_own)
     cr_assert(has_file(&bench, "damaged.1/checkpoint/base.1"));
 }
 
-Test(store_set_aside, alone_it_stops_the_start)
+Test(store_quarantine, alone_it_stops_the_start)
 {
     uint64_t before;
 
     fill_and_stop();
     file_flip(&bench, SEGMENT, 60);
-    bench.options.set_aside = false;
+    bench.options.quarantine = false;
     before = tree_hash(bench.dir);
     cr_assert_eq(bench_try_open(&bench), ERR_CORRUPT);
     cr_assert_eq(verify(&bench), ERR_CORRUPT);
     cr_assert_eq(tree_hash(bench.dir), before);
-    bench.options.set_aside = true;
+    bench.options.quarantine = true;
     bench.options.read_only = true;
     cr_assert_eq(bench_try_open(&bench), ERR_CORRUPT);
     cr_assert_eq(tree_hash(bench.dir), before);
 }
 
-Test(store_set_aside, three_are_kept)
+Test(store_quarantine, three_are_kept)
 {
     for (unsigned i = 1; i <= 5; i++) {
         char name[256];
@@ -221,7 +221,7 @@ Test(store_set_aside, three_are_kept)
 }
 
 /* The checkpoint's files are read long after they were looked at. */
-Test(store_set_aside, damage_that_is_read_while_serving_is_set_aside_next_time)
+Test(store_quarantine, damage_that_is_read_while_serving_is_set_aside_next_time)
 {
     struct store_op op = {.type = STORE_READ_SNAP, .reader_id = 1};
     struct store_result result;
@@ -244,11 +244,11 @@ Test(store_set_aside, damage_that_is_read_while_serving_is_set_aside_next_time)
 }
 
 /* The bytes are as they were written, and what they say cannot be. */
-Test(store_set_aside, damage_that_only_the_tree_tells_is_set_aside_next_time)
+Test(store_quarantine, damage_that_only_the_tree_tells_is_set_aside_next_time)
 {
     fill_and_stop();
     bench_open(&bench);
-    cr_assert_eq(store_mark_damaged(bench.store), 0);
+    cr_assert_eq(store_mark_corrupt(bench.store), 0);
     put_range(&bench, E5 + 41, E5 + 42);
     epochs(&bench, 6, 6);
     bench_close(&bench);
@@ -269,14 +269,14 @@ static void bring_back(const char *name)
 }
 
 /* Whoever finds that nothing was wrong with them has the epochs, too. */
-Test(store_set_aside, what_was_marked_while_serving_can_be_brought_back)
+Test(store_quarantine, what_was_marked_while_serving_can_be_brought_back)
 {
     char from[512];
     char to[512];
 
     fill_and_stop();
     bench_open(&bench);
-    cr_assert_eq(store_mark_damaged(bench.store), 0);
+    cr_assert_eq(store_mark_corrupt(bench.store), 0);
     bench_close(&bench);
     bench_open(&bench);
     expect_recovering(5);
@@ -292,12 +292,12 @@ Test(store_set_aside, what_was_marked_while_serving_can_be_brought_back)
     expect_whole();
 }
 
-Test(store_set_aside, alone_nothing_is_marked)
+Test(store_quarantine, alone_nothing_is_marked)
 {
-    bench.options.set_aside = false;
+    bench.options.quarantine = false;
     fill_and_stop();
     bench_open(&bench);
-    cr_assert_eq(store_mark_damaged(bench.store), 0);
+    cr_assert_eq(store_mark_corrupt(bench.store), 0);
     bench_close(&bench);
     bench_open(&bench);
     expect_whole();
@@ -312,9 +312,9 @@ static bool expect_no_damage_served(const char *name, uint64_t at)
 
     cr_assert_eq(bench_try_open(&bench), 0, "%s %lu: %s", name, at,
                  bench.error);
-    recovering = store_durable(bench.store)->recovering;
+    recovering = store_durable_state(bench.store)->recovering;
     if (recovering) {
-        expect_recovering(store_durable(bench.store)->epoch_accepted);
+        expect_recovering(store_durable_state(bench.store)->epoch_accepted);
         cr_assert(has_file(&bench, "damaged.1"));
     } else {
         expect_whole();
@@ -344,19 +344,19 @@ static void flip_each(const char *sub, const char *prefix, const char *suffix,
               count);
 }
 
-Test(store_set_aside, no_flipped_bit_of_the_log_is_served)
+Test(store_quarantine, no_flipped_bit_of_the_log_is_served)
 {
     fill_and_stop();
     flip_each("", SEGMENT, "", 1400, 23, true); /* all in use */
 }
 
-Test(store_set_aside, no_flipped_bit_of_a_state_file_is_served)
+Test(store_quarantine, no_flipped_bit_of_a_state_file_is_served)
 {
     fill_and_stop();
     flip_each("", "state.0", "", 0, 5, false);
 }
 
-Test(store_set_aside, no_flipped_bit_of_the_checkpoint_is_served)
+Test(store_quarantine, no_flipped_bit_of_the_checkpoint_is_served)
 {
     fill_and_stop();
     flip_each("checkpoint", "base.", "", 0, 31, true);
@@ -378,7 +378,7 @@ static bool kept_somewhere(const char *name)
 }
 
 /* A supervisor starts it again and again: that makes nothing older. */
-Test(store_set_aside, a_disk_that_lets_nothing_be_moved_loses_nothing)
+Test(store_quarantine, a_disk_that_lets_nothing_be_moved_loses_nothing)
 {
     fill_and_stop();
     file_flip(&bench, SEGMENT, 60);
@@ -414,14 +414,14 @@ static void end_at_every_call(uint32_t accepted)
     cr_assert_gt(call, 12);
 }
 
-Test(store_set_aside, it_may_end_anywhere_in_between)
+Test(store_quarantine, it_may_end_anywhere_in_between)
 {
     fill_and_stop();
     file_flip(&bench, SEGMENT, 60);
     end_at_every_call(5);
 }
 
-Test(store_set_aside, it_may_end_anywhere_without_state_files_too)
+Test(store_quarantine, it_may_end_anywhere_without_state_files_too)
 {
     fill_and_stop();
     file_flip(&bench, "state.0", 60);

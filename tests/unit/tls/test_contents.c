@@ -120,9 +120,9 @@ static struct buf bundle(const char *first, const char *second,
 
         cr_assert_eq(PEM_write_bio_X509(out, certificates[i]), 1);
         len = BIO_get_mem_data(out, &bytes);
-        rest = text_without_end(slice_make(bytes, (size_t)len));
+        rest = text_trim_newlines(slice_make(bytes, (size_t)len));
         buf_append_text(&all, before[i]);
-        while (text_take_line(&rest, &line)) {
+        while (text_next_line(&rest, &line)) {
             buf_append(&all, line);
             buf_append_text(&all, rest.len > 0 ? line_end : end);
         }

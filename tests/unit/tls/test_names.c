@@ -105,7 +105,7 @@ static void expect_id(const char *san, enum tls_id_type type, const char *match,
     (void)unlink(made.file);
     cr_assert_eq(tls_id_rule_create(type, match, extract, group, &rule, &id),
                  0);
-    id_find(certificate, rule, &id);
+    id_from_certificate(certificate, rule, &id);
     buf_append(&id, slice_make("", 1));
     cr_expect_str_eq((const char *)id.data, expected);
     buf_finish(&id);

@@ -72,8 +72,8 @@ Test(stream, carries_more_than_the_socket_takes_at_once)
 
     open_ends("server.test");
     shake_hands(results);
-    cr_assert_eq(results[0], 0, "%s", tls_reason(ends[0]));
-    cr_assert_eq(results[1], 0, "%s", tls_reason(ends[1]));
+    cr_assert_eq(results[0], 0, "%s", tls_error_message(ends[0]));
+    cr_assert_eq(results[1], 0, "%s", tls_error_message(ends[1]));
     for (size_t i = 0; i < LONG_SIZE; i++) {
         sent[i] = (uint8_t)(i * 31 + i / 251);
     }
@@ -112,8 +112,8 @@ Test(stream, knows_the_other_ends_names_and_a_secret_of_both)
         cr_assert_not(tls_peer_matches(ends[0], "127.0.0.1"));
         cr_assert_not(tls_peer_matches(ends[1], "server.test"), "it has none");
         memcpy(other, bindings[0], sizeof(other));
-        tls_binding(ends[0], bindings[0]);
-        tls_binding(ends[1], bindings[1]);
+        tls_channel_binding(ends[0], bindings[0]);
+        tls_channel_binding(ends[1], bindings[1]);
         cr_assert_arr_eq(bindings[0], bindings[1], TLS_BINDING_SIZE);
         if (i == 0) {
             close_ends();
@@ -132,7 +132,7 @@ Test(stream, ends_like_a_socket_without_a_goodbye)
     shake_hands(results);
     cr_assert_eq(shutdown(fds[0], SHUT_WR), 0);
     errno = 0;
-    cr_assert_eq(tls_recv(ends[1], &byte, 1), 0, "%s", tls_reason(ends[1]));
+    cr_assert_eq(tls_recv(ends[1], &byte, 1), 0, "%s", tls_error_message(ends[1]));
 }
 
 Test(stream, refuses_a_certificate_for_another_name)
@@ -145,7 +145,7 @@ Test(stream, refuses_a_certificate_for_another_name)
         open_ends(others[i]);
         shake_hands(results);
         cr_expect_eq(results[0], ERR_CLOSED);
-        cr_expect_str_eq(tls_reason(ends[0]), "hostname mismatch");
+        cr_expect_str_eq(tls_error_message(ends[0]), "hostname mismatch");
         if (i < 3) {
             close_ends();
         }
@@ -160,7 +160,7 @@ Test(stream, says_that_the_other_end_may_not_speak_tls)
     cr_assert_eq(tls_handshake(ends[0]), ERR_BUSY);
     cr_assert_eq(shutdown(fds[1], SHUT_WR), 0);
     cr_expect_eq(tls_handshake(ends[0]), ERR_CLOSED);
-    cr_expect_str_eq(tls_reason(ends[0]),
+    cr_expect_str_eq(tls_error_message(ends[0]),
                      "the other end closed the connection: perhaps its port is "
                      "not for TLS");
     close_ends();
@@ -168,7 +168,7 @@ Test(stream, says_that_the_other_end_may_not_speak_tls)
     cr_assert_eq(tls_handshake(ends[0]), ERR_BUSY);
     cr_assert_eq(send(fds[1], http, sizeof(http), 0), sizeof(http));
     cr_expect_eq(tls_handshake(ends[0]), ERR_CLOSED);
-    cr_expect_str_eq(tls_reason(ends[0]), "the other end does not speak TLS");
+    cr_expect_str_eq(tls_error_message(ends[0]), "the other end does not speak TLS");
 }
 
 /* A name with the dot of the root, which spares the search list. */
@@ -178,7 +178,7 @@ Test(stream, takes_the_dot_of_the_root_for_no_part_of_a_name)
 
     open_ends("server.test.");
     shake_hands(results);
-    cr_expect_eq(results[0], 0, "%s", tls_reason(ends[0]));
+    cr_expect_eq(results[0], 0, "%s", tls_error_message(ends[0]));
 }
 
 /* Whoever waits for the rest would ask again and again. */

@@ -60,7 +60,7 @@ static void expect(const char *reason)
         results[0] = tls_handshake(ends[0]);
         results[1] = tls_handshake(ends[1]);
     } while (results[1] == ERR_BUSY);
-    cr_expect_str_eq(results[1] == 0 ? "" : tls_reason(ends[1]), reason);
+    cr_expect_str_eq(results[1] == 0 ? "" : tls_error_message(ends[1]), reason);
     for (int i = 0; i < 2; i++) {
         tls_stream_destroy(ends[i]);
         tls_context_destroy(contexts[i]);

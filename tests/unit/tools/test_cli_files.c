@@ -7,11 +7,11 @@
 #include "tools/corral/ensemble/quota.h"
 
 /* NULL, or what is wrong with it. */
-static const char *parse(const char *line, struct copy_node *node)
+static const char *parse(const char *line, struct export_line *node)
 {
     static char text[256];
     struct buf why = {0};
-    int err = copy_parse(line, strlen(line), node, &why);
+    int err = export_line_parse(line, strlen(line), node, &why);
 
     cr_assert_eq(err, why.len == 0 ? 0 : ERR_MALFORMED, "%s", line);
     (void)snprintf(text, sizeof(text), "%.*s", (int)why.len, (char *)why.data);
@@ -21,7 +21,7 @@ static const char *parse(const char *line, struct copy_node *node)
 
 Test(cli_copy, names_that_are_no_text_come_as_base64)
 {
-    struct copy_node node;
+    struct export_line node;
 
     cr_assert_null(parse("{\"path_base64\":\"L2E=\",\"data\":null,\"acl\":["
                          "{\"scheme\":\"x\",\"id_base64\":\"/w==\","
@@ -31,7 +31,7 @@ Test(cli_copy, names_that_are_no_text_come_as_base64)
     cr_assert_eq(node.acl.count, 1);
     cr_expect_str_eq(node.acl.items[0].id, "\xff");
     cr_expect_eq(node.acl.items[0].perms, 0);
-    copy_finish(&node);
+    export_line_finish(&node);
     /* No client can make it. */
     cr_expect_not_null(
         parse("{\"path_base64\":\"L/8=\",\"data\":null}", &node));
@@ -42,27 +42,27 @@ Test(cli_copy, names_that_are_no_text_come_as_base64)
 
 Test(cli_copy, the_lines_of_an_export_are_taken_apart)
 {
-    struct copy_node node;
+    struct export_line node;
 
     cr_assert_null(parse("{\"corral_export\":1,\"root\":\"/a\"}", &node));
     cr_expect_str_eq(node.root, "/a");
     cr_expect_null(node.path);
-    copy_finish(&node);
+    export_line_finish(&node);
 
     cr_assert_null(parse("{\"path\":\"/a\",\"data\":\"x\\u00e4\"}\n", &node));
     cr_expect_str_eq(node.path, "/a");
     cr_expect_eq(node.len, 3);
     cr_expect_arr_eq(node.data, "xä", 3);
     cr_expect_eq(node.acl.count, 0);
-    copy_finish(&node);
+    export_line_finish(&node);
 
     cr_assert_null(parse("{\"path\":\"/a\",\"data\":null}", &node));
     cr_expect_null(node.data);
-    copy_finish(&node);
+    export_line_finish(&node);
 
     cr_assert_null(parse("{\"path\":\"/a\",\"data\":\"\"}", &node));
     cr_expect(node.data != NULL && node.len == 0);
-    copy_finish(&node);
+    export_line_finish(&node);
 
     cr_assert_null(parse("{\"path\":\"/a\",\"data_base64\":\"AP8=\","
                          "\"kind\":\"ephemeral\",\"acl\":[{\"scheme\":"
@@ -73,16 +73,16 @@ Test(cli_copy, the_lines_of_an_export_are_taken_apart)
     cr_expect(node.ephemeral);
     cr_assert_eq(node.acl.count, 1);
     cr_expect_eq(node.acl.items[0].perms, CORRAL_PERM_READ | CORRAL_PERM_WRITE);
-    copy_finish(&node);
+    export_line_finish(&node);
 
     cr_assert_null(
         parse("{\"path\":\"/a\",\"data\":null,\"sequence\":7}", &node));
     cr_expect_eq(node.sequence, 7);
-    copy_finish(&node);
+    export_line_finish(&node);
 
     cr_assert_null(parse("{\"nodes\":17}", &node));
     cr_expect_eq(node.nodes, 17);
-    copy_finish(&node);
+    export_line_finish(&node);
 }
 
 Test(cli_copy, other_lines_are_refused)
@@ -113,14 +113,14 @@ Test(cli_copy, other_lines_are_refused)
     };
 
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
-        struct copy_node node;
+        struct export_line node;
 
         cr_expect_not_null(parse(lines[i], &node), "%s", lines[i]);
     }
     /* A backslash in the data, not a zero byte. */
-    struct copy_node node;
+    struct export_line node;
     cr_expect_null(parse("{\"path\":\"/a\",\"data\":\"\\\\u0000\"}", &node));
-    copy_finish(&node);
+    export_line_finish(&node);
 }
 
 /* Without its ACL a node would be open to everybody. */
@@ -152,7 +152,7 @@ Test(cli_copy, what_an_import_would_leave_out_is_named)
     };
 
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
-        struct copy_node node;
+        struct export_line node;
         const char *why = parse(lines[i][0], &node);
 
         cr_assert_not_null(why, "%s", lines[i][0]);
@@ -164,12 +164,12 @@ Test(cli_copy, what_an_import_would_leave_out_is_named)
 /* "corral --json get" and GET /v1/export?stat write it. */
 Test(cli_copy, lines_may_have_a_stat)
 {
-    struct copy_node node;
+    struct export_line node;
 
     cr_assert_null(parse(
         "{\"path\":\"/a\",\"data\":\"x\",\"stat\":{\"version\":1}} \t", &node));
     cr_expect_str_eq(node.path, "/a");
-    copy_finish(&node);
+    export_line_finish(&node);
 }
 
 static void check_quota(const char *text, struct quota wanted)

@@ -100,7 +100,7 @@ Test(cli_lines, a_line_of_another_code_page_is_known)
     cli_lines_init(&lines, file);
     while (cli_lines_next(&lines, &len) != NULL) {
     }
-    cr_expect_eq(lines.odd, 2);
+    cr_expect_eq(lines.first_invalid_line, 2);
     cr_expect_null(lines.error);
     cli_lines_finish(&lines);
     (void)fclose(file);

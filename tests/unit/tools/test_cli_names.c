@@ -12,9 +12,9 @@ Test(cli_names, names_of_zkcli_are_known_in_any_case)
     cr_expect_null(cli_alias_find("redo")->words);
     cr_expect_not_null(cli_alias_find("redo")->hint);
     cr_expect_null(cli_alias_find("get"));
-    cr_expect(cli_is_java_option("-server"));
-    cr_expect_not(cli_is_java_option("-s"));
-    cr_expect_not(cli_is_java_option("--server"));
+    cr_expect(cli_is_zkcli_option("-server"));
+    cr_expect_not(cli_is_zkcli_option("-s"));
+    cr_expect_not(cli_is_zkcli_option("--server"));
 }
 
 Test(cli_names, typing_errors_are_counted)
@@ -29,24 +29,24 @@ Test(cli_names, typing_errors_are_counted)
         {"sync", "stat", 3}};
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        cr_expect_eq(cli_typing_distance(cases[i].a, cases[i].b),
+        cr_expect_eq(cli_edit_distance(cases[i].a, cases[i].b),
                      cases[i].distance, "%s %s", cases[i].a, cases[i].b);
-        cr_expect_eq(cli_typing_distance(cases[i].b, cases[i].a),
+        cr_expect_eq(cli_edit_distance(cases[i].b, cases[i].a),
                      cases[i].distance, "%s %s", cases[i].b, cases[i].a);
     }
     cr_expect_eq(
-        cli_typing_distance("get", "a name that is longer than any is"),
+        cli_edit_distance("get", "a name that is longer than any is"),
         SIZE_MAX);
 }
 
 Test(cli_names, only_what_is_near_is_suggested)
 {
-    cr_expect_lt(cli_likeness("gte", "get"), cli_likeness("gte", "set"));
-    cr_expect_neq(cli_likeness("del", "delete"), SIZE_MAX);
-    cr_expect_neq(cli_likeness("epehmerlas", "ephemerals"), SIZE_MAX);
-    cr_expect_eq(cli_likeness("nope", "get"), SIZE_MAX);
-    cr_expect_eq(cli_likeness("x", "ls"), SIZE_MAX);
-    cr_expect_eq(cli_likeness("frobnicate", "reconfig"), SIZE_MAX);
+    cr_expect_lt(cli_suggestion_distance("gte", "get"), cli_suggestion_distance("gte", "set"));
+    cr_expect_neq(cli_suggestion_distance("del", "delete"), SIZE_MAX);
+    cr_expect_neq(cli_suggestion_distance("epehmerlas", "ephemerals"), SIZE_MAX);
+    cr_expect_eq(cli_suggestion_distance("nope", "get"), SIZE_MAX);
+    cr_expect_eq(cli_suggestion_distance("x", "ls"), SIZE_MAX);
+    cr_expect_eq(cli_suggestion_distance("frobnicate", "reconfig"), SIZE_MAX);
 }
 
 Test(cli_members, lines_become_a_list)
@@ -55,7 +55,7 @@ Test(cli_members, lines_become_a_list)
         "# ours\n server.1 = a:1:2;3 \nversion=7\nServer.2=b:1:2\t\n"
         "authProvider.1=x\n#server.3=c:1:2\ngroup.1=1:2\nweight.2=3\n";
 
-    cr_expect_null(members_join(text));
+    cr_expect_null(members_text_to_list(text));
     cr_expect_str_eq(text,
                      "server.1=a:1:2;3,server.2=b:1:2,group.1=1:2,weight.2=3");
 }
@@ -72,7 +72,7 @@ Test(cli_members, a_misspelt_line_is_not_left_out)
         const char *wrong;
 
         (void)snprintf(text, sizeof(text), "server.1=a:1:2\n%s\nx=1", lines[i]);
-        wrong = members_join(text);
+        wrong = members_text_to_list(text);
         cr_assert_not_null(wrong, "%s", lines[i]);
         cr_expect_str_eq(wrong, lines[i]);
     }
@@ -83,7 +83,7 @@ Test(cli_members, clients_connect_to_their_ports)
     struct buf out = {0};
 
     cr_expect_eq(
-        members_clients("server.1=a:2888:3888:participant;2181\n"
+        members_client_addresses("server.1=a:2888:3888:participant;2181\n"
                         "server.2=b:2888:3888:observer;0.0.0.0:2182\r\n"
                         "server.3=b:2888:3888;10.0.0.3:2183\n"
                         "server.4=[::4]:2888:3888;[::]:2184\n"
@@ -101,7 +101,7 @@ static void expect_clients(const char *members, const char *given, bool tls,
 {
     struct buf out = {0};
 
-    (void)members_clients(members, given, tls, &out);
+    (void)members_client_addresses(members, given, tls, &out);
     cr_expect(slice_equal_text(buf_bytes(&out), wanted), "%.*s", (int)out.len,
               (const char *)out.data);
     buf_finish(&out);

@@ -33,50 +33,50 @@ Test(cli_parents, numbers_are_ten_digits_at_the_end)
     };
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        cr_expect_eq(copy_number_of(cases[i].name), cases[i].number, "%s",
+        cr_expect_eq(parse_sequence_number(cases[i].name), cases[i].number, "%s",
                      cases[i].name);
     }
 }
 
-static void check_goal(const struct copy_parents *parents, const char *path,
+static void check_goal(const struct import_parents *parents, const char *path,
                        int64_t goal, bool is_far)
 {
-    const struct copy_parent *parent = copy_parents_find(parents, path);
+    const struct import_parent *parent = import_parents_find(parents, path);
 
     cr_assert_not_null(parent, "%s", path);
-    cr_expect_eq(copy_parent_goal(parent), goal, "%s: %" PRId64, path,
-                 copy_parent_goal(parent));
-    cr_expect_eq(copy_parent_is_far(parent), is_far, "%s", path);
+    cr_expect_eq(import_parent_target_counter(parent), goal, "%s: %" PRId64, path,
+                 import_parent_target_counter(parent));
+    cr_expect_eq(import_parent_exceeds_limit(parent), is_far, "%s", path);
 }
 
 Test(cli_parents, a_parent_goes_on_where_it_was)
 {
-    struct copy_parents parents;
+    struct import_parents parents;
 
-    copy_parents_init(&parents);
-    copy_parents_see(&parents, "/", -1, true);
-    copy_parents_see(&parents, "/told", 9, true);
-    copy_parents_see(&parents, "/told/n-0000000003", -1, true);
-    copy_parents_see(&parents, "/told/order-1700000000", -1, true);
-    copy_parents_see(&parents, "/old", -1, true);
-    copy_parents_see(&parents, "/old/n-0000000003", -1, true);
-    copy_parents_see(&parents, "/old/n-0000000007", -1, false);
-    copy_parents_see(&parents, "/busy", 9, true); /* as it was exported */
-    copy_parents_see(&parents, "/busy/n-0000000011", -1, true);
-    copy_parents_see(&parents, "/plain", -1, true);
-    copy_parents_see(&parents, "/plain/a", -1, true);
-    copy_parents_see(&parents, "/empty", 2000000000, true);
+    import_parents_init(&parents);
+    import_parents_add_node(&parents, "/", -1, true);
+    import_parents_add_node(&parents, "/told", 9, true);
+    import_parents_add_node(&parents, "/told/n-0000000003", -1, true);
+    import_parents_add_node(&parents, "/told/order-1700000000", -1, true);
+    import_parents_add_node(&parents, "/old", -1, true);
+    import_parents_add_node(&parents, "/old/n-0000000003", -1, true);
+    import_parents_add_node(&parents, "/old/n-0000000007", -1, false);
+    import_parents_add_node(&parents, "/busy", 9, true); /* as it was exported */
+    import_parents_add_node(&parents, "/busy/n-0000000011", -1, true);
+    import_parents_add_node(&parents, "/plain", -1, true);
+    import_parents_add_node(&parents, "/plain/a", -1, true);
+    import_parents_add_node(&parents, "/empty", 2000000000, true);
     check_goal(&parents, "/", 0, false);
     check_goal(&parents, "/told", 9, false);
     check_goal(&parents, "/old", 4, false);
     check_goal(&parents, "/busy", 12, false);
     check_goal(&parents, "/plain", 0, false);
     check_goal(&parents, "/empty", 2000000000, true);
-    cr_expect_null(copy_parents_find(&parents, "/plain/a"));
+    cr_expect_null(import_parents_find(&parents, "/plain/a"));
     /* What a server has already is no way to go. */
-    copy_parents_find(&parents, "/empty")->present = 1999999990;
+    import_parents_find(&parents, "/empty")->present = 1999999990;
     check_goal(&parents, "/empty", 2000000000, false);
-    copy_parents_finish(&parents);
+    import_parents_finish(&parents);
 }
 
 Test(cli_parents, a_wrapped_counter_is_restored_from_the_names)
@@ -99,24 +99,24 @@ Test(cli_parents, a_wrapped_counter_is_restored_from_the_names)
     };
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct copy_parents parents;
+        struct import_parents parents;
 
-        copy_parents_init(&parents);
-        copy_parents_see(&parents, "/q", cases[i].recorded, false);
-        copy_parents_see(&parents, cases[i].child, -1, true);
-        copy_parents_unwrap(&parents);
+        import_parents_init(&parents);
+        import_parents_add_node(&parents, "/q", cases[i].recorded, false);
+        import_parents_add_node(&parents, cases[i].child, -1, true);
+        import_parents_unwrap_counters(&parents);
         check_goal(&parents, "/q", cases[i].goal, cases[i].goal > 100);
         cr_expect_eq(
-            copy_parent_may_have_wrapped(copy_parents_find(&parents, "/q")),
+            import_parent_may_have_wrapped(import_parents_find(&parents, "/q")),
             cases[i].doubtful, "%s", cases[i].child);
-        copy_parents_finish(&parents);
+        import_parents_finish(&parents);
     }
 }
 
-static void check_rename(const struct copy_parents *parents, const char *path,
+static void check_rename(const struct import_parents *parents, const char *path,
                          const char *wanted)
 {
-    char *renamed = copy_parents_rename(parents, path);
+    char *renamed = import_parents_renumber_path(parents, path);
 
     cr_expect_str_eq(renamed, wanted);
     mem_free(renamed);
@@ -124,18 +124,18 @@ static void check_rename(const struct copy_parents *parents, const char *path,
 
 Test(cli_parents, new_numbers_keep_the_order)
 {
-    struct copy_parents parents;
+    struct import_parents parents;
 
-    copy_parents_init(&parents);
+    import_parents_init(&parents);
     parents.keep_numbers = true;
-    copy_parents_see(&parents, "/q", 2000000000, true);
-    copy_parents_see(&parents, "/q/c-0000000017", -1, true);
-    copy_parents_see(&parents, "/q/b-1999999990", -1, true);
-    copy_parents_see(&parents, "/q/a-1999999995", -1, true);
-    copy_parents_see(&parents, "/q/a-2100000001", -1, true);
-    copy_parents_see(&parents, "/q/a-1999999995/n-1999999995", -1, true);
+    import_parents_add_node(&parents, "/q", 2000000000, true);
+    import_parents_add_node(&parents, "/q/c-0000000017", -1, true);
+    import_parents_add_node(&parents, "/q/b-1999999990", -1, true);
+    import_parents_add_node(&parents, "/q/a-1999999995", -1, true);
+    import_parents_add_node(&parents, "/q/a-2100000001", -1, true);
+    import_parents_add_node(&parents, "/q/a-1999999995/n-1999999995", -1, true);
     check_rename(&parents, "/q/b-1999999990", "/q/b-1999999990");
-    copy_parent_renumber(copy_parents_find(&parents, "/q"));
+    import_parent_renumber(import_parents_find(&parents, "/q"));
     check_goal(&parents, "/q", 3, false);
     check_rename(&parents, "/q", "/q");
     check_rename(&parents, "/", "/");
@@ -146,5 +146,5 @@ Test(cli_parents, new_numbers_keep_the_order)
     /* No server had given that one yet. */
     check_rename(&parents, "/q/a-2100000001", "/q/a-2100000001");
     check_rename(&parents, "/other/a-1999999995", "/other/a-1999999995");
-    copy_parents_finish(&parents);
+    import_parents_finish(&parents);
 }

@@ -320,7 +320,7 @@ Test(cli_text, parents_stand_before_their_children_and_siblings)
 static void check_move(const char *path, const char *from, const char *to,
                        const char *wanted)
 {
-    char *moved = cli_path_move(path, from, to);
+    char *moved = cli_path_rebase(path, from, to);
 
     cr_expect_str_eq(moved, wanted);
     mem_free(moved);

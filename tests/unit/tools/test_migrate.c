@@ -113,7 +113,7 @@ void cli_notice(const struct cli *cli, const char *format, ...)
     (void)cli;
     (void)format;
 }
-void cli_line(const struct cli *cli, enum cli_color color, const char *text)
+void cli_println(const struct cli *cli, enum cli_color color, const char *text)
 {
     (void)cli;
     (void)color;
@@ -127,17 +127,17 @@ struct json cli_json_begin(const char *key, const char *text)
     (void)text;
     return (struct json){.out = &out};
 }
-void cli_put_json(struct json *json)
+void cli_print_json(struct json *json)
 {
     buf_finish(json->out);
 }
 /* --run is the first option; the others are not given. */
-const char *cli_value(const struct cli_args *args, int id)
+const char *cli_opt_value(const struct cli_args *args, int id)
 {
     (void)args;
     return id == CLI_OPTION_LAST ? "sh" : NULL;
 }
-struct corral_options access_options(const struct access *access)
+struct corral_options security_client_options(const struct security_options *access)
 {
     (void)access;
     return (struct corral_options){0};
@@ -181,7 +181,7 @@ static bool take(size_t server, const char *order)
         if (cluster_has_joined(own) || world.old) {
             return false;
         }
-        cluster_put_follower(attempt, own);
+        cluster_make_following_id(attempt, own);
     } else if (sscanf(order, "leave %" SCNx32 " %63s", &attempt, cluster) ==
                2) {
         (void)read_id(cluster, id);
@@ -189,11 +189,11 @@ static bool take(size_t server, const char *order)
             count_joined(server, true) * 2 > world.count) {
             return false;
         }
-        cluster_put_follower(attempt, own);
+        cluster_make_following_id(attempt, own);
     } else if (sscanf(order, "join %" SCNx64 " %63s %" SCNx32 " %7s", &zxid,
                       cluster, &attempt, most) >= 2) {
         (void)read_id(cluster, id);
-        cluster_mark(attempt, id);
+        cluster_make_joined_id(attempt, id);
         if (knows_leader() ||
             !cluster_may_join(own, id, strcmp(most, "most") == 0)) {
             return false;
@@ -233,7 +233,7 @@ static void happen(size_t server)
     }
 }
 
-bool move_order(struct move *move, struct move_server *server,
+bool migration_send_command(struct migration *move, struct migration_server *server,
                 struct slice order)
 {
     size_t i = (size_t)(server - move->servers);
@@ -262,16 +262,16 @@ bool move_order(struct move *move, struct move_server *server,
     return done;
 }
 
-void move_ask(struct move *move)
+void migration_poll_servers(struct migration *move)
 {
     bool leads = knows_leader();
 
     if (move->hosts == NULL) {
-        move->hosts = MEM_ARRAY(struct move_host, 3);
+        move->hosts = MEM_ARRAY(struct zookeeper_host, 3);
         move->hosts_count = 3;
     }
     for (size_t i = 0; i < move->servers_count; i++) {
-        struct move_server *server = &move->servers[i];
+        struct migration_server *server = &move->servers[i];
         bool joined = cluster_has_joined(world.ids[i]);
 
         server->answered = world.up[i] && !world.dead;
@@ -295,7 +295,7 @@ void move_ask(struct move *move)
     }
 }
 
-int64_t move_wait(int ms)
+int64_t migration_sleep(int ms)
 {
     world.now_ms += ms > 0 ? 1000 : 0; /* nothing changes meanwhile */
     return world.now_ms;
@@ -303,26 +303,26 @@ int64_t move_wait(int ms)
 
 /* ---- ZooKeeper's machines ------------------------------------------------ */
 
-void move_look(struct move *move)
+void migration_check_hosts(struct migration *move)
 {
     for (size_t i = 0; i < 3; i++) {
         move->hosts[i].reached = !world.dead;
-        move->hosts[i].away = !world.dead && world.zk_away[i];
+        move->hosts[i].disabled = !world.dead && world.zk_away[i];
     }
 }
 
-void move_stop(struct move *move)
+void migration_stop_zookeeper(struct migration *move)
 {
     for (size_t i = 0; i < 3 && !world.dead; i++) {
         world.zk_runs[i] = false;
         world.zk_away[i] = true;
         world.zk_attempt[i] = move->attempt;
-        move->hosts[i].away = true;
+        move->hosts[i].disabled = true;
         move->hosts[i].stopped = true;
     }
 }
 
-void move_back(struct move *move)
+void move_back(struct migration *move)
 {
     for (size_t i = 0; i < 3; i++) {
         if (i == 1 && world.overtaken) {
@@ -340,7 +340,7 @@ void move_back(struct move *move)
     }
 }
 
-void move_read_logs(struct move *move)
+void migration_read_logs(struct migration *move)
 {
     for (size_t i = 0; i < 3; i++) {
         move->hosts[i].reached = !world.dead && !world.logs_fail;
@@ -349,13 +349,13 @@ void move_read_logs(struct move *move)
     }
 }
 
-const struct move_host *move_find_hidden(const struct move *move)
+const struct zookeeper_host *migration_find_local_host(const struct migration *move)
 {
     (void)move;
     return NULL;
 }
 
-bool move_is_down(const struct move_host *host, int timeout_ms)
+bool migration_host_is_down(const struct zookeeper_host *host, int timeout_ms)
 {
     (void)host;
     (void)timeout_ms;
@@ -370,7 +370,7 @@ static void begin(size_t count)
     world.count = count;
     for (size_t i = 0; i < count; i++) {
         world.up[i] = true;
-        cluster_put_follower(0, world.ids[i]);
+        cluster_make_following_id(0, world.ids[i]);
     }
     for (size_t i = 0; i < 3; i++) {
         world.zk_runs[i] = true;
@@ -499,19 +499,19 @@ Test(migrate, ids_of_the_first_release_go_on)
 {
     uint8_t follower[PEER_CLUSTER_ID_SIZE], id[] = "xxxx123456789012";
 
-    cluster_put_follower(0, follower);
+    cluster_make_following_id(0, follower);
     cr_expect_arr_eq(follower, "corral migrating", sizeof(follower));
-    cluster_mark(0, id);
+    cluster_make_joined_id(0, id);
     cr_expect_arr_eq(id, "move123456789012", sizeof(follower));
     cr_expect(cluster_may_join(follower, id, false));
-    cluster_put_follower(7, follower);
-    cr_expect(cluster_follows(follower));
+    cluster_make_following_id(7, follower);
+    cr_expect(cluster_is_following(follower));
     cr_expect_eq(cluster_attempt(follower), 7);
     cr_expect_not(cluster_may_join(follower, id, false));
     cr_expect(cluster_may_join(follower, id, true));
     /* An operator makes an ensemble of it: ZooKeeper's machines are lost. */
     cluster_id_advance(follower, 5);
-    cr_expect_not(cluster_follows(follower));
+    cr_expect_not(cluster_is_following(follower));
 }
 
 /* An ensemble of an earlier attempt, whose last transaction is the same, must
@@ -526,6 +526,6 @@ Test(migrate, ensembles_of_two_attempts_are_strangers)
         cr_assert_eq(command("migrate finish"), CLI_OK);
         memcpy(ids[i], world.ids[0], sizeof(ids[i]));
     }
-    cr_expect_not(cluster_id_follows(ids[0], ids[1]));
-    cr_expect_not(cluster_id_follows(ids[1], ids[0]));
+    cr_expect_not(cluster_id_is_successor(ids[0], ids[1]));
+    cr_expect_not(cluster_id_is_successor(ids[1], ids[0]));
 }

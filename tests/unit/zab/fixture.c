@@ -86,7 +86,7 @@ static void check_delivery(struct fixture *f, const struct zab_effect *effect)
     cr_assert(slice_equal(blob_bytes(effect->deliver.payload), stored));
     store_result_finish(&result);
     cr_assert(f->tree_loads > 0);
-    cr_assert(history_follows(f->delivered, zxid));
+    cr_assert(zxid_directly_follows(f->delivered, zxid));
     cr_assert(zxid <= zab_committed(f->zab));
 }
 
@@ -272,7 +272,7 @@ zxid_t fixture_propose_blob(struct fixture *f, struct blob *payload)
     fixture_input(
         f, &(struct zab_input){.type = ZAB_IN_PROPOSE, .proposal = payload});
     blob_unref(payload);
-    return zab_logged(f->zab);
+    return zab_last_logged_zxid(f->zab);
 }
 
 zxid_t fixture_propose(struct fixture *f, size_t size)

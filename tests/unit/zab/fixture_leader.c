@@ -287,5 +287,5 @@ const struct fixture_event *fixture_dropped(const struct fixture *f,
 
 uint64_t fixture_mark(const struct fixture *f, enum zab_mark mark)
 {
-    return zab_marks(f->zab)[mark];
+    return zab_coverage_marks(f->zab)[mark];
 }

@@ -161,14 +161,14 @@ void run_to_ack_epoch(struct fixture *f, uint32_t epoch)
 void run_to_sync(struct fixture *f, uint32_t epoch)
 {
     run_to_ack_epoch(f, epoch);
-    leader_sends_type(f, PEER_SYNC_DIFF, epoch, zab_logged(f->zab));
+    leader_sends_type(f, PEER_SYNC_DIFF, epoch, zab_last_logged_zxid(f->zab));
     cr_assert(fixture_in_phase(f, "syncing"));
 }
 
 void run_to_ack_new_leader(struct fixture *f, uint32_t epoch)
 {
     run_to_sync(f, epoch);
-    leader_sends_type(f, PEER_NEW_LEADER, epoch, zab_logged(f->zab));
+    leader_sends_type(f, PEER_NEW_LEADER, epoch, zab_last_logged_zxid(f->zab));
     fixture_settle(f);
     cr_assert_eq(fixture_message(f, PEER_ACK_NEW_LEADER)->epoch, epoch);
 }
@@ -176,7 +176,7 @@ void run_to_ack_new_leader(struct fixture *f, uint32_t epoch)
 void run_to_following(struct fixture *f, uint32_t epoch)
 {
     run_to_ack_new_leader(f, epoch);
-    leader_sends_type(f, PEER_UP_TO_DATE, epoch, zab_logged(f->zab));
+    leader_sends_type(f, PEER_UP_TO_DATE, epoch, zab_last_logged_zxid(f->zab));
     fixture_settle(f);
     cr_assert_neq(zab_role(f->zab), ZAB_LOOKING);
     fixture_clear(f);

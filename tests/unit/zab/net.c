@@ -108,7 +108,7 @@ struct net_event *net_note(struct net *net, enum net_what what, unsigned id,
     if (server->zab != NULL) {
         event->role = zab_role(server->zab);
         event->committed = zab_committed(server->zab);
-        event->logged = zab_logged(server->zab);
+        event->logged = zab_last_logged_zxid(server->zab);
     }
     return event;
 }
@@ -123,7 +123,7 @@ void net_crash(struct net *net, unsigned id)
         (void)fprintf(stderr, "%u crash\n", id);
     }
     for (size_t i = 0; i < ZAB_MARKS_COUNT; i++) {
-        net->marks[i] += zab_marks(server->zab)[i];
+        net->marks[i] += zab_coverage_marks(server->zab)[i];
     }
     (void)net_note(net, NET_DIED, id, 0);
     zab_destroy(server->zab);
@@ -212,7 +212,7 @@ void net_input(struct net *net, unsigned id, const struct zab_input *input)
     struct zab_effects effects = {0};
     struct peer_msg ack;
     bool only_acks = input->type == ZAB_IN_STORED &&
-                     zab_only_acks_appends(net->servers[id].zab, &ack);
+                     zab_append_needs_only_ack(net->servers[id].zab, &ack);
     char line[512];
 
     if (net->trace) {
@@ -584,7 +584,7 @@ uint64_t net_marks(const struct net *net, enum zab_mark mark)
 
     for (unsigned id = 1; id <= net->count; id++) {
         if (net->servers[id].zab != NULL) {
-            count += zab_marks(net->servers[id].zab)[mark];
+            count += zab_coverage_marks(net->servers[id].zab)[mark];
         }
     }
     return count;

@@ -352,7 +352,7 @@ void effects_on_result(struct net *net, unsigned id,
         net_input(net, id, &input);
     } else if (result->type == STORE_CHECKPOINT) {
         server->checkpointing = false;
-        op.zxid = zab_purge_max(server->zab);
+        op.zxid = zab_max_purgeable_zxid(server->zab);
         if (op.zxid > server->tree[server->checkpointed - 1].zxid) {
             op.zxid = server->tree[server->checkpointed - 1].zxid;
         }

@@ -41,17 +41,17 @@ Test(zab_follower, an_append_only_sends_an_ack_unless_a_commit_waits_for_it)
 
     fixture_init_follower(f, 0);
     run_to_ack_new_leader(f, 5);
-    cr_assert_not(zab_only_acks_appends(f->zab, &ack));
+    cr_assert_not(zab_append_needs_only_ack(f->zab, &ack));
     fixture_finish(f);
     begin();
     leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 1);
-    cr_assert(zab_only_acks_appends(f->zab, &ack));
+    cr_assert(zab_append_needs_only_ack(f->zab, &ack));
     cr_assert_eq(ack.type, PEER_ACK);
     cr_assert_eq(ack.epoch, 5);
     leader_sends_type(f, PEER_COMMIT, 5, Z(5, 1));
-    cr_assert_not(zab_only_acks_appends(f->zab, &ack));
+    cr_assert_not(zab_append_needs_only_ack(f->zab, &ack));
     fixture_disk_step(f);
-    cr_assert(zab_only_acks_appends(f->zab, &ack));
+    cr_assert(zab_append_needs_only_ack(f->zab, &ack));
     fixture_finish(f);
 }
 
@@ -98,7 +98,7 @@ Test(zab_follower, a_commit_ahead_of_its_disk_waits_for_it)
     leader_sends_records(f, PEER_PROPOSE, 5, Z(5, 1), 2);
     leader_sends_type(f, PEER_COMMIT, 5, Z(5, 2));
     cr_assert_eq(f->delivered, 0);
-    cr_assert_eq(zab_marks(f->zab)[ZAB_MARK_COMMITTED_AHEAD], 1);
+    cr_assert_eq(zab_coverage_marks(f->zab)[ZAB_MARK_COMMITTED_AHEAD], 1);
     fixture_disk_step(f);
     cr_assert_eq(f->delivered, Z(5, 1));
     fixture_disk_step(f);
@@ -168,8 +168,8 @@ Test(zab_follower, commits_before_up_to_date_are_kept_in_mind)
     leader_sends_type(f, PEER_UP_TO_DATE, 5, Z(4, 2));
     cr_assert_eq(f->delivered, Z(5, 1));
     cr_assert_eq(zab_role(f->zab), ZAB_FOLLOWING);
-    cr_assert_geq(zab_marks(f->zab)[ZAB_MARK_SYNC_COMMIT_BEFORE_UP_TO_DATE], 3);
-    cr_assert_geq(zab_marks(f->zab)[ZAB_MARK_SYNC_PROPOSE_BEFORE_UP_TO_DATE],
+    cr_assert_geq(zab_coverage_marks(f->zab)[ZAB_MARK_SYNC_COMMIT_BEFORE_UP_TO_DATE], 3);
+    cr_assert_geq(zab_coverage_marks(f->zab)[ZAB_MARK_SYNC_PROPOSE_BEFORE_UP_TO_DATE],
                   2);
     fixture_finish(f);
 }
@@ -202,7 +202,7 @@ Test(zab_follower, an_observer_delivers_what_it_is_informed_of)
     fixture_settle(f);
     cr_assert_eq(f->delivered, Z(5, 2));
     cr_assert_eq(fixture_message(f, PEER_ACK)->zxid, Z(5, 2));
-    cr_assert_eq(zab_marks(f->zab)[ZAB_MARK_OBSERVER_INFORMED], 1);
+    cr_assert_eq(zab_coverage_marks(f->zab)[ZAB_MARK_OBSERVER_INFORMED], 1);
     fixture_finish(f);
 }
 
@@ -218,6 +218,6 @@ Test(zab_follower, what_is_logged_and_not_committed_is_not_delivered_at_start)
     f->delivered = 0;
     fixture_start_learner(f);
     cr_assert_eq(f->delivered, Z(5, 1));
-    cr_assert_eq(zab_logged(f->zab), Z(5, 4));
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(5, 4));
     fixture_finish(f);
 }

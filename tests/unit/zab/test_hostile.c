@@ -168,7 +168,7 @@ static zxid_t some_zxid(void)
 
     switch (below(9)) {
         case 0:
-            return zab_logged(c->zab) + 1;
+            return zab_last_logged_zxid(c->zab) + 1;
         case 1:
             return zab_committed(c->zab);
         case 2:
@@ -180,7 +180,7 @@ static zxid_t some_zxid(void)
         case 5:
             return below(2) == 0 ? UINT64_MAX : UINT64_MAX << 32;
         default:
-            return zab_logged(c->zab);
+            return zab_last_logged_zxid(c->zab);
     }
 }
 
@@ -299,7 +299,7 @@ static void answer_leader(uint64_t id)
 {
     const struct peer_msg *said = &c->said[id - 1][PEER_LINK_LEARNER];
     struct peer_msg msg = {.epoch = said->epoch, .zxid = said->zxid};
-    zxid_t end = zab_logged(c->zab);
+    zxid_t end = zab_last_logged_zxid(c->zab);
 
     switch ((int)said->type) {
         case 0:
@@ -341,7 +341,7 @@ static void answer_learner(uint64_t id)
 {
     const struct peer_msg *said = &c->said[id - 1][PEER_LINK_LEADER];
     bool syncing = strcmp(zab_phase_name(c->zab), "syncing") == 0;
-    struct peer_msg msg = {.epoch = c->told.epoch, .zxid = zab_logged(c->zab)};
+    struct peer_msg msg = {.epoch = c->told.epoch, .zxid = zab_last_logged_zxid(c->zab)};
 
     if (said->type == PEER_FOLLOWER_INFO && c->told.type == 0) {
         msg.type = PEER_NEW_EPOCH;
@@ -401,7 +401,7 @@ static void ask_zab(void)
             break;
         case 1:
             input(&(struct zab_input){
-                .type = ZAB_IN_BROKEN,
+                .type = ZAB_IN_PROTOCOL_ERROR,
                 .link = (enum peer_link)below(PEER_LINKS_COUNT),
                 .peer_id = 2 + below(MEMBERS - 1),
                 .why = "why not"});

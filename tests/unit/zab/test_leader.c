@@ -41,16 +41,16 @@ Test(zab_leader, waits_for_its_own_disk_only_when_others_have_acknowledged)
 
     lead(&f, 3, 0, BIT(2) | BIT(3));
     fixture_propose(&f, 10);
-    cr_assert(zab_appends_may_wait(f.zab));
+    cr_assert(zab_can_defer_append_results(f.zab));
     peer_ack(&f, 2, Z(4, 1));
-    cr_assert_not(zab_appends_may_wait(f.zab));
+    cr_assert_not(zab_can_defer_append_results(f.zab));
     fixture_write_all(&f);
     cr_assert_eq(zab_committed(f.zab), Z(4, 1));
-    cr_assert(zab_appends_may_wait(f.zab));
+    cr_assert(zab_can_defer_append_results(f.zab));
     fixture_finish(&f);
     lead(&f, 1, 0, 0);
     fixture_propose(&f, 10);
-    cr_assert_not(zab_appends_may_wait(f.zab));
+    cr_assert_not(zab_can_defer_append_results(f.zab));
     fixture_finish(&f);
 }
 

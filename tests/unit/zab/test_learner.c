@@ -307,7 +307,7 @@ Test(zab_learner, looks_elsewhere_when_its_leader_is_silent)
     cr_assert(fixture_in_phase(f, "following"));
     fixture_tick(f, 23);
     fixture_expect_looking(f);
-    cr_assert_eq(zab_marks(f->zab)[ZAB_MARK_LEADER_SILENT], 1);
+    cr_assert_eq(zab_coverage_marks(f->zab)[ZAB_MARK_LEADER_SILENT], 1);
     fixture_finish(f);
 }
 
@@ -336,7 +336,7 @@ Test(zab_learner, the_successor_begins_discovery_at_once)
     cr_assert(fixture_in_phase(f, "discovery"));
     cr_assert_eq(zab_role(f->zab), ZAB_LOOKING);
     cr_assert_eq(fixture_last(f, ZAB_CONNECT)->peers, 0);
-    cr_assert_eq(zab_marks(f->zab)[ZAB_MARK_SUCCESSOR], 1);
+    cr_assert_eq(zab_coverage_marks(f->zab)[ZAB_MARK_SUCCESSOR], 1);
     fixture_finish(f);
 }
 
@@ -391,7 +391,7 @@ Test(zab_learner, who_waits_for_a_record_of_members_is_no_successor)
     f->config.joins = true;
     fixture_start_learner(f);
     run_to_ack_new_leader(f, 5);
-    leader_sends_type(f, PEER_UP_TO_DATE, 5, zab_logged(f->zab));
+    leader_sends_type(f, PEER_UP_TO_DATE, 5, zab_last_logged_zxid(f->zab));
     hear_resign(5, 1);
     fixture_expect_looking(f);
     fixture_finish(f);
@@ -413,7 +413,7 @@ static void receive_snapshot(unsigned durable)
 Test(zab_learner, in_the_middle_of_a_snapshot_nobody_is_a_successor)
 {
     receive_snapshot(3);
-    cr_assert_eq(zab_logged(f->zab), zxid_make(4, 7));
+    cr_assert_eq(zab_last_logged_zxid(f->zab), zxid_make(4, 7));
     cr_assert_eq(f->tree_loads, 1, "not yet again");
     hear_resign(5, 1);
     fixture_expect_looking(f);
@@ -426,11 +426,11 @@ Test(zab_learner, in_the_middle_of_a_snapshot_nobody_is_a_successor)
 Test(zab_learner, in_the_middle_of_a_snapshot_a_successor_is_not_dialled)
 {
     receive_snapshot(2);
-    cr_assert_eq(zab_logged(f->zab), zxid_make(2, 3));
+    cr_assert_eq(zab_last_logged_zxid(f->zab), zxid_make(2, 3));
     hear_resign(5, 2);
     fixture_expect_looking(f);
     fixture_settle(f);
-    cr_assert_eq(zab_logged(f->zab), zxid_make(4, 7));
+    cr_assert_eq(zab_last_logged_zxid(f->zab), zxid_make(4, 7));
     fixture_finish(f);
 }
 
@@ -529,7 +529,7 @@ Test(zab_learner, nothing_that_a_leader_says_ends_the_server)
         }
         for (unsigned i = 0; i < 3000; i++) {
             uint32_t epoch = 3 + (uint32_t)prng_below(&prng, 3) / 2;
-            zxid_t logged = zab_logged(f->zab);
+            zxid_t logged = zab_last_logged_zxid(f->zab);
             /* One after the other: compilers differ in the order of
              * arguments. */
             uint64_t drawn = prng_below(&prng, 5);

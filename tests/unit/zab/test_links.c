@@ -123,7 +123,7 @@ Test(zab_links, what_only_a_leader_is_told_has_no_place_elsewhere)
 /* What replica/ has to say of a link. */
 Test(zab_links, broken_is_dropped_once)
 {
-    struct zab_input input = {.type = ZAB_IN_BROKEN,
+    struct zab_input input = {.type = ZAB_IN_PROTOCOL_ERROR,
                               .link = PEER_LINK_LEADER,
                               .peer_id = FIXTURE_LEADER_ID,
                               .why = "nonsense"};

@@ -54,10 +54,10 @@ Test(zab_members, joint_needs_a_quorum_of_each_list)
     peer_ack(&f, 4, joint);
     peer_ack(&f, 5, joint);
     cr_assert_lt(zab_committed(f.zab), joint);
-    cr_assert_not(zab_must_end_change(f.zab));
+    cr_assert_not(zab_must_finalize_members(f.zab));
     peer_ack(&f, 2, joint);
     cr_assert_eq(zab_committed(f.zab), joint);
-    cr_assert(zab_must_end_change(f.zab));
+    cr_assert(zab_must_finalize_members(f.zab));
     cr_assert_not(zab_can_change_members(f.zab));
 }
 
@@ -81,7 +81,7 @@ Test(zab_members, final_counts_the_new_ones_alone)
     /* A removed member gets the record. */
     cr_assert_not_null(fixture_sent(&f, PEER_INFORM, 2));
     cr_assert(zab_can_change_members(f.zab));
-    cr_assert_not(zab_member_named(f.zab, 1));
+    cr_assert_not(zab_member_is_listed(f.zab, 1));
     cr_assert_eq(zab_members(f.zab).zxid, zxid);
 }
 
@@ -172,14 +172,14 @@ Test(zab_members, another_machine_under_a_members_number_has_no_vote)
     blob_unref(found.payload);
     peer_connect(&f, 2, true);
     ask(2, 3, 3, 21);
-    cr_assert_not(zab_member_votes(f.zab, 1));
+    cr_assert_not(zab_member_is_voter(f.zab, 1));
     zxid = fixture_propose(&f, 10);
     fixture_write_all(&f);
     cr_assert_null(fixture_sent(&f, PEER_PROPOSE, 2));
     peer_connect(&f, 2, false);
     peer_connect(&f, 2, true);
     ask(2, 3, 3, 22);
-    cr_assert(zab_member_votes(f.zab, 1));
+    cr_assert(zab_member_is_voter(f.zab, 1));
     cr_assert_lt(zab_committed(f.zab), zxid);
 }
 
@@ -189,7 +189,7 @@ Test(zab_members, a_guest_gets_a_slot_and_leaves_it)
     cr_assert_eq(zab_member_index(f.zab, 9), SIZE_MAX);
     join(9);
     cr_assert_eq(zab_member_index(f.zab, 9), 3);
-    cr_assert_not(zab_member_named(f.zab, 3));
+    cr_assert_not(zab_member_is_listed(f.zab, 3));
     cr_assert_neq(fixture_find(&f, ZAB_MEMBERS, 0), SIZE_MAX);
     peer_connect(&f, 9, false);
     fixture_tick(&f, 1);

@@ -260,7 +260,7 @@ static size_t l31(const struct net *net)
             sent[a][b] = e->zxid;
         } else if (e->what == NET_SAID &&
                    (e->type == PEER_PROPOSE || e->type == PEER_INFORM)) {
-            cr_assert(history_follows(sent[a][b], e->zxid));
+            cr_assert(zxid_directly_follows(sent[a][b], e->zxid));
             sent[a][b] = last_of(e);
         }
     }
@@ -364,7 +364,7 @@ static size_t f32(const struct net *net)
             closed[e->server] = false;
         } else if (e->what == NET_HEARD && !closed[e->server] &&
                    (e->type == PEER_PROPOSE || e->type == PEER_INFORM)) {
-            cr_assert(history_follows(heard[e->server], e->zxid));
+            cr_assert(zxid_directly_follows(heard[e->server], e->zxid));
             heard[e->server] = last_of(e);
         } else if (e->what == NET_SAID && e->type == PEER_ACK) {
             cr_assert_leq(e->zxid, heard[e->server]);

@@ -114,7 +114,7 @@ static size_t local_primary_order(const struct net *net)
             continue;
         }
         note_place(e);
-        cr_assert(history_follows(before(e), e->zxid));
+        cr_assert(zxid_directly_follows(before(e), e->zxid));
         if (zxid_counter(e->zxid) > 1) {
             cr_assert_eq(before(e), e->zxid - 1);
             tried++;

@@ -18,12 +18,12 @@ Test(zab_quorum, half_is_not_enough)
 {
     struct quorum one = of(1, 0), four = of(4, 0), five = of(5, 0);
 
-    cr_assert_not(quorum_holds(&one, 0));
-    cr_assert(quorum_holds(&one, 1));
-    cr_assert_not(quorum_holds(&four, 0x3));
-    cr_assert(quorum_holds(&four, 0x7));
-    cr_assert_not(quorum_holds(&five, 0x11));
-    cr_assert(quorum_holds(&five, 0x15));
+    cr_assert_not(quorum_reached(&one, 0));
+    cr_assert(quorum_reached(&one, 1));
+    cr_assert_not(quorum_reached(&four, 0x3));
+    cr_assert(quorum_reached(&four, 0x7));
+    cr_assert_not(quorum_reached(&five, 0x11));
+    cr_assert(quorum_reached(&five, 0x15));
 }
 
 Test(zab_quorum, observers_do_not_count)
@@ -31,9 +31,9 @@ Test(zab_quorum, observers_do_not_count)
     struct quorum quorum = of(3, 4);
     zxid_t acked[7] = {5, 0, 0, 9, 9, 9, 9};
 
-    cr_assert_not(quorum_holds(&quorum, 0x79));
-    cr_assert(quorum_holds(&quorum, 0x03));
-    cr_assert_eq(quorum_acked(&quorum, acked), 0);
+    cr_assert_not(quorum_reached(&quorum, 0x79));
+    cr_assert(quorum_reached(&quorum, 0x03));
+    cr_assert_eq(quorum_highest_acked(&quorum, acked), 0);
 }
 
 Test(zab_quorum, committed_is_what_the_quorums_slowest_has)
@@ -42,10 +42,10 @@ Test(zab_quorum, committed_is_what_the_quorums_slowest_has)
     zxid_t a1[1] = {7}, a3[3] = {7, 3, 5}, a4[4] = {9, 2, 4, 8};
     zxid_t same[3] = {4, 4, 1};
 
-    cr_assert_eq(quorum_acked(&one, a1), 7);
-    cr_assert_eq(quorum_acked(&three, a3), 5);
-    cr_assert_eq(quorum_acked(&four, a4), 4);
-    cr_assert_eq(quorum_acked(&three, same), 4);
+    cr_assert_eq(quorum_highest_acked(&one, a1), 7);
+    cr_assert_eq(quorum_highest_acked(&three, a3), 5);
+    cr_assert_eq(quorum_highest_acked(&four, a4), 4);
+    cr_assert_eq(quorum_highest_acked(&three, same), 4);
 }
 
 Test(zab_quorum, weights_decide)
@@ -57,9 +57,9 @@ Test(zab_quorum, weights_decide)
     quorum_add(&quorum.now, 0, 5, 0);
     quorum_add(&quorum.now, 1, 2, 0);
     quorum_add(&quorum.now, 2, 2, 0);
-    cr_assert(quorum_holds(&quorum, 0x1));
-    cr_assert_not(quorum_holds(&quorum, 0x6));
-    cr_assert_eq(quorum_acked(&quorum, acked), 3);
+    cr_assert(quorum_reached(&quorum, 0x1));
+    cr_assert_not(quorum_reached(&quorum, 0x6));
+    cr_assert_eq(quorum_highest_acked(&quorum, acked), 3);
 }
 
 Test(zab_quorum, a_change_needs_both_lists)
@@ -73,19 +73,19 @@ Test(zab_quorum, a_change_needs_both_lists)
         quorum_add(&quorum.old, i, 1, 0);
         quorum_add(&quorum.now, i == 0 ? 0 : i + 2, 1, 0);
     }
-    cr_assert_not(quorum_holds(&quorum, 0x18));
-    cr_assert_not(quorum_holds(&quorum, 0x6));
-    cr_assert(quorum_holds(&quorum, 0xb));
-    cr_assert_eq(quorum_acked(&quorum, acked), 5);
+    cr_assert_not(quorum_reached(&quorum, 0x18));
+    cr_assert_not(quorum_reached(&quorum, 0x6));
+    cr_assert(quorum_reached(&quorum, 0xb));
+    cr_assert_eq(quorum_highest_acked(&quorum, acked), 5);
 }
 
 Test(zab_quorum, other_data_under_a_members_number_do_not_count)
 {
     struct quorum quorum = of(3, 0);
 
-    quorum_distrust(&quorum.now, 2);
-    cr_assert_not(quorum_holds(&quorum, 0x5));
-    cr_assert(quorum_holds(&quorum, 0x3));
+    quorum_exclude_voter(&quorum.now, 2);
+    cr_assert_not(quorum_reached(&quorum, 0x5));
+    cr_assert(quorum_reached(&quorum, 0x3));
     cr_assert_eq(quorum_voters(&quorum), 0x3);
 }
 
@@ -98,19 +98,19 @@ Test(zab_quorum, most_groups_by_most_of_their_weight)
     for (size_t i = 0; i < 9; i++) {
         quorum_add(&quorum.now, i, i < 6 ? 1 : 0, (uint32_t)i / 3);
     }
-    cr_assert_not(quorum_holds(&quorum, 0x7));
-    cr_assert_not(quorum_holds(&quorum, 0xf));
-    cr_assert(quorum_holds(&quorum, 0x1b));
+    cr_assert_not(quorum_reached(&quorum, 0x7));
+    cr_assert_not(quorum_reached(&quorum, 0xf));
+    cr_assert(quorum_reached(&quorum, 0x1b));
 }
 
 Test(zab_quorum, one_of_two_if_the_oracle_says_so)
 {
     struct quorum two = of(2, 1), three = of(3, 0);
 
-    cr_assert_not(quorum_holds(&two, 0x1));
+    cr_assert_not(quorum_reached(&two, 0x1));
     two.one_of_two = true;
     three.one_of_two = true;
-    cr_assert(quorum_holds(&two, 0x1));
-    cr_assert_not(quorum_holds(&two, 0x4));
-    cr_assert_not(quorum_holds(&three, 0x1));
+    cr_assert(quorum_reached(&two, 0x1));
+    cr_assert_not(quorum_reached(&two, 0x4));
+    cr_assert_not(quorum_reached(&three, 0x1));
 }

@@ -304,7 +304,7 @@ Test(zab_sync_leader, a_snapshot_is_sent_four_chunks_ahead)
     (void)come(&f, &has);
     fixture_read_all(&f);
     cr_assert_eq(fixture_sent_count(&f, PEER_SNAP_CHUNK, 3), 4);
-    cr_assert_eq(zab_purge_max(f.zab), Z(3, 2));
+    cr_assert_eq(zab_max_purgeable_zxid(f.zab), Z(3, 2));
     fixture_propose(&f, 10);
     cr_assert_null(fixture_sent(&f, PEER_PROPOSE, 3));
     peer_snap_ack(&f, 3, 2);
@@ -630,13 +630,13 @@ Test(zab_sync_leader, what_a_stuck_learner_lacks_is_kept_for_a_while)
         fixture_write_all(&f);
         peer_ack(&f, 2, zxid);
     }
-    cr_assert_eq(zab_purge_max(f.zab), Z(4, 4));
+    cr_assert_eq(zab_max_purgeable_zxid(f.zab), Z(4, 4));
     peer_ack(&f, 3, Z(4, 1));
     fixture_heartbeats(&f, f.config.ticks_init_max, BIT(2) | BIT(3));
     peer_ack(&f, 2, Z(4, 6));
-    cr_assert_eq(zab_purge_max(f.zab), Z(4, 5));
+    cr_assert_eq(zab_max_purgeable_zxid(f.zab), Z(4, 5));
     fixture_heartbeats(&f, 1, BIT(2) | BIT(3));
-    cr_assert_gt(zab_purge_max(f.zab), Z(4, 6));
+    cr_assert_gt(zab_max_purgeable_zxid(f.zab), Z(4, 6));
     cr_assert_null(fixture_dropped(&f, 3));
     fixture_finish(&f);
 }

@@ -36,7 +36,7 @@ Test(zab_sync_learner, a_diff_from_its_last_zxid_goes_on_from_there)
     leader_sends_records(f, PEER_PROPOSE, 5, Z(4, 1), 2);
     leader_sends_type(f, PEER_NEW_LEADER, 5, Z(4, 2));
     cr_assert_eq(fixture_op_count(f, STORE_APPEND), 4);
-    cr_assert_eq(zab_logged(f->zab), Z(4, 2));
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(4, 2));
     cr_assert_eq(fixture_op_count(f, STORE_TRUNCATE), 0);
     fixture_finish(f);
 }
@@ -60,8 +60,8 @@ Test(zab_sync_learner, it_feeds_before_the_first_record_of_its_log_is_committed)
     run_to_ack_new_leader(f, 5);
     leader_sends_type(f, PEER_UP_TO_DATE, 5, Z(4, 7));
     fixture_settle(f);
-    feed = zab_feed_create(f->zab, Z(4, 7), 0);
-    cr_expect_eq(zab_logged(feed), Z(4, 7));
+    feed = zab_observer_master_create(f->zab, Z(4, 7), 0);
+    cr_expect_eq(zab_last_logged_zxid(feed), Z(4, 7));
     zab_destroy(feed);
     fixture_finish(f);
 }
@@ -79,7 +79,7 @@ Test(zab_sync_learner, trunc_cuts_behind_the_common_point)
 {
     begin_with_log();
     leader_sends_type(f, PEER_SYNC_TRUNC, 5, Z(3, 2));
-    cr_assert_eq(zab_logged(f->zab), Z(3, 2));
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(3, 2));
     cr_assert_eq(fixture_op(f, STORE_TRUNCATE)->zxid, Z(3, 2));
     leader_sends_records(f, PEER_PROPOSE, 5, Z(4, 1), 1);
     fixture_settle(f);
@@ -158,11 +158,11 @@ Test(zab_sync_learner, a_snapshot_takes_the_place_of_the_history)
 {
     begin_with_log();
     receive_snapshot(Z(4, 7), 3);
-    cr_assert_eq(zab_logged(f->zab), Z(3, 3), "not before it is durable");
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(3, 3), "not before it is durable");
     fixture_settle(f);
     cr_assert_eq(fixture_sent_count(f, PEER_SNAP_ACK, 0), 3);
     cr_assert_eq(fixture_message(f, PEER_SNAP_ACK)->snap.number, 3);
-    cr_assert_eq(zab_logged(f->zab), Z(4, 7));
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(4, 7));
     cr_assert_eq(zab_committed(f->zab), Z(4, 7));
     cr_assert_eq(f->tree_loads, 2, "at start, and now");
     cr_assert_eq(f->delivered, Z(4, 7));
@@ -204,7 +204,7 @@ Test(zab_sync_learner, what_follows_a_snapshot_waits_until_it_is_installed)
     fixture_settle(f);
     cr_assert_eq(fixture_op_count(f, STORE_APPEND), 3);
     cr_assert_eq(fixture_message(f, PEER_ACK_NEW_LEADER)->epoch, 5);
-    cr_assert_eq(zab_logged(f->zab), Z(5, 1));
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(5, 1));
     cr_assert_eq(f->delivered, Z(4, 7), "nothing before UP_TO_DATE");
     leader_sends_type(f, PEER_UP_TO_DATE, 5, Z(4, 9));
     cr_assert_eq(f->delivered, Z(5, 1));
@@ -239,15 +239,15 @@ Test(zab_sync_learner, an_interrupted_snapshot_leaves_all_as_it_was)
     fixture_settle(f);
     fixture_link(f, PEER_LINK_LEADER, FIXTURE_LEADER_ID, false);
     fixture_expect_looking(f);
-    cr_assert_eq(zab_logged(f->zab), Z(3, 3));
-    cr_assert_eq(zab_marks(f->zab)[ZAB_MARK_SNAP_INTERRUPTED], 1);
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(3, 3));
+    cr_assert_eq(zab_coverage_marks(f->zab)[ZAB_MARK_SNAP_INTERRUPTED], 1);
     fixture_clear(f);
     run_to_ack_epoch(f, 5);
     cr_assert_eq(fixture_message(f, PEER_ACK_EPOCH)->zxid, Z(3, 3));
     cr_assert(fixture_message(f, PEER_ACK_EPOCH)->ack_epoch.whole);
     fixture_crash(f);
     fixture_start_learner(f);
-    cr_assert_eq(zab_logged(f->zab), Z(3, 3));
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(3, 3));
     fixture_finish(f);
 }
 
@@ -268,7 +268,7 @@ Test(zab_sync_learner, results_of_an_older_snapshot_are_nobodys)
     cr_assert_null(fixture_message(f, PEER_SNAP_ACK));
     fixture_settle(f);
     cr_assert_eq(fixture_sent_count(f, PEER_SNAP_ACK, 0), 1);
-    cr_assert_eq(zab_logged(f->zab), Z(4, 8));
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(4, 8));
     fixture_finish(f);
 }
 
@@ -283,7 +283,7 @@ Test(zab_sync_learner, a_link_lost_at_the_end_of_a_snapshot_waits_for_it)
     fixture_expect_looking(f);
     fixture_clear(f);
     fixture_settle(f);
-    cr_assert_eq(zab_logged(f->zab), Z(4, 7));
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(4, 7));
     cr_assert_eq(fixture_op_count(f, STORE_APPEND), 0, "held ones are gone");
     cr_assert_eq(f->delivered, Z(4, 7));
     run_to_ack_epoch(f, 5);
@@ -369,7 +369,7 @@ Test(zab_sync_learner, a_leader_without_a_checkpoint_sends_an_empty_one)
                                        .epoch = 5,
                                        .snap = {.number = 1, .last = true}});
     fixture_settle(f);
-    cr_assert_eq(zab_logged(f->zab), 0);
+    cr_assert_eq(zab_last_logged_zxid(f->zab), 0);
     cr_assert_eq(f->delivered, 0);
     leader_sends_records(f, PEER_PROPOSE, 5, Z(2, 1), 1);
     fixture_settle(f);
@@ -394,6 +394,6 @@ Test(zab_sync_learner, chunks_that_hold_no_records_mean_another_leader)
     fixture_disk_step(f);
     fixture_disk_step(f);
     fixture_expect_looking(f);
-    cr_assert_eq(zab_logged(f->zab), Z(3, 3));
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(3, 3));
     fixture_finish(f);
 }

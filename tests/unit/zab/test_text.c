@@ -34,7 +34,7 @@ Test(zab_text, inputs)
                                      .link = PEER_LINK_ELECTION,
                                      .peer_id = 2},
                  "up peer 2");
-    expect_input(&(struct zab_input){.type = ZAB_IN_BROKEN,
+    expect_input(&(struct zab_input){.type = ZAB_IN_PROTOCOL_ERROR,
                                      .link = PEER_LINK_LEARNER,
                                      .peer_id = 2,
                                      .why = "nonsense"},

@@ -244,7 +244,7 @@ void disk_take(struct disk *disk, struct world *world, size_t max)
     struct record_entry entry;
     struct slice left;
 
-    while (!tree_dirty_take(world->tree, max, &list)) {
+    while (!tree_encode_dirty(world->tree, max, &list)) {
     }
     cr_assert_eq(tree_dirty_count(world->tree), 0);
     cr_assert_eq(tree_dirty_bytes(world->tree), 0);
@@ -279,7 +279,7 @@ void disk_load(struct disk *disk, struct world *world)
     qsort(sorted, count, sizeof(*sorted), by_key);
     tree_load_begin(world->tree);
     if (count % 2 == 0) {
-        tree_load_expect(world->tree, count);
+        tree_load_reserve(world->tree, count);
     }
     for (i = 0; i < count; i++) {
         struct record_entry entry = {sorted[i]->key, sorted[i]->value};

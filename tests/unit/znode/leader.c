@@ -105,7 +105,7 @@ void deliver(struct leader *leader, size_t count)
         while (!tree_apply(world->tree, world->zxid, &txn, world->arena,
                            &world->result)) {
         }
-        prep_committed(leader->prep, world->zxid);
+        prep_discard_committed(leader->prep, world->zxid);
         buf_clear(bytes);
         leader->flights_first = (leader->flights_first + 1) % FLIGHTS_MAX;
         leader->flights_count--;

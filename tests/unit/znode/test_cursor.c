@@ -30,7 +30,7 @@ static void walk(struct tree_cursor *cursor, int count, struct buf *paths)
 
         buf_append(paths, path);
         buf_append_text(paths, " ");
-        tree_cursor_move(cursor, true);
+        tree_cursor_advance(cursor, true);
     }
 }
 
@@ -70,7 +70,7 @@ Test(znode_cursor, leaves_out_what_is_not_wanted)
     tree_cursor_open(world.tree, &cursor, find(&world, "/a"));
     walk(&cursor, 3, &paths);
     cr_assert_eq(cursor.depth, 3);
-    tree_cursor_leave(&cursor, find(&world, "/a/x"));
+    tree_cursor_skip_subtree(&cursor, find(&world, "/a/x"));
     cr_assert_eq(cursor.depth, 1);
     walk(&cursor, 100, &paths);
     expect(&paths, "/a /a/x /a/x/1 /a/y ");
@@ -175,14 +175,14 @@ static void check_walk(uint64_t seed)
         int number = 0;
 
         if (slice_equal_text(name, "zookeeper")) {
-            tree_cursor_move(&cursor, false);
+            tree_cursor_advance(&cursor, false);
             continue;
         }
         for (size_t i = 0; i < name.len; i++) {
             number = number * 10 + name.ptr[i] - '0';
         }
         model.seen[number]++;
-        tree_cursor_move(&cursor, true);
+        tree_cursor_advance(&cursor, true);
         for (uint64_t i = prng_below(&prng, 5); i > 0; i--) {
             change(&model, &prng);
         }

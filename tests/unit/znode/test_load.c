@@ -74,7 +74,7 @@ Test(znode_load, forgets_the_old_tree_and_frees_it_in_slices)
     assert_same_tree(&world, &fresh);
     cr_assert_eq(tree_ephemerals_count(world.tree), 0);
     cr_assert_eq(tree_dirty_count(world.tree), 4);
-    while (!tree_load_free(world.tree)) {
+    while (!tree_free_old_znodes(world.tree)) {
         slices++;
     }
     cr_assert_geq(slices, 5);
@@ -120,7 +120,7 @@ Test(znode_load, what_never_reached_the_disk_leaves_no_delete)
     apply_delete(&world, "/a");
     cr_assert_eq(tree_dirty_count(world.tree), 2);
     cr_assert_gt(tree_dirty_bytes(world.tree), 0);
-    cr_assert_not(tree_dirty_take(world.tree, 1, &list));
+    cr_assert_not(tree_encode_dirty(world.tree, 1, &list));
     buf_finish(&list);
     disk_take(disk, &world, 100);
     disk_destroy(disk);
@@ -138,7 +138,7 @@ Test(znode_load, deep_nodes_are_taken_a_few_at_a_time)
         memcpy(path + 2 * i, "/d", 3);
         apply_create(&world, path, "", 0);
     }
-    for (; !tree_dirty_take(world.tree, SIZE_MAX, &list); calls++) {
+    for (; !tree_encode_dirty(world.tree, SIZE_MAX, &list); calls++) {
         cr_assert_lt(list.len - before, 256 * 1024);
         before = list.len;
     }

@@ -63,7 +63,7 @@ Test(znode_memory, a_node_with_100_bytes_takes_at_most_300)
         (void)snprintf(path, sizeof(path), "/bench%d/key%010d", i % 100, i);
         apply_create(&world, path, data, 0);
         if (i % 1000 == 0) {
-            cr_assert(tree_dirty_take(world.tree, SIZE_MAX, &list));
+            cr_assert(tree_encode_dirty(world.tree, SIZE_MAX, &list));
         }
         buf_finish(&list);
     }
@@ -103,7 +103,7 @@ Test(znode_memory, that_of_deleted_nodes_goes_back_to_the_system)
 
         (void)snprintf(path, sizeof(path), "/p%d/%d", i / COUNT, i);
         apply_delete(&world, path);
-        while (i % 1000 == 0 && !tree_dirty_take(world.tree, SIZE_MAX, &list)) {
+        while (i % 1000 == 0 && !tree_encode_dirty(world.tree, SIZE_MAX, &list)) {
             buf_clear(&list);
         }
         buf_finish(&list);

@@ -244,7 +244,7 @@ static void run_seed(uint64_t seed)
             cr_assert_eq(tree_dirty_count(loaded.tree), 0);
         }
     }
-    while (!tree_load_free(loaded.tree)) {
+    while (!tree_free_old_znodes(loaded.tree)) {
     }
     world_finish(&loaded);
     world_finish(&run.world);

@@ -183,8 +183,8 @@ Test(znode_tree, a_list_is_long_once)
 
     world_init(&world, 1);
     world_init(&again, 2);
-    tree_warn_lists(world.tree, 2000);
-    tree_warn_lists(again.tree, 2000);
+    tree_set_long_list_threshold(world.tree, 2000);
+    tree_set_long_list_threshold(again.tree, 2000);
     apply_create(&world, "/p", "", 0);
     for (int i = 0; i < 300; i++) {
         const struct znode *parent = find(&world, "/p");
@@ -192,20 +192,20 @@ Test(znode_tree, a_list_is_long_once)
 
         (void)snprintf(path, sizeof(path), "/p/%06d", i);
         apply_create(&world, path, "", 0);
-        cr_assert_eq(tree_list_bytes(world.tree, parent), ((size_t)i + 1) * 10);
+        cr_assert_eq(tree_child_list_bytes(world.tree, parent), ((size_t)i + 1) * 10);
         is_long = tree_long_list_next(world.tree);
         cr_assert_eq(is_long, i == 199 ? parent : NULL);
     }
-    cr_assert_eq(tree_long_lists(world.tree), 1);
+    cr_assert_eq(tree_long_list_count(world.tree), 1);
     disk_take(disk, &world, 50);
     disk_load(disk, &again);
-    cr_assert_eq(tree_list_bytes(again.tree, find(&again, "/p")), 3000);
+    cr_assert_eq(tree_child_list_bytes(again.tree, find(&again, "/p")), 3000);
     cr_assert_eq(tree_long_list_next(again.tree), find(&again, "/p"));
     cr_assert_null(tree_long_list_next(again.tree));
     for (int i = 0; i < 300; i++) {
         (void)snprintf(path, sizeof(path), "/p/%06d", i);
         apply_delete(&world, path);
-        cr_assert_eq(tree_long_lists(world.tree), i < 150 ? 1 : 0);
+        cr_assert_eq(tree_long_list_count(world.tree), i < 150 ? 1 : 0);
     }
     apply_delete(&world, "/p");
     cr_assert_null(tree_long_list_next(world.tree));

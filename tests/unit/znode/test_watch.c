@@ -383,8 +383,8 @@ Test(znode_watch, bytes_are_those_of_connections_that_are_there)
     add(WATCH_CHILD, "/0123456789", 2);
     cr_assert_lt(watch_conn_bytes(table, 2), 2 * one);
     cr_assert_eq(watch_bytes(table), one + watch_conn_bytes(table, 2));
-    watch_conn_left(table, 1);
-    watch_conn_left(table, 1);
+    watch_mark_conn_closed(table, 1);
+    watch_mark_conn_closed(table, 1);
     cr_assert_eq(watch_bytes(table), watch_conn_bytes(table, 2));
     cr_assert(watch_remove_conn(table, 1, 100));
     cr_assert_gt(watch_conn_bytes(table, 2), one); /* both paths are its own */

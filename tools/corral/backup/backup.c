@@ -32,7 +32,7 @@ const struct cli_option cli_backup_options[] = {
      .help = "reads so much a second (20); 0: no limit"},
     {0}};
 
-static void slow_down(const struct backup *backup, int64_t began_ms)
+static void throttle_backup(const struct backup *backup, int64_t began_ms)
 {
     int64_t wait_ms = 0;
 
@@ -48,7 +48,7 @@ static void slow_down(const struct backup *backup, int64_t began_ms)
 /* Writes part and all subsequent parts of the backup to the file, and frees
  * part. Returns the exit status for local errors, and stores the client's
  * result code in *code. */
-static int copy_parts(struct cli *cli, struct backup *backup,
+static int write_backup_parts(struct cli *cli, struct backup *backup,
                       struct corral_result *part, int *code)
 {
     int64_t began_ms = clock_monotonic_ms();
@@ -73,10 +73,10 @@ static int copy_parts(struct cli *cli, struct backup *backup,
             break;
         }
         if (cli_interrupted(cli)) {
-            status = cli_signalled(cli, cli->signal);
+            status = cli_signal_exit_status(cli, cli->signal);
             break;
         }
-        slow_down(backup, began_ms);
+        throttle_backup(backup, began_ms);
         corral_result_free(part);
         part = NULL;
         *code = client_backup_wait(backup->client, ++number, &part);
@@ -89,11 +89,11 @@ static int copy_parts(struct cli *cli, struct backup *backup,
     return status;
 }
 
-int cli_backup_failed(struct cli *cli, int code, const char *what)
+int cli_backup_report_error(struct cli *cli, int code, const char *what)
 {
     switch (code) {
         case CORRAL_NO_AUTH:
-            return cli_fail_admin(cli, what);
+            return cli_fail_needs_admin(cli, what);
         case CORRAL_UNIMPLEMENTED:
             return cli_error(cli, CLI_FAILED,
                              "%s: this server cannot do it (Apache ZooKeeper, "
@@ -112,7 +112,7 @@ int cli_backup_failed(struct cli *cli, int code, const char *what)
 /* Writes the backup, restarting it after a connection loss or timeout. again is
  * true if the file can be truncated and rewritten. Otherwise, a restart is
  * possible only while nothing has been written. */
-static int copy(struct cli *cli, struct backup *backup, bool again)
+static int write_backup_with_retries(struct cli *cli, struct backup *backup, bool again)
 {
     for (int tries = 1;; tries++) {
         struct corral_result *part = NULL;
@@ -126,7 +126,7 @@ static int copy(struct cli *cli, struct backup *backup, bool again)
             code = client_backup_wait(backup->client, 1, &part);
         }
         if (code == CORRAL_OK) {
-            status = copy_parts(cli, backup, part, &code);
+            status = write_backup_parts(cli, backup, part, &code);
         } else {
             corral_result_free(part);
         }
@@ -136,7 +136,7 @@ static int copy(struct cli *cli, struct backup *backup, bool again)
         if ((code != CORRAL_CONNECTION_LOSS &&
              code != CORRAL_OPERATION_TIMEOUT) ||
             tries == TRIES || !(again || backup->bytes == 0)) {
-            return cli_backup_failed(cli, code, "backup");
+            return cli_backup_report_error(cli, code, "backup");
         }
         cli_notice(cli, "backup: the server has changed, beginning anew");
         if (again && (fseek(backup->file, 0, SEEK_SET) != 0 ||
@@ -152,27 +152,27 @@ int cli_backup(struct cli *cli, const struct cli_args *args)
 {
     struct backup backup = {
         .client = cli->client,
-        .rate = cli_number(args, OPTION_RATE, RATE_DEFAULT) * MEGABYTE};
-    struct whole_file file;
+        .rate = cli_opt_number(args, OPTION_RATE, RATE_DEFAULT) * MEGABYTE};
+    struct atomic_file file;
     int status;
 
     /* Make the file accessible only to its owner, because it contains
      * passwords. */
-    status = whole_file_begin(cli, args->words[0], 0600, &file);
+    status = atomic_file_open(cli, args->words[0], 0600, &file);
     if (status != CLI_OK) {
         return status;
     }
     if (isatty(fileno(file.file)) == 1) {
-        return whole_file_end(
+        return atomic_file_finish(
             cli, &file, cli_error(cli, CLI_USAGE, "backup: not to a terminal"));
     }
     backup.file = file.file;
-    return whole_file_end(cli, &file, copy(cli, &backup, file.part != NULL));
+    return atomic_file_finish(cli, &file, write_backup_with_retries(cli, &backup, file.part != NULL));
 }
 
 /* ---- verify -------------------------------------------------------------- */
 
-static void show(const struct cli *cli, const struct backup_file *file)
+static void print_backup_summary(const struct cli *cli, const struct backup_file *file)
 {
     const struct backup_contents *contents = &file->contents;
     bool tree = file->head.kind == BACKUP_TREE;
@@ -198,10 +198,10 @@ static void show(const struct cli *cli, const struct backup_file *file)
             json_hex(&json, "after", (int64_t)file->head.zxid);
             json_int(&json, "transactions", (int64_t)contents->transactions);
         }
-        cli_put_json(&json);
+        cli_print_json(&json);
         return;
     }
-    cli_end_data();
+    cli_ensure_newline();
     (void)printf("zxid      0x%" PRIx64 "\ntime      %s\nensemble  %s\n", zxid,
                  time, id);
     if (tree) {
@@ -226,7 +226,7 @@ int cli_backup_verify(struct cli *cli, const struct cli_args *args)
             status == CLI_OK ? backup_file_next(cli, &file, &records) : status;
     } while (status == CLI_OK && records.len > 0);
     if (status == CLI_OK) {
-        show(cli, &file);
+        print_backup_summary(cli, &file);
     }
     backup_file_close(&file);
     return status;

@@ -13,7 +13,7 @@ int cli_backup_verify(struct cli *cli, const struct cli_args *args);
 int cli_restore(struct cli *cli, const struct cli_args *args);
 /* Reports a client error code for the command named by what ("backup" or
  * "restore"). Returns the exit status. */
-int cli_backup_failed(struct cli *cli, int code, const char *what);
+int cli_backup_report_error(struct cli *cli, int code, const char *what);
 
 /* ---- replay.c */
 
@@ -23,17 +23,17 @@ struct tree;
 /* The target of a point-in-time restore. Replay stops after the transaction
  * with this zxid, or before the first transaction that is later than this
  * time. */
-struct replay_end {
+struct replay_target {
     uint64_t zxid;   /* Target zxid, or 0 to use time_ms. */
     int64_t time_ms; /* Target time in milliseconds since the Unix epoch. */
 };
 /* Parses a zxid or a time in the syntax of moment_parse(). Returns false if
  * text is neither. */
-bool replay_end_parse(const char *text, struct replay_end *end);
+bool replay_parse_target(const char *text, struct replay_target *end);
 /* Loads the backup's tree and replays the archived transactions that follow it,
  * up to end. The caller must destroy *tree. On failure, reports the error, sets
  * *tree to NULL and returns the exit status. */
 int replay(struct cli *cli, struct backup_file *file, const char *archive,
-           const struct replay_end *end, struct tree **tree);
+           const struct replay_target *end, struct tree **tree);
 
 #endif

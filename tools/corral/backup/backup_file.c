@@ -11,9 +11,9 @@
 
 /* Maximum bytes per read. Reading in chunks prevents a corrupt length field
  * from causing a huge allocation. */
-#define PIECE ((size_t)1 << 20)
+#define READ_CHUNK_SIZE ((size_t)1 << 20)
 
-int backup_file_damaged(const struct cli *cli, const struct backup_file *file,
+int backup_file_report_corruption(const struct cli *cli, const struct backup_file *file,
                         const char *why)
 {
     return cli_error(
@@ -26,7 +26,7 @@ static int read_bytes(const struct cli *cli, struct backup_file *file,
                       size_t count)
 {
     while (count > 0) {
-        size_t piece = min_size(count, PIECE);
+        size_t piece = min_size(count, READ_CHUNK_SIZE);
         uint8_t *to = buf_extend(&file->block, piece);
         size_t got = fread(to, 1, piece, file->file);
 
@@ -72,7 +72,7 @@ int backup_file_open(const struct cli *cli, const char *name,
     if (err == ERR_INVALID) {
         return cli_error(cli, CLI_USAGE, "%.512s: of a later release", name);
     }
-    return err != 0 ? backup_file_damaged(cli, file, "its head") : CLI_OK;
+    return err != 0 ? backup_file_report_corruption(cli, file, "its head") : CLI_OK;
 }
 
 static int count_tree_record(const struct record_entry *entry,
@@ -85,7 +85,7 @@ static int count_tree_record(const struct record_entry *entry,
     int err;
 
     if (entry->key.len == 0 || slice_is_absent(entry->value) ||
-        record_open(entry->key,
+        record_verify_value(entry->key,
                     slice_make(entry->value.ptr, entry->value.len + 4),
                     &value) != 0) {
         return ERR_CORRUPT;
@@ -144,13 +144,13 @@ static int count_records(const struct cli *cli, struct backup_file *file,
         err = err == ERR_NOT_FOUND ? 0 : err;
     }
     arena_destroy(arena);
-    return err == 0 ? CLI_OK : backup_file_damaged(cli, file, "not a record");
+    return err == 0 ? CLI_OK : backup_file_report_corruption(cli, file, "not a record");
 }
 
 /* Returns true if the records read from a tree backup match the zxid in its
  * header and the counts in its marker record. Always returns true for a log
  * file. */
-static bool is_whole(const struct backup_file *file)
+static bool has_all_records(const struct backup_file *file)
 {
     const struct backup_contents *contents = &file->contents;
 
@@ -173,9 +173,9 @@ int backup_file_next(const struct cli *cli, struct backup_file *file,
     if (status != CLI_OK) {
         return status;
     }
-    len = backup_get_length(buf_bytes(&file->block));
+    len = backup_get_block_length(buf_bytes(&file->block));
     if (len < 0) {
-        return backup_file_damaged(cli, file, "a length");
+        return backup_file_report_corruption(cli, file, "a length");
     }
     status = read_bytes(cli, file, (size_t)len);
     if (status != CLI_OK) {
@@ -185,17 +185,17 @@ int backup_file_next(const struct cli *cli, struct backup_file *file,
     *records = slice_after(block, BACKUP_BLOCK_HEAD_SIZE);
     block.len = BACKUP_BLOCK_HEAD_SIZE;
     if (backup_check_block(&file->chain, block, *records) != 0) {
-        return backup_file_damaged(cli, file, "a checksum is wrong");
+        return backup_file_report_corruption(cli, file, "a checksum is wrong");
     }
     if (len > 0) {
         return count_records(cli, file, *records);
     }
     if (fgetc(file->file) != EOF) {
-        return backup_file_damaged(cli, file, "something follows its end");
+        return backup_file_report_corruption(cli, file, "something follows its end");
     }
-    return is_whole(file)
+    return has_all_records(file)
                ? CLI_OK
-               : backup_file_damaged(cli, file, "records are missing");
+               : backup_file_report_corruption(cli, file, "records are missing");
 }
 
 void backup_file_close(struct backup_file *file)

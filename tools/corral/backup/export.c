@@ -51,10 +51,10 @@ static void write_line(struct export *export, struct export_node node)
 
 static void write_node(void *arg, const struct walk_node *node)
 {
-    write_line(arg, export_node_of_walk(node));
+    write_line(arg, export_node_from_walk(node));
 }
 
-static void write_head(FILE *file, const char *path)
+static void write_header(FILE *file, const char *path)
 {
     struct json json = cli_json_begin(NULL, NULL);
 
@@ -62,7 +62,7 @@ static void write_head(FILE *file, const char *path)
     cli_write_json(file, &json);
 }
 
-static int write_end(const struct cli *cli, const struct export *export)
+static int write_trailer(const struct cli *cli, const struct export *export)
 {
     struct json json = cli_json_begin(NULL, NULL);
 
@@ -76,7 +76,7 @@ static int write_end(const struct cli *cli, const struct export *export)
     return CLI_OK;
 }
 
-static void note_fence(const struct cli *cli, struct slice path)
+static void warn_fence_not_exported(const struct cli *cli, struct slice path)
 {
     cli_notice(cli,
                "the fence at %.*s is not exported: elsewhere these nodes have "
@@ -86,14 +86,14 @@ static void note_fence(const struct cli *cli, struct slice path)
 
 /* Warns that the fences (subtree ACLs) that affect path are not exported. Only
  * the superuser can list fences, so other users get no warning. */
-static void note_fences(struct cli *cli, const char *path)
+static void warn_fences_not_exported(struct cli *cli, const char *path)
 {
     struct fence_list list = {0};
 
     if (cli_fences_read(cli, path, &list) == CORRAL_OK) {
         for (size_t i = 0; i < list.count; i++) {
             if (list.items[i].kind == FENCE_ENFORCED) {
-                note_fence(cli, slice_from_text(list.items[i].path));
+                warn_fence_not_exported(cli, slice_from_text(list.items[i].path));
             }
         }
     }
@@ -102,7 +102,7 @@ static void note_fences(struct cli *cli, const char *path)
 
 /* ---- from the history ---------------------------------------------------- */
 
-struct past_export {
+struct historical_export {
     const struct cli *cli;
     struct export *export;
     bool without_system;
@@ -111,49 +111,49 @@ struct past_export {
     int status;
 };
 
-static void write_past_node(void *arg, const struct corral_entry *node)
+static void write_historical_node(void *arg, const struct corral_entry *node)
 {
-    struct past_export *job = arg;
+    struct historical_export *job = arg;
 
-    if ((job->without_system && cli_path_is_below(node->path, "/zookeeper")) ||
+    if ((job->without_system && cli_path_is_within(node->path, "/zookeeper")) ||
         (job->left_out != NULL &&
-         cli_path_is_below(node->path, job->left_out))) {
+         cli_path_is_within(node->path, job->left_out))) {
         return;
     }
     if ((node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
         job->status = cli_fail(job->cli, CORRAL_NO_AUTH, "export", node->path);
-    } else if (cli_value_missing(node) != NULL) {
+    } else if (cli_missing_value_reason(node) != NULL) {
         /* Skip this subtree without failing, because no user can recover the
          * value and the other znodes are still needed. */
         (void)cli_error(job->cli, CLI_OK,
                         "export: %.512s and all below it are left out: %s",
-                        node->path, cli_value_missing(node));
+                        node->path, cli_missing_value_reason(node));
         mem_free(job->left_out);
         job->left_out = mem_copy_text(node->path);
     } else {
-        write_line(job->export, export_node_of_entry(node));
+        write_line(job->export, export_node_from_entry(node));
     }
 }
 
-static int export_past(struct cli *cli, const struct cli_args *args,
+static int export_from_history(struct cli *cli, const struct cli_args *args,
                        struct export *export)
 {
     const char *path = args->words[0];
-    struct past_export job = {.cli = cli,
+    struct historical_export job = {.cli = cli,
                               .export = export,
                               .without_system = strcmp(path, "/") == 0 &&
                                                 cli_chroot(cli)[0] == '\0'};
-    const struct cli_past_walk walk = {
+    const struct cli_read_at_walk walk = {
         CORRAL_ALL_DEPTHS, CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS,
-        write_past_node, &job};
-    struct cli_past past;
-    int status = cli_past_open(cli, args, path, &past);
+        write_historical_node, &job};
+    struct cli_read_at past;
+    int status = cli_read_at_open(cli, args, path, &past);
 
     if (status == CLI_OK) {
-        write_head(export->file, path);
-        status = cli_past_walk(cli, &past, &walk);
+        write_header(export->file, path);
+        status = cli_read_at_walk(cli, &past, &walk);
     }
-    cli_past_finish(&past);
+    cli_read_at_finish(&past);
     mem_free(job.left_out);
     return status != CLI_OK       ? status
            : job.status != CLI_OK ? job.status
@@ -163,12 +163,12 @@ static int export_past(struct cli *cli, const struct cli_args *args,
 
 /* ---- export -------------------------------------------------------------- */
 
-static int export_to(struct cli *cli, struct corral *client,
+static int export_to_file(struct cli *cli, struct corral *client,
                      const struct cli_args *args, FILE *file)
 {
     const char *path = args->words[0];
     struct export export = {.file = file,
-                            .no_acl = cli_has(args, CLI_OPTION_NO_ACL)};
+                            .no_acl = cli_has_opt(args, CLI_OPTION_NO_ACL)};
     const struct cli_walk walk = {
         .path = path,
         .what = "export",
@@ -179,10 +179,10 @@ static int export_to(struct cli *cli, struct corral *client,
     };
     int status;
 
-    if (cli_has(args, CLI_OPTION_AT)) {
-        status = export_past(cli, args, &export);
+    if (cli_has_opt(args, CLI_OPTION_AT)) {
+        status = export_from_history(cli, args, &export);
     } else {
-        write_head(file, path);
+        write_header(file, path);
         status = cli_walk(cli, client, &walk);
     }
     if (status == CLI_OK && export.masked != NULL) {
@@ -194,27 +194,27 @@ static int export_to(struct cli *cli, struct corral *client,
     }
     mem_free(export.masked);
     if (status == CLI_OK && !cli->quiet) {
-        note_fences(cli, path);
+        warn_fences_not_exported(cli, path);
     }
-    return status == CLI_OK ? write_end(cli, &export) : status;
+    return status == CLI_OK ? write_trailer(cli, &export) : status;
 }
 
 static int run_export(struct cli *cli, const struct cli_args *args)
 {
-    struct whole_file file;
-    int status = whole_file_begin(cli, args->count > 1 ? args->words[1] : "-",
+    struct atomic_file file;
+    int status = atomic_file_open(cli, args->count > 1 ? args->words[1] : "-",
                                   0666, &file);
 
     return status != CLI_OK
                ? status
-               : whole_file_end(cli, &file,
-                                export_to(cli, cli->client, args, file.file));
+               : atomic_file_finish(cli, &file,
+                                export_to_file(cli, cli->client, args, file.file));
 }
 
 /* ---- from a backup --------------------------------------------------------
  */
 
-static char *text_in(struct arena *arena, struct slice bytes)
+static char *copy_string_to_arena(struct arena *arena, struct slice bytes)
 {
     char *text = ARENA_NEW(arena, char, bytes.len + 1);
 
@@ -239,8 +239,8 @@ static void write_record(struct export *export,
 
     for (size_t i = 0; i < record->acl_count; i++) {
         acl[i].perms = record->acl[i].perms;
-        acl[i].scheme = text_in(arena, record->acl[i].id.scheme);
-        acl[i].id = text_in(arena, record->acl[i].id.id);
+        acl[i].scheme = copy_string_to_arena(arena, record->acl[i].id.scheme);
+        acl[i].id = copy_string_to_arena(arena, record->acl[i].id.id);
     }
     write_line(export, node);
 }
@@ -266,14 +266,14 @@ static int write_records(const struct cli *cli, struct export *export,
         if (err != 0) {
             return err;
         }
-        if (cli_fence_of_node(record.path, arena, &fenced) &&
-            fence_concerns(fenced, slice_from_text(root))) {
-            note_fence(cli, fenced);
+        if (cli_parse_fence_node(record.path, arena, &fenced) &&
+            fence_overlaps_path(fenced, slice_from_text(root))) {
+            warn_fence_not_exported(cli, fenced);
         }
-        path = text_in(arena, record.path);
-        if (cli_path_is_below(path, root) &&
+        path = copy_string_to_arena(arena, record.path);
+        if (cli_path_is_within(path, root) &&
             (strcmp(root, "/") != 0 ||
-             !cli_path_is_below(path, "/zookeeper"))) {
+             !cli_path_is_within(path, "/zookeeper"))) {
             write_record(export, &record, path, arena);
         }
     }
@@ -286,18 +286,18 @@ static int export_backup(struct cli *cli, struct backup_file *backup,
                          const struct cli_args *args, FILE *file)
 {
     struct export export = {.file = file,
-                            .no_acl = cli_has(args, CLI_OPTION_NO_ACL)};
+                            .no_acl = cli_has_opt(args, CLI_OPTION_NO_ACL)};
     struct arena *arena = arena_create(4096);
     const char *root = args->words[1];
     struct slice records;
     int status;
 
-    write_head(file, root);
+    write_header(file, root);
     do {
         status = backup_file_next(cli, backup, &records);
         if (status == CLI_OK &&
             write_records(cli, &export, root, records, arena) != 0) {
-            status = backup_file_damaged(cli, backup, "not a record");
+            status = backup_file_report_corruption(cli, backup, "not a record");
         }
     } while (status == CLI_OK && records.len > 0);
     arena_destroy(arena);
@@ -307,7 +307,7 @@ static int export_backup(struct cli *cli, struct backup_file *backup,
             cli_error_about(cli, CLI_NO_NODE,
                             "backup export: the backup has no such node", root);
     }
-    return status == CLI_OK ? write_end(cli, &export) : status;
+    return status == CLI_OK ? write_trailer(cli, &export) : status;
 }
 
 static bool is_same_file(const char *a, const char *b)
@@ -321,7 +321,7 @@ static bool is_same_file(const char *a, const char *b)
 static int run_backup_export(struct cli *cli, const struct cli_args *args)
 {
     struct backup_file backup;
-    struct whole_file file;
+    struct atomic_file file;
     int status = backup_file_open(cli, args->words[0], &backup);
 
     if (status == CLI_OK && backup.head.kind != BACKUP_TREE) {
@@ -336,11 +336,11 @@ static int run_backup_export(struct cli *cli, const struct cli_args *args)
                            args->words[2]);
     }
     if (status == CLI_OK) {
-        status = whole_file_begin(cli, args->count > 2 ? args->words[2] : "-",
+        status = atomic_file_open(cli, args->count > 2 ? args->words[2] : "-",
                                   0666, &file);
     }
     if (status == CLI_OK) {
-        status = whole_file_end(cli, &file,
+        status = atomic_file_finish(cli, &file,
                                 export_backup(cli, &backup, args, file.file));
     }
     backup_file_close(&backup);

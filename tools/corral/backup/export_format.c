@@ -8,12 +8,12 @@
 #include "http/gateway/input.h"
 #include "proto/path.h"
 
-static bool has(const cJSON *json, const char *key)
+static bool has_key(const cJSON *json, const char *key)
 {
     return cJSON_GetObjectItemCaseSensitive(json, key) != NULL;
 }
 
-static const char *parse_first(struct copy_node *node)
+static const char *parse_header(struct export_line *node)
 {
     if (input_number(node->json, EXPORT_MARK, 0) != EXPORT_VERSION) {
         return "an export of a newer corral? " EXPORT_MARK " is not 1";
@@ -24,7 +24,7 @@ static const char *parse_first(struct copy_node *node)
                : "\"root\" is no path of a node";
 }
 
-static const char *parse_node(struct copy_node *node, struct buf *why)
+static const char *parse_node(struct export_line *node, struct buf *why)
 {
     const char *kind = input_text(node->json, "kind");
     struct slice data = input_bytes(node->json, "data");
@@ -41,59 +41,59 @@ static const char *parse_node(struct copy_node *node, struct buf *why)
     if (kind != NULL && strcmp(kind, "ephemeral") != 0) {
         return "the \"kind\" is not known";
     }
-    if (node->sequence < 0 && has(node->json, "sequence")) {
+    if (node->sequence < 0 && has_key(node->json, "sequence")) {
         return "\"sequence\" is no number of a node";
     }
     if (acl != NULL) {
-        (void)input_acl(acl, &node->acl, why);
+        (void)input_parse_acl(acl, &node->acl, why);
     }
     return NULL;
 }
 
-static void parse(struct copy_node *node, struct buf *why)
+static void parse_line_object(struct export_line *node, struct buf *why)
 {
     cJSON *json = node->json;
     const char *reason = NULL;
 
     /* GET /v1/export writes such a line when it fails. */
-    if (has(json, "error")) {
+    if (has_key(json, "error")) {
         reason = "the export had ended with this error";
-    } else if (has(json, EXPORT_MARK)) {
-        reason = input_check(json, EXPORT_MARK " root", "", why)
-                     ? parse_first(node)
+    } else if (has_key(json, EXPORT_MARK)) {
+        reason = input_validate_object(json, EXPORT_MARK " root", "", why)
+                     ? parse_header(node)
                      : NULL;
-    } else if (has(json, EXPORT_END) && !has(json, "path")) {
-        if (input_check(json, EXPORT_END, "", why)) {
+    } else if (has_key(json, EXPORT_END) && !has_key(json, "path")) {
+        if (input_validate_object(json, EXPORT_END, "", why)) {
             node->nodes = input_number(json, EXPORT_END, 0);
         }
-    } else if (input_check(json, "path data", "acl kind sequence stat", why)) {
+    } else if (input_validate_object(json, "path data", "acl kind sequence stat", why)) {
         reason = parse_node(node, why);
     }
     buf_append_text(why, reason == NULL ? "" : reason);
 }
 
-void copy_finish(struct copy_node *node)
+void export_line_finish(struct export_line *node)
 {
     input_acl_free(cJSON_GetObjectItemCaseSensitive(node->json, "acl"),
                    &node->acl);
     cJSON_Delete(node->json);
-    *node = (struct copy_node){.nodes = -1, .sequence = -1};
+    *node = (struct export_line){.nodes = -1, .sequence = -1};
 }
 
-int copy_parse(const char *line, size_t len, struct copy_node *node,
+int export_line_parse(const char *line, size_t len, struct export_line *node,
                struct buf *why)
 {
     const char *reason = NULL;
 
-    *node = (struct copy_node){.nodes = -1, .sequence = -1};
-    node->json = input_read(slice_make(line, len), &reason);
+    *node = (struct export_line){.nodes = -1, .sequence = -1};
+    node->json = input_parse_text(slice_make(line, len), &reason);
     if (node->json != NULL) {
-        parse(node, why);
+        parse_line_object(node, why);
     } else {
         buf_append_text(why, reason);
     }
     if (why->len > 0) {
-        copy_finish(node);
+        export_line_finish(node);
         return ERR_MALFORMED;
     }
     return 0;

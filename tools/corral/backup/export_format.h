@@ -10,7 +10,7 @@
 #include "tools/corral/cli.h"
 
 /* One parsed line of an export. A zeroed struct is empty. */
-struct copy_node {
+struct export_line {
     cJSON *json; /* Parsed JSON, which owns the strings below. */
     /* Path as written in the file; NULL in the header and trailer. */
     const char *path;
@@ -24,11 +24,11 @@ struct copy_node {
     /* The znode's ACL; an empty list means the open ACL. */
     struct corral_acl_list acl;
 };
-/* Parses one line into node, which the caller must release with copy_finish().
+/* Parses one line into node, which the caller must release with export_line_finish().
  * Returns 0, or ERR_MALFORMED after appending the reason to why. */
-int copy_parse(const char *line, size_t len, struct copy_node *node,
+int export_line_parse(const char *line, size_t len, struct export_line *node,
                struct buf *why);
-void copy_finish(struct copy_node *node);
+void export_line_finish(struct export_line *node);
 
 extern const struct cli_option cli_import_options[];
 int cli_import(struct cli *cli, const struct cli_args *args);

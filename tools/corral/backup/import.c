@@ -28,9 +28,9 @@ const struct cli_option cli_import_options[] = {
      .help = "gives sequential nodes new numbers, from 0"},
     {0}};
 
-typedef int line_fn(struct import *import, struct copy_node *line);
+typedef int line_fn(struct import *import, struct export_line *line);
 
-static void put_summary(const struct import *import)
+static void print_summary(const struct import *import)
 {
     const struct cli *cli = import->cli;
 
@@ -41,7 +41,7 @@ static void put_summary(const struct import *import)
         json_int(&json, "skipped", (int64_t)import->skipped);
         json_int(&json, "overwritten", (int64_t)import->overwritten);
         json_int(&json, "ephemerals_left_out", (int64_t)import->ephemerals);
-        cli_put_json(&json);
+        cli_print_json(&json);
         return;
     }
     cli_notice(cli,
@@ -54,14 +54,14 @@ static void put_summary(const struct import *import)
     }
 }
 
-static int only_check(struct import *import, struct copy_node *line)
+static int discard_line(struct import *import, struct export_line *line)
 {
     (void)import;
-    copy_finish(line);
+    export_line_finish(line);
     return CLI_OK;
 }
 
-static int bad_line(const struct import *import, const char *reason)
+static int report_bad_line(const struct import *import, const char *reason)
 {
     return cli_error(import->cli, CLI_USAGE, "import: line %" PRIu64 ": %s",
                      import->line, reason);
@@ -69,7 +69,7 @@ static int bad_line(const struct import *import, const char *reason)
 
 /* Compares the znode count in the trailer with the number of znodes read, to
  * detect an incomplete file. */
-static int check_count(struct import *import, int64_t nodes)
+static int check_node_count(struct import *import, int64_t nodes)
 {
     import->ended = true;
     if ((uint64_t)nodes == import->nodes) {
@@ -84,24 +84,24 @@ static int check_count(struct import *import, int64_t nodes)
 
 /* Validates a line against the preceding lines. Sets *take to true if the line
  * describes a znode. */
-static int check_line(struct import *import, const struct copy_node *line,
+static int check_line(struct import *import, const struct export_line *line,
                       bool *take)
 {
     bool is_top;
 
     *take = false;
     if (import->ended) {
-        return bad_line(import, "behind the last line of an export");
+        return report_bad_line(import, "behind the last line of an export");
     }
     if (import->root == NULL && line->root != NULL) {
         import->root = mem_copy_text(line->root);
         return CLI_OK;
     }
     if (line->root != NULL) {
-        return bad_line(import, "a second first line");
+        return report_bad_line(import, "a second first line");
     }
     if (line->path == NULL) {
-        return check_count(import, line->nodes);
+        return check_node_count(import, line->nodes);
     }
     if (import->root == NULL) {
         /* The file has no header, so it is a partial export or was written by
@@ -110,8 +110,8 @@ static int check_line(struct import *import, const struct copy_node *line,
         import->root = mem_copy_text(import->to == NULL ? "/" : line->path);
     }
     import->nodes++;
-    if (!cli_path_is_below(line->path, import->root)) {
-        return bad_line(import, import->headless
+    if (!cli_path_is_within(line->path, import->root)) {
+        return report_bad_line(import, import->headless
                                     ? "a path that is not below the first one, "
                                       "which --to moves"
                                     : "a path that is not below the root");
@@ -119,13 +119,13 @@ static int check_line(struct import *import, const struct copy_node *line,
     /* With --to, the root of the subtree gets a different parent, so do not
      * count it as a child of its original parent. */
     is_top = import->to != NULL && strcmp(line->path, import->root) == 0;
-    copy_parents_see(&import->parents, line->path, line->sequence,
+    import_parents_add_node(&import->parents, line->path, line->sequence,
                      !line->ephemeral && !is_top);
     *take = true;
     return CLI_OK;
 }
 
-static int check_end(const struct import *import)
+static int check_file_complete(const struct import *import)
 {
     if (import->nodes == 0 && !import->ended) {
         return cli_error(import->cli, CLI_USAGE, "import: no nodes are there");
@@ -140,7 +140,7 @@ static int check_end(const struct import *import)
                      import->line, import->nodes);
 }
 
-static int each_line(struct import *import, FILE *file, line_fn *fn)
+static int for_each_line(struct import *import, FILE *file, line_fn *fn)
 {
     struct cli_lines lines;
     const char *text;
@@ -149,7 +149,7 @@ static int each_line(struct import *import, FILE *file, line_fn *fn)
 
     cli_lines_init(&lines, file);
     while (status == CLI_OK && (text = cli_lines_next(&lines, &len)) != NULL) {
-        struct copy_node line;
+        struct export_line line;
         struct buf why = {0};
         bool take;
 
@@ -157,12 +157,12 @@ static int each_line(struct import *import, FILE *file, line_fn *fn)
         if (text[strspn(text, " \t")] == '\0') {
             continue;
         }
-        if (lines.odd > 0) {
-            status = bad_line(import, "not UTF-8 (an older code page?)");
+        if (lines.first_invalid_line > 0) {
+            status = report_bad_line(import, "not UTF-8 (an older code page?)");
             break;
         }
-        if (copy_parse(text, len, &line, &why) != 0) {
-            status = bad_line(import, buf_text(&why));
+        if (export_line_parse(text, len, &line, &why) != 0) {
+            status = report_bad_line(import, buf_text(&why));
             buf_finish(&why);
             break;
         }
@@ -170,7 +170,7 @@ static int each_line(struct import *import, FILE *file, line_fn *fn)
         if (status == CLI_OK && take) {
             status = fn(import, &line); /* fn takes ownership of line. */
         } else {
-            copy_finish(&line);
+            export_line_finish(&line);
         }
     }
     if (status != CLI_OK) {
@@ -183,15 +183,15 @@ static int each_line(struct import *import, FILE *file, line_fn *fn)
                                 "is for restore, and data of ZooKeeper's for "
                                 "corrald --import");
     }
-    return status == CLI_OK ? check_end(import) : status;
+    return status == CLI_OK ? check_file_complete(import) : status;
 }
 
 /* Validates the whole file before anything is changed, and then rewinds it. */
 static int check_file(struct import *import, FILE *file)
 {
-    int status = each_line(import, file, only_check);
+    int status = for_each_line(import, file, discard_line);
 
-    copy_parents_unwrap(&import->parents);
+    import_parents_unwrap_counters(&import->parents);
     import->pipe.total = import->nodes;
     if (status == CLI_OK && fseek(file, 0, SEEK_SET) != 0) {
         status = cli_error(import->cli, CLI_USAGE,
@@ -201,14 +201,14 @@ static int check_file(struct import *import, FILE *file)
     return status;
 }
 
-static int import_line(struct import *import, struct copy_node *line)
+static int import_line(struct import *import, struct export_line *line)
 {
     if (line->ephemeral) {
         import->ephemerals++;
-        copy_finish(line);
+        export_line_finish(line);
         return CLI_OK;
     }
-    return import_node_make(import, line);
+    return import_create_node(import, line);
 }
 
 static int import_file(struct import *import, FILE *file)
@@ -227,17 +227,17 @@ static int import_file(struct import *import, FILE *file)
     import->root = NULL;
     import->nodes = 0;
     import->ended = false;
-    copy_parents_again(&import->parents);
-    cli_pipe_init(&import->pipe, import->cli, "import");
+    import_parents_begin_second_pass(&import->parents);
+    cli_pipeline_init(&import->pipe, import->cli, "import");
     import->pipe.total = total;
-    status = each_line(import, file, import_line);
-    failed = cli_pipe_finish(&import->pipe);
-    status = import_finish_parents(import, failed != CLI_OK ? failed : status);
-    put_summary(import);
+    status = for_each_line(import, file, import_line);
+    failed = cli_pipeline_finish(&import->pipe);
+    status = import_complete_parents(import, failed != CLI_OK ? failed : status);
+    print_summary(import);
     return status;
 }
 
-static bool is_at_begin(FILE *file)
+static bool is_regular_file_at_start(FILE *file)
 {
     struct stat stat;
 
@@ -266,13 +266,13 @@ static FILE *open_temporary(void)
 
 /* Opens the input so that it can be read twice. Input from a pipe is first
  * copied to a temporary file. Returns NULL after reporting an error. */
-static FILE *open_twice(const struct cli *cli, const char *name)
+static FILE *open_rewindable(const struct cli *cli, const char *name)
 {
-    FILE *from = cli_open(cli, name), *copy;
+    FILE *from = cli_open_input(cli, name), *copy;
     char bytes[65536];
     size_t len;
 
-    if (from == NULL || is_at_begin(from)) {
+    if (from == NULL || is_regular_file_at_start(from)) {
         return from;
     }
     copy = open_temporary();
@@ -285,10 +285,10 @@ static FILE *open_twice(const struct cli *cli, const char *name)
                         "import: cannot keep what comes through the pipe: %s "
                         "(set TMPDIR, or give a file)",
                         strerror(errno));
-        cli_close(copy);
+        cli_close_input(copy);
         copy = NULL;
     }
-    cli_close(from);
+    cli_close_input(from);
     return copy;
 }
 
@@ -297,12 +297,12 @@ int cli_import(struct cli *cli, const struct cli_args *args)
     const char *name = args->count > 0 ? args->words[0] : "-";
     struct import import = {
         .cli = cli,
-        .to = cli_value(args, CLI_OPTION_TO),
-        .skip = cli_has(args, CLI_OPTION_SKIP),
-        .overwrite = cli_has(args, CLI_OPTION_OVERWRITE),
-        .no_acl = cli_has(args, CLI_OPTION_NO_ACL),
-        .renumber = cli_has(args, CLI_OPTION_RENUMBER),
-        .keep_numbers = cli_has(args, CLI_OPTION_KEEP_NUMBERS),
+        .to = cli_opt_value(args, CLI_OPTION_TO),
+        .skip = cli_has_opt(args, CLI_OPTION_SKIP),
+        .overwrite = cli_has_opt(args, CLI_OPTION_OVERWRITE),
+        .no_acl = cli_has_opt(args, CLI_OPTION_NO_ACL),
+        .renumber = cli_has_opt(args, CLI_OPTION_RENUMBER),
+        .keep_numbers = cli_has_opt(args, CLI_OPTION_KEEP_NUMBERS),
     };
     FILE *file;
     int status;
@@ -313,19 +313,19 @@ int cli_import(struct cli *cli, const struct cli_args *args)
     if (cli->shell && strcmp(name, "-") == 0) {
         return cli_error(cli, CLI_USAGE, "import: a file is wanted");
     }
-    file = open_twice(cli, name);
+    file = open_rewindable(cli, name);
     if (file == NULL) {
         return CLI_USAGE;
     }
-    copy_parents_init(&import.parents);
+    import_parents_init(&import.parents);
     import.parents.keep_numbers = import.renumber;
     status = check_file(&import, file);
     if (status == CLI_OK) {
         status = import_file(&import, file);
     }
-    copy_parents_finish(&import.parents);
+    import_parents_finish(&import.parents);
     mem_free(import.root);
     mem_free(import.made);
-    cli_close(file);
+    cli_close_input(file);
     return status;
 }

@@ -12,7 +12,7 @@
 struct import_node {
     struct import *import;
     struct import_node *next;
-    struct copy_node line;
+    struct export_line line;
     char *path;
     size_t bytes;
     int32_t version; /* Expected version when overwriting, or -1 for any. */
@@ -37,23 +37,23 @@ struct import {
     /* Result counters, updated on the client's thread. */
     uint64_t created, skipped, overwritten;
     char *made; /* Last path whose ancestors were created. */
-    struct copy_parents parents;
+    struct import_parents parents;
     bool parents_checked;
     struct import_acls *acls;
     /* List of created znodes whose ACL must still be set. Protected by the
      * pipeline's mutex. */
     struct import_node *late;
-    struct cli_pipe pipe;
+    struct cli_pipeline pipe;
 };
 
 /* Sends the request that creates the znode, taking ownership of line. The
  * caller must stop reading on any status other than CLI_OK. Failed requests are
  * reported by the pipeline. */
-int import_node_make(struct import *import, struct copy_node *line);
+int import_create_node(struct import *import, struct export_line *line);
 void import_node_free(struct import_node *node);
 /* Maps a path in the file to its destination path, applying --to and
  * --renumber. The caller must free the result. */
-char *import_path(const struct import *import, const char *path);
+char *import_destination_path(const struct import *import, const char *path);
 
 /* Checks, before anything is changed, how many creates are needed to advance
  * the parents' sequence counters. Returns CLI_USAGE if a parent needs too
@@ -63,11 +63,11 @@ int import_check_parents(struct import *import);
  * prevent this client from creating its children, returns a temporary ACL that
  * allows only this client, and sets node->acl_last. On failure, reports the
  * error, sets *status and returns NULL. */
-const struct corral_acl_list *import_acl(struct import *import,
+const struct corral_acl_list *import_choose_acl(struct import *import,
                                          struct import_node *node, int *status);
 /* Advances the parents' sequence counters to their exported values and sets the
  * deferred ACLs. Call this function after all znodes exist. status is the exit
  * status so far, and the updated status is returned. */
-int import_finish_parents(struct import *import, int status);
+int import_complete_parents(struct import *import, int status);
 
 #endif

@@ -8,9 +8,9 @@
 
 /* Creates the missing ancestors of path. This is needed for the first znode in
  * the file and for other znodes whose parents are not in the file. */
-static int make_parent(struct import *import, const char *path)
+static int create_ancestors(struct import *import, const char *path)
 {
-    if (import->made != NULL && cli_path_is_below(path, import->made)) {
+    if (import->made != NULL && cli_path_is_within(path, import->made)) {
         return CLI_OK;
     }
     mem_free(import->made);
@@ -20,27 +20,27 @@ static int make_parent(struct import *import, const char *path)
 
 void import_node_free(struct import_node *node)
 {
-    copy_finish(&node->line);
+    export_line_finish(&node->line);
     mem_free(node->path);
     mem_free(node);
 }
 
-char *import_path(const struct import *import, const char *path)
+char *import_destination_path(const struct import *import, const char *path)
 {
-    char *renamed = copy_parents_rename(&import->parents, path);
+    char *renamed = import_parents_renumber_path(&import->parents, path);
     char *moved;
 
     if (import->to == NULL) {
         return renamed;
     }
-    moved = cli_path_move(renamed, import->root, import->to);
+    moved = cli_path_rebase(renamed, import->root, import->to);
     mem_free(renamed);
     return moved;
 }
 
 static void finish_node(struct import_node *node, int code)
 {
-    struct cli_pipe *pipe = &node->import->pipe;
+    struct cli_pipeline *pipe = &node->import->pipe;
 
     if (code == CORRAL_NO_NODE || code == CORRAL_BAD_ARGUMENTS) {
         /* Stop the import, because the znode's children would fail as well. */
@@ -53,14 +53,14 @@ static void finish_node(struct import_node *node, int code)
         node->next = node->import->late;
         node->import->late = node;
         (void)pthread_mutex_unlock(&pipe->mutex);
-        cli_pipe_answered(pipe, code, node->path, node->bytes);
+        cli_pipeline_complete(pipe, code, node->path, node->bytes);
         return;
     }
-    cli_pipe_answered(pipe, code, node->path, node->bytes);
+    cli_pipeline_complete(pipe, code, node->path, node->bytes);
     import_node_free(node);
 }
 
-static void take_written(struct import_node *node, int code)
+static void handle_overwrite_result(struct import_node *node, int code)
 {
     if (code == CORRAL_OK) {
         node->import->overwritten++;
@@ -72,29 +72,29 @@ static void take_written(struct import_node *node, int code)
     finish_node(node, code);
 }
 
-static void take_acl_set(void *arg, const struct corral_result *result)
+static void on_set_acl_reply(void *arg, const struct corral_result *result)
 {
-    take_written(arg, result->code);
+    handle_overwrite_result(arg, result->code);
 }
 
-static void take_data_set(void *arg, const struct corral_result *result)
+static void on_set_data_reply(void *arg, const struct corral_result *result)
 {
     struct import_node *node = arg;
     int code = result->code;
 
     if (code == CORRAL_OK && !node->import->no_acl) {
         code = corral_set_acl(node->import->client, node->path, node->acl,
-                              node->version, take_acl_set, node);
+                              node->version, on_set_acl_reply, node);
         if (code == CORRAL_OK) {
             return;
         }
     }
-    take_written(node, code);
+    handle_overwrite_result(node, code);
 }
 
 /* Handles the result of a create. An existing znode is not an error if it is to
  * be skipped or overwritten. */
-static void take_refusal(struct import_node *node, int code)
+static void handle_create_result(struct import_node *node, int code)
 {
     struct import *import = node->import;
     bool is_root =
@@ -109,7 +109,7 @@ static void take_refusal(struct import_node *node, int code)
     }
     if (code == CORRAL_NODE_EXISTS && write) {
         code = corral_set(import->client, node->path, node->line.data,
-                          node->line.len, node->version, take_data_set, node);
+                          node->line.len, node->version, on_set_data_reply, node);
         if (code == CORRAL_OK) {
             return;
         }
@@ -123,15 +123,15 @@ static void take_refusal(struct import_node *node, int code)
 
 /* Handles the reply to the exists request that follows a create rejected with
  * CORRAL_NO_AUTH. That error does not reveal whether the znode exists. */
-static void take_looked(void *arg, const struct corral_result *result)
+static void on_exists_reply(void *arg, const struct corral_result *result)
 {
     struct import_node *node = arg;
 
-    take_refusal(node, result->code == CORRAL_OK ? CORRAL_NODE_EXISTS
+    handle_create_result(node, result->code == CORRAL_OK ? CORRAL_NODE_EXISTS
                                                  : CORRAL_NO_AUTH);
 }
 
-static void take_created(void *arg, const struct corral_result *result)
+static void on_create_reply(void *arg, const struct corral_result *result)
 {
     struct import_node *node = arg;
     struct import *import = node->import;
@@ -140,14 +140,14 @@ static void take_created(void *arg, const struct corral_result *result)
         import->created++;
     } else if (result->code == CORRAL_NO_AUTH &&
                (import->skip || import->overwrite) &&
-               corral_exists(import->client, node->path, NULL, take_looked,
+               corral_exists(import->client, node->path, NULL, on_exists_reply,
                              node) == CORRAL_OK) {
         return;
     }
-    take_refusal(node, result->code);
+    handle_create_result(node, result->code);
 }
 
-int import_node_make(struct import *import, struct copy_node *line)
+int import_create_node(struct import *import, struct export_line *line)
 {
     struct import_node *node = MEM_NEW(struct import_node);
     struct corral_create_options options = {0};
@@ -156,21 +156,21 @@ int import_node_make(struct import *import, struct copy_node *line)
     *node = (struct import_node){
         .import = import,
         .line = *line,
-        .path = import_path(import, line->path),
+        .path = import_destination_path(import, line->path),
         .version = -1,
     };
     node->bytes = line->len + strlen(node->path) + 256;
-    status = make_parent(import, node->path);
+    status = create_ancestors(import, node->path);
     if (status == CLI_OK) {
-        node->acl = import_acl(import, node, &status);
+        node->acl = import_choose_acl(import, node, &status);
     }
-    if (status != CLI_OK || !cli_pipe_send(&import->pipe, node->bytes)) {
+    if (status != CLI_OK || !cli_pipeline_reserve(&import->pipe, node->bytes)) {
         import_node_free(node);
         return CLI_FAILED;
     }
     options.acl = node->acl;
     code = corral_create(import->client, node->path, node->line.data,
-                         node->line.len, &options, take_created, node);
+                         node->line.len, &options, on_create_reply, node);
     if (code != CORRAL_OK) {
         finish_node(node, code);
     }

@@ -10,7 +10,7 @@
 #include "tools/corral/backup/import.h"
 #include "tools/corral/text.h"
 
-#define TRIED_NAME "corral-import" /* Name of temporary znodes. */
+#define TEMP_NODE_NAME "corral-import" /* Name of temporary znodes. */
 /* Request size in bytes that every server accepts. */
 #define REQUEST_SIZE 32768
 /* Share of the pipeline's window charged per request, so that only a few are in
@@ -24,7 +24,7 @@
 /* Caches whether an ACL from the file allows this client to create children. */
 struct known_acl {
     struct map_link link;
-    bool lets_us;
+    bool permits_create;
     uint8_t text[];
 };
 
@@ -38,7 +38,7 @@ struct import_acls {
 
 /* Returns path with its last component replaced by name, which must start with
  * a slash. The caller must free the result. */
-static char *beside(const char *path, const char *name)
+static char *make_sibling_path(const char *path, const char *name)
 {
     return text_printf("%.*s%s", (int)(strrchr(path, '/') - path), path, name);
 }
@@ -49,8 +49,8 @@ static char *beside(const char *path, const char *name)
 static bool permits_create(const struct import *import, const char *path,
                            const struct corral_acl_list *acl)
 {
-    char *node = beside(path, "/" TRIED_NAME);
-    char *child = beside(path, "/" TRIED_NAME "/" TRIED_NAME);
+    char *node = make_sibling_path(path, "/" TEMP_NODE_NAME);
+    char *child = make_sibling_path(path, "/" TEMP_NODE_NAME "/" TEMP_NODE_NAME);
     struct corral_result *result = NULL;
     const struct corral_op ops[] = {
         {.type = CORRAL_OP_CREATE, .path = node, .create.acl = acl},
@@ -73,7 +73,7 @@ static bool permits_create(const struct import *import, const char *path,
     return let;
 }
 
-static struct known_acl *know_acl(struct import *import, const char *path,
+static struct known_acl *lookup_or_probe_acl(struct import *import, const char *path,
                                   const struct corral_acl_list *acl)
 {
     struct map_link *link;
@@ -89,7 +89,7 @@ static struct known_acl *know_acl(struct import *import, const char *path,
     if (link == NULL) {
         known = mem_zalloc(sizeof(*known) + text.len);
         memcpy(known->text, text.data, text.len);
-        known->lets_us = permits_create(import, path, acl);
+        known->permits_create = permits_create(import, path, acl);
         link = &known->link;
         map_add_bytes(&import->acls->known, link,
                       slice_make(known->text, text.len));
@@ -100,7 +100,7 @@ static struct known_acl *know_acl(struct import *import, const char *path,
 
 /* Builds an ACL that allows only this client, based on its credentials or on
  * its address as the server sees it. Returns false if neither is available. */
-static bool find_ours(struct import *import)
+static bool build_own_acl(struct import *import)
 {
     struct import_acls *acls = import->acls;
 
@@ -126,7 +126,7 @@ static bool find_ours(struct import *import)
     return false;
 }
 
-const struct corral_acl_list *import_acl(struct import *import,
+const struct corral_acl_list *import_choose_acl(struct import *import,
                                          struct import_node *node, int *status)
 {
     const struct corral_acl_list *acl = &node->line.acl;
@@ -134,17 +134,17 @@ const struct corral_acl_list *import_acl(struct import *import,
     if (acl->count == 0 || import->no_acl) {
         return &corral_acl_open;
     }
-    if (copy_parents_find(&import->parents, node->line.path) == NULL) {
+    if (import_parents_find(&import->parents, node->line.path) == NULL) {
         return acl; /* The znode has no children to create. */
     }
     if (import->acls == NULL) {
         import->acls = MEM_NEW(struct import_acls);
         map_init(&import->acls->known, 0);
     }
-    if (know_acl(import, node->path, acl)->lets_us) {
+    if (lookup_or_probe_acl(import, node->path, acl)->permits_create) {
         return acl;
     }
-    if (!find_ours(import)) {
+    if (!build_own_acl(import)) {
         *status = cli_error_about(import->cli, CLI_NO_AUTH,
                                   "import: its ACL forbids you to make its "
                                   "children (give credentials, or --no-acl)",
@@ -157,7 +157,7 @@ const struct corral_acl_list *import_acl(struct import *import,
 
 /* Sets the deferred ACLs, even if the import has failed. The requests are not
  * pipelined because there are few of them. */
-static int set_late_acls(struct import *import, int status)
+static int set_deferred_acls(struct import *import, int status)
 {
     struct import_node *node;
 
@@ -184,7 +184,7 @@ static int set_late_acls(struct import *import, int status)
     return status;
 }
 
-static void forget_acls(struct import *import)
+static void free_acl_cache(struct import *import)
 {
     struct map_link *link;
 
@@ -204,85 +204,85 @@ static void forget_acls(struct import *import)
 /* ---- sequence counters --------------------------------------------------- */
 
 /* Context of a request that reads a parent's sequence counter. */
-struct look {
-    struct cli_pipe *pipe;
-    struct copy_parent *parent;
+struct counter_query {
+    struct cli_pipeline *pipe;
+    struct import_parent *parent;
     char *path;
 };
 
-static void take_stat(void *arg, const struct corral_result *result)
+static void on_parent_stat_reply(void *arg, const struct corral_result *result)
 {
-    struct look *look = arg;
+    struct counter_query *query = arg;
     int code = result->code;
 
     if (code == CORRAL_OK) {
-        look->parent->present = next_sequence(result->stat);
+        query->parent->present = next_sequence(result->stat);
     } else if (code == CORRAL_NO_NODE) { /* The parent has not been created. */
-        look->parent->present = 0;
+        query->parent->present = 0;
         code = CORRAL_OK;
     } else if (code == CORRAL_NO_AUTH) {
         /* The znode belongs to another user, so leave its counter unchanged. */
-        look->parent->present = INT64_MAX;
+        query->parent->present = INT64_MAX;
         code = CORRAL_OK;
     }
-    cli_pipe_answered(look->pipe, code, look->path, 0);
-    mem_free(look->path);
-    mem_free(look);
+    cli_pipeline_complete(query->pipe, code, query->path, 0);
+    mem_free(query->path);
+    mem_free(query);
 }
 
 /* Reads the current sequence counter of each parent whose target value will not
  * be reached just by creating its children. */
-static int read_parents(struct import *import)
+static int read_parent_counters(struct import *import)
 {
-    struct copy_parent *parent = NULL;
-    struct cli_pipe pipe;
+    struct import_parent *parent = NULL;
+    struct cli_pipeline pipe;
 
-    cli_pipe_init(&pipe, import->cli, "import: sequence numbers");
-    while ((parent = copy_parents_next(&import->parents, parent)) != NULL) {
-        struct look *look;
+    cli_pipeline_init(&pipe, import->cli, "import: sequence numbers");
+    while ((parent = import_parents_next(&import->parents, parent)) != NULL) {
+        struct counter_query *query;
         int code;
 
-        if (copy_parent_goal(parent) <= parent->children) {
+        if (import_parent_target_counter(parent) <= parent->children) {
             continue;
         }
-        if (!cli_pipe_send(&pipe, 0)) {
+        if (!cli_pipeline_reserve(&pipe, 0)) {
             break;
         }
-        look = MEM_NEW(struct look);
-        *look = (struct look){&pipe, parent, import_path(import, parent->path)};
-        code = corral_exists(import->client, look->path, NULL, take_stat, look);
+        query = MEM_NEW(struct counter_query);
+        *query = (struct counter_query){&pipe, parent, import_destination_path(import, parent->path)};
+        code = corral_exists(import->client, query->path, NULL, on_parent_stat_reply, query);
         if (code != CORRAL_OK) {
-            take_stat(look, &(struct corral_result){.code = code});
+            on_parent_stat_reply(query, &(struct corral_result){.code = code});
         }
     }
-    return cli_pipe_finish(&pipe);
+    return cli_pipeline_finish(&pipe);
 }
 
-static bool is_too_far(const struct import *import,
-                       const struct copy_parent *parent)
+static bool exceeds_create_limit(const struct import *import,
+                       const struct import_parent *parent)
 {
-    return !import->keep_numbers && copy_parent_is_far(parent);
+    return !import->keep_numbers && import_parent_exceeds_limit(parent);
 }
 
 int import_check_parents(struct import *import)
 {
-    struct copy_parent *parent = NULL;
-    int status = read_parents(import);
+    struct import_parent *parent = NULL;
+    int status = read_parent_counters(import);
     bool checked = import->parents_checked;
 
     import->parents_checked = true;
     while (status == CLI_OK && !checked &&
-           (parent = copy_parents_next(&import->parents, parent)) != NULL) {
-        if (copy_parent_may_have_wrapped(parent)) {
+           (parent = import_parents_next(&import->parents, parent)) != NULL) {
+        if (import_parent_may_have_wrapped(parent)) {
             cli_notice(import->cli,
                        "warning: new sequential znodes below %.512s will sort "
                        "before a child whose name ends in %" PRId64,
                        parent->path, parent->highest_seen);
         }
-        if (is_too_far(import, parent) && import->renumber) {
-            copy_parent_renumber(parent);
+        if (exceeds_create_limit(import, parent) && import->renumber) {
+            import_parent_renumber(parent);
         }
-        if (!is_too_far(import, parent)) {
+        if (!exceeds_create_limit(import, parent)) {
             continue;
         }
         if (parent->next >= 0) {
@@ -302,32 +302,32 @@ int import_check_parents(struct import *import)
     return status;
 }
 
-struct lift {
-    struct cli_pipe *pipe;
+struct counter_advance {
+    struct cli_pipeline *pipe;
     const char *path;
 };
 
-static void take_lifted(void *arg, const struct corral_result *result)
+static void on_advance_reply(void *arg, const struct corral_result *result)
 {
-    const struct lift *lift = arg;
+    const struct counter_advance *advance = arg;
 
-    cli_pipe_answered(lift->pipe, result->code, lift->path, REQUEST_COST);
+    cli_pipeline_complete(advance->pipe, result->code, advance->path, REQUEST_COST);
 }
 
 /* Advances a parent's sequence counter to its target value by repeatedly
  * creating and deleting a temporary child, with many pairs in each multi. */
-static int lift_count(struct import *import, struct copy_parent *parent)
+static int advance_counter(struct import *import, struct import_parent *parent)
 {
-    int64_t missing = copy_parent_goal(parent) - parent->present;
-    char *path = import_path(import, parent->path);
+    int64_t missing = import_parent_target_counter(parent) - parent->present;
+    char *path = import_destination_path(import, parent->path);
     struct buf name = {0};
-    struct cli_pipe pipe;
-    struct lift lift = {&pipe, path};
+    struct cli_pipeline pipe;
+    struct counter_advance advance = {&pipe, path};
     size_t most;
     struct corral_op *ops;
     int status;
 
-    buf_printf(&name, "%s/" TRIED_NAME, strcmp(path, "/") == 0 ? "" : path);
+    buf_printf(&name, "%s/" TEMP_NODE_NAME, strcmp(path, "/") == 0 ? "" : path);
     most = REQUEST_SIZE / (OPS_SIZE + 2 * name.len) + 1;
     CHECK(most > 0);
     ops = MEM_ARRAY(struct corral_op, 2 * most);
@@ -337,47 +337,47 @@ static int lift_count(struct import *import, struct copy_parent *parent)
         ops[2 * i + 1] = (struct corral_op){
             .type = CORRAL_OP_DELETE, .path = buf_text(&name), .version = -1};
     }
-    cli_pipe_init(&pipe, import->cli, "import: sequence numbers");
+    cli_pipeline_init(&pipe, import->cli, "import: sequence numbers");
     pipe.total = ((uint64_t)missing + most - 1) / most;
-    while (missing > 0 && cli_pipe_send(&pipe, REQUEST_COST)) {
+    while (missing > 0 && cli_pipeline_reserve(&pipe, REQUEST_COST)) {
         size_t count = (uint64_t)missing < most ? (size_t)missing : most;
         int code =
-            corral_multi(import->client, ops, 2 * count, take_lifted, &lift);
+            corral_multi(import->client, ops, 2 * count, on_advance_reply, &advance);
 
         if (code != CORRAL_OK) {
-            take_lifted(&lift, &(struct corral_result){.code = code});
+            on_advance_reply(&advance, &(struct corral_result){.code = code});
         }
         missing -= (int64_t)count;
     }
-    status = cli_pipe_finish(&pipe);
+    status = cli_pipeline_finish(&pipe);
     mem_free(ops);
     buf_finish(&name);
     mem_free(path);
     return status;
 }
 
-static int lift_counts(struct import *import)
+static int advance_counters(struct import *import)
 {
-    struct copy_parent *parent = NULL;
+    struct import_parent *parent = NULL;
     int status = import_check_parents(import);
 
     while (status == CLI_OK &&
-           (parent = copy_parents_next(&import->parents, parent)) != NULL) {
-        if (copy_parent_goal(parent) > parent->children &&
-            copy_parent_goal(parent) > parent->present &&
-            !is_too_far(import, parent)) {
-            status = lift_count(import, parent);
+           (parent = import_parents_next(&import->parents, parent)) != NULL) {
+        if (import_parent_target_counter(parent) > parent->children &&
+            import_parent_target_counter(parent) > parent->present &&
+            !exceeds_create_limit(import, parent)) {
+            status = advance_counter(import, parent);
         }
     }
     return status;
 }
 
-int import_finish_parents(struct import *import, int status)
+int import_complete_parents(struct import *import, int status)
 {
     if (status == CLI_OK) {
-        status = lift_counts(import);
+        status = advance_counters(import);
     }
-    status = set_late_acls(import, status);
-    forget_acls(import);
+    status = set_deferred_acls(import, status);
+    free_acl_cache(import);
     return status;
 }

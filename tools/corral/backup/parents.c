@@ -40,7 +40,7 @@ static size_t count_digits(struct slice name)
     return count;
 }
 
-static int64_t number_of(struct slice name)
+static int64_t parse_sequence_suffix(struct slice name)
 {
     size_t digits = count_digits(name);
     int64_t number = 0;
@@ -55,32 +55,32 @@ static int64_t number_of(struct slice name)
     return number;
 }
 
-int64_t copy_number_of(const char *name)
+int64_t parse_sequence_number(const char *name)
 {
-    return number_of(slice_from_text(name));
+    return parse_sequence_suffix(slice_from_text(name));
 }
 
-void copy_parents_init(struct copy_parents *parents)
+void import_parents_init(struct import_parents *parents)
 {
     parents->keep_numbers = false;
     map_init(&parents->map, 0);
 }
 
-struct copy_parent *copy_parents_next(const struct copy_parents *parents,
-                                      const struct copy_parent *parent)
+struct import_parent *import_parents_next(const struct import_parents *parents,
+                                      const struct import_parent *parent)
 {
     struct map_link *link = parent == NULL
                                 ? map_first(&parents->map)
                                 : map_next(&parents->map, &parent->link);
 
-    return link == NULL ? NULL : MAP_ENTRY(link, struct copy_parent, link);
+    return link == NULL ? NULL : MAP_ENTRY(link, struct import_parent, link);
 }
 
-void copy_parents_finish(struct copy_parents *parents)
+void import_parents_finish(struct import_parents *parents)
 {
-    struct copy_parent *parent;
+    struct import_parent *parent;
 
-    while ((parent = copy_parents_next(parents, NULL)) != NULL) {
+    while ((parent = import_parents_next(parents, NULL)) != NULL) {
         map_remove(&parents->map, &parent->link);
         mem_free(parent->numbers);
         mem_free(parent);
@@ -88,18 +88,18 @@ void copy_parents_finish(struct copy_parents *parents)
     map_finish(&parents->map);
 }
 
-static struct copy_parent *find(const struct copy_parents *parents,
+static struct import_parent *find_parent(const struct import_parents *parents,
                                 struct slice path)
 {
     struct map_link *link = map_find_bytes(&parents->map, path);
 
-    return link == NULL ? NULL : MAP_ENTRY(link, struct copy_parent, link);
+    return link == NULL ? NULL : MAP_ENTRY(link, struct import_parent, link);
 }
 
-static struct copy_parent *find_or_add(struct copy_parents *parents,
+static struct import_parent *find_or_add_parent(struct import_parents *parents,
                                        struct slice path)
 {
-    struct copy_parent *parent = find(parents, path);
+    struct import_parent *parent = find_parent(parents, path);
 
     if (parent == NULL) {
         parent = mem_zalloc(sizeof(*parent) + path.len + 1);
@@ -113,13 +113,13 @@ static struct copy_parent *find_or_add(struct copy_parents *parents,
 
 /* Returns the part of path before slash, or "/" if slash is its first
  * character. */
-static struct slice parent_of(const char *path, const char *slash)
+static struct slice parent_path(const char *path, const char *slash)
 {
     return slice_make(path, slash == path ? 1 : (size_t)(slash - path));
 }
 
 /* Returns true if the parent's counter can have generated the number. */
-static bool is_generated(const struct copy_parent *parent, int64_t number)
+static bool is_server_generated(const struct import_parent *parent, int64_t number)
 {
     return number <
            (parent->next >= 0 ? parent->next + LATE_CREATES : COUNTER_MODULUS);
@@ -128,7 +128,7 @@ static bool is_generated(const struct copy_parent *parent, int64_t number)
 /* Returns true if the number actually consists of digits from the name prefix
  * followed by a ten-digit sequence number of this parent, as in "job7" followed
  * by "0000000012". */
-static bool has_numeric_prefix(const struct copy_parent *parent, int64_t number)
+static bool has_numeric_prefix(const struct import_parent *parent, int64_t number)
 {
     int64_t lead = parent->next - number % TEN_DIGITS_END;
 
@@ -136,31 +136,31 @@ static bool has_numeric_prefix(const struct copy_parent *parent, int64_t number)
            lead > 0 && lead <= WRAPPED_LEAD_MAX;
 }
 
-void copy_parents_see(struct copy_parents *parents, const char *path,
+void import_parents_add_node(struct import_parents *parents, const char *path,
                       int64_t next, bool is_child)
 {
     const char *slash = strrchr(path, '/');
-    struct copy_parent *parent;
+    struct import_parent *parent;
     int64_t number;
 
     if (next > 0) {
-        parent = find_or_add(parents, slice_from_text(path));
+        parent = find_or_add_parent(parents, slice_from_text(path));
         /* Do not overwrite an unwrapped counter during the second pass. */
         parent->next = next > parent->next ? next : parent->next;
     }
     if (!is_child || slash == NULL || slash[1] == '\0') {
         return;
     }
-    parent = find_or_add(parents, parent_of(path, slash));
+    parent = find_or_add_parent(parents, parent_path(path, slash));
     parent->children++;
-    number = copy_number_of(slash + 1);
+    number = parse_sequence_number(slash + 1);
     if (number < 0 || has_numeric_prefix(parent, number)) {
         return;
     }
     if (number > parent->highest_seen) {
         parent->highest_seen = number;
     }
-    if (number > parent->highest && is_generated(parent, number)) {
+    if (number > parent->highest && is_server_generated(parent, number)) {
         parent->highest = number;
     }
     if (parents->keep_numbers) {
@@ -173,13 +173,13 @@ void copy_parents_see(struct copy_parents *parents, const char *path,
 
 /* Returns true if the counter is recorded and differs from the current number
  * of children. Otherwise, the counter is unlikely to have wrapped. */
-static bool has_counted_others(const struct copy_parent *parent)
+static bool counter_differs_from_children(const struct import_parent *parent)
 {
     return parent->next >= 0 && parent->next != parent->children;
 }
 
 /* Restores the high bits of the counter if the children's names reveal them. */
-static void unwrap_counter(struct copy_parent *parent)
+static void unwrap_counter(struct import_parent *parent)
 {
     int64_t recorded = parent->next < 0 ? 0 : parent->next;
     int64_t distance = parent->highest_seen - LATE_CREATES - recorded;
@@ -190,43 +190,43 @@ static void unwrap_counter(struct copy_parent *parent)
     }
     counter = recorded + (distance / COUNTER_MODULUS + 1) * COUNTER_MODULUS;
     if (imaxabs(counter - parent->highest_seen) <=
-        (has_counted_others(parent) ? WRAPPED_LEAD_MAX : UNLIKELY_LEAD_MAX)) {
+        (counter_differs_from_children(parent) ? WRAPPED_LEAD_MAX : UNLIKELY_LEAD_MAX)) {
         parent->next = counter;
         parent->highest = parent->highest_seen;
     }
 }
 
-void copy_parents_unwrap(struct copy_parents *parents)
+void import_parents_unwrap_counters(struct import_parents *parents)
 {
-    struct copy_parent *parent = NULL;
+    struct import_parent *parent = NULL;
 
-    while ((parent = copy_parents_next(parents, parent)) != NULL) {
+    while ((parent = import_parents_next(parents, parent)) != NULL) {
         unwrap_counter(parent);
     }
 }
 
-bool copy_parent_may_have_wrapped(const struct copy_parent *parent)
+bool import_parent_may_have_wrapped(const struct import_parent *parent)
 {
-    return parent->highest_seen > parent->highest && has_counted_others(parent);
+    return parent->highest_seen > parent->highest && counter_differs_from_children(parent);
 }
 
-void copy_parents_again(struct copy_parents *parents)
+void import_parents_begin_second_pass(struct import_parents *parents)
 {
-    struct copy_parent *parent = NULL;
+    struct import_parent *parent = NULL;
 
     parents->keep_numbers = false;
-    while ((parent = copy_parents_next(parents, parent)) != NULL) {
+    while ((parent = import_parents_next(parents, parent)) != NULL) {
         parent->children = 0;
     }
 }
 
-struct copy_parent *copy_parents_find(const struct copy_parents *parents,
+struct import_parent *import_parents_find(const struct import_parents *parents,
                                       const char *path)
 {
-    return find(parents, slice_from_text(path));
+    return find_parent(parents, slice_from_text(path));
 }
 
-int64_t copy_parent_goal(const struct copy_parent *parent)
+int64_t import_parent_target_counter(const struct import_parent *parent)
 {
     int64_t next = parent->highest + 1;
 
@@ -236,12 +236,12 @@ int64_t copy_parent_goal(const struct copy_parent *parent)
     return parent->next > next ? parent->next : next;
 }
 
-bool copy_parent_is_far(const struct copy_parent *parent)
+bool import_parent_exceeds_limit(const struct import_parent *parent)
 {
     int64_t reached =
         parent->children > parent->present ? parent->children : parent->present;
 
-    return copy_parent_goal(parent) - reached > PARENT_CREATES_MAX;
+    return import_parent_target_counter(parent) - reached > PARENT_CREATES_MAX;
 }
 
 static int compare_numbers(const void *a, const void *b)
@@ -251,7 +251,7 @@ static int compare_numbers(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-void copy_parent_renumber(struct copy_parent *parent)
+void import_parent_renumber(struct import_parent *parent)
 {
     size_t kept = 0;
 
@@ -267,17 +267,17 @@ void copy_parent_renumber(struct copy_parent *parent)
     }
     /* Do not renumber children whose numbers were chosen by a user. */
     while (parent->numbers_count > 0 &&
-           !is_generated(parent, parent->numbers[parent->numbers_count - 1])) {
+           !is_server_generated(parent, parent->numbers[parent->numbers_count - 1])) {
         parent->numbers_count--;
     }
     parent->renumbered = true;
 }
 
 /* Appends the name of a child of parent, with its new number if it has one. */
-static void put_name(const struct copy_parent *parent, struct slice name,
+static void append_renumbered_name(const struct import_parent *parent, struct slice name,
                      struct buf *out)
 {
-    int64_t number = number_of(name);
+    int64_t number = parse_sequence_suffix(name);
     const int64_t *place = NULL;
 
     if (parent != NULL && parent->renumbered && parent->numbers_count > 0) {
@@ -292,7 +292,7 @@ static void put_name(const struct copy_parent *parent, struct slice name,
     buf_printf(out, "%0*" PRId64, DIGITS, (int64_t)(place - parent->numbers));
 }
 
-char *copy_parents_rename(const struct copy_parents *parents, const char *path)
+char *import_parents_renumber_path(const struct import_parents *parents, const char *path)
 {
     struct buf renamed = {0};
 
@@ -300,7 +300,7 @@ char *copy_parents_rename(const struct copy_parents *parents, const char *path)
         struct slice name = slice_make(slash + 1, strcspn(slash + 1, "/"));
 
         buf_append_text(&renamed, "/");
-        put_name(find(parents, parent_of(path, slash)), name, &renamed);
+        append_renumbered_name(find_parent(parents, parent_path(path, slash)), name, &renamed);
         slash += 1 + name.len;
     }
     return buf_text(&renamed);

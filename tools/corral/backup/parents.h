@@ -16,7 +16,7 @@
  * take a minute on Corral or ten on ZooKeeper, and write a gigabyte of log. */
 #define PARENT_CREATES_MAX INT64_C(10000000)
 
-struct copy_parent {
+struct import_parent {
     struct map_link link;
     /* Next sequence number recorded in the file, or -1 if unknown. */
     int64_t next;
@@ -36,51 +36,51 @@ struct copy_parent {
     char path[]; /* Path as written in the file. */
 };
 
-struct copy_parents {
-    struct map map; /* Maps a path to its struct copy_parent. */
-    /* Whether to collect numbers for copy_parent_renumber(). */
+struct import_parents {
+    struct map map; /* Maps a path to its struct import_parent. */
+    /* Whether to collect numbers for import_parent_renumber(). */
     bool keep_numbers;
 };
 
 /* Returns the number at the end of name if a server could have generated it
  * (ten digits, or up to twelve without a leading zero). Otherwise returns -1.
  */
-int64_t copy_number_of(const char *name);
+int64_t parse_sequence_number(const char *name);
 
-void copy_parents_init(struct copy_parents *parents);
-void copy_parents_finish(struct copy_parents *parents);
+void import_parents_init(struct import_parents *parents);
+void import_parents_finish(struct import_parents *parents);
 /* Records one znode from the file. next is its next sequence number, or -1 if
  * unknown. is_child is true if the znode counts as a child of its parent in the
  * file. Recording a znode again changes only the child counts; see
- * copy_parents_again(). */
-void copy_parents_see(struct copy_parents *parents, const char *path,
+ * import_parents_begin_second_pass(). */
+void import_parents_add_node(struct import_parents *parents, const char *path,
                       int64_t next, bool is_child);
 /* Corrects the counters that the export recorded modulo 2^31. Call this
  * function after the first pass over the file. */
-void copy_parents_unwrap(struct copy_parents *parents);
+void import_parents_unwrap_counters(struct import_parents *parents);
 /* Returns true if a child's number is too high for the recorded counter, and it
  * is unknown whether the counter has wrapped or a user chose the number. */
-bool copy_parent_may_have_wrapped(const struct copy_parent *parent);
+bool import_parent_may_have_wrapped(const struct import_parent *parent);
 /* Resets the child counts for the second pass over the file. Sequence numbers
  * are not collected again. */
-void copy_parents_again(struct copy_parents *parents);
-struct copy_parent *copy_parents_find(const struct copy_parents *parents,
+void import_parents_begin_second_pass(struct import_parents *parents);
+struct import_parent *import_parents_find(const struct import_parents *parents,
                                       const char *path);
 /* Returns the parent after the given one in file order, or the first if parent
  * is NULL. Returns NULL after the last. */
-struct copy_parent *copy_parents_next(const struct copy_parents *parents,
-                                      const struct copy_parent *parent);
+struct import_parent *import_parents_next(const struct import_parents *parents,
+                                      const struct import_parent *parent);
 
 /* Returns the minimum value that the parent's sequence counter must reach, or 0
  * if any value is acceptable. */
-int64_t copy_parent_goal(const struct copy_parent *parent);
+int64_t import_parent_target_counter(const struct import_parent *parent);
 /* Returns true if advancing the parent's counter to its target would take more
  * than PARENT_CREATES_MAX creates. */
-bool copy_parent_is_far(const struct copy_parent *parent);
+bool import_parent_exceeds_limit(const struct import_parent *parent);
 /* Renumbers the parent's sequential children from 0, preserving their order. */
-void copy_parent_renumber(struct copy_parent *parent);
+void import_parent_renumber(struct import_parent *parent);
 /* Returns a copy of path in which renumbered znodes have their new numbers. The
  * caller must free the result. */
-char *copy_parents_rename(const struct copy_parents *parents, const char *path);
+char *import_parents_renumber_path(const struct import_parents *parents, const char *path);
 
 #endif

@@ -19,7 +19,7 @@
 #include "znode/tree.h"
 
 /* The zxid range of an archive file, which is named log.FIRST-LAST. */
-struct piece {
+struct archive_file {
     zxid_t first, last;
 };
 
@@ -27,7 +27,7 @@ struct replay {
     struct cli *cli;
     const struct backup_file *backup;
     const char *archive;
-    const struct replay_end *end;
+    const struct replay_target *end;
     struct tree *tree;
     struct arena *arena;
     zxid_t zxid; /* Last zxid applied to the tree. */
@@ -39,7 +39,7 @@ struct replay {
     bool reached;
 };
 
-bool replay_end_parse(const char *text, struct replay_end *end)
+bool replay_parse_target(const char *text, struct replay_target *end)
 {
     struct moment moment;
 
@@ -47,12 +47,12 @@ bool replay_end_parse(const char *text, struct replay_end *end)
         return false;
     }
     *end = moment.kind == CORRAL_AT_ZXID
-               ? (struct replay_end){.zxid = (uint64_t)moment.at}
-               : (struct replay_end){.time_ms = moment.at};
+               ? (struct replay_target){.zxid = (uint64_t)moment.at}
+               : (struct replay_target){.time_ms = moment.at};
     return moment.kind == CORRAL_AT_TIME || end->zxid != 0;
 }
 
-static int load(struct replay *replay, struct backup_file *file)
+static int load_backup_tree(struct replay *replay, struct backup_file *file)
 {
     struct znode_record znode;
     struct record_entry entry;
@@ -70,7 +70,7 @@ static int load(struct replay *replay, struct backup_file *file)
             if (entry.key.ptr[0] == 'n' &&
                 (record_get_znode(&entry, replay->arena, &znode) != 0 ||
                  tree_load(replay->tree, &znode) != 0)) {
-                return backup_file_damaged(replay->cli, file, "not a tree");
+                return backup_file_report_corruption(replay->cli, file, "not a tree");
             }
         }
     } while (records.len > 0);
@@ -80,10 +80,10 @@ static int load(struct replay *replay, struct backup_file *file)
 
 /* Orders archive files by their first zxid. Among files with the same first
  * zxid, the longest comes first. */
-static int by_first(const void *a, const void *b)
+static int compare_archive_files(const void *a, const void *b)
 {
-    const struct piece *left = a;
-    const struct piece *right = b;
+    const struct archive_file *left = a;
+    const struct archive_file *right = b;
 
     if (left->first != right->first) {
         return left->first < right->first ? -1 : 1;
@@ -91,7 +91,7 @@ static int by_first(const void *a, const void *b)
     return (left->last < right->last) - (left->last > right->last);
 }
 
-static int find_pieces(const struct replay *replay, struct piece **pieces,
+static int list_archive_files(const struct replay *replay, struct archive_file **pieces,
                        size_t *count)
 {
     DIR *dir = opendir(replay->archive);
@@ -104,7 +104,7 @@ static int find_pieces(const struct replay *replay, struct piece **pieces,
     }
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): the directory is ours alone */
     while ((entry = readdir(dir)) != NULL) {
-        struct piece piece;
+        struct archive_file piece;
 
         if (sscanf(entry->d_name, // NOLINT(cert-err34-c)
                    "log.%16" SCNx64 "-%16" SCNx64, &piece.first,
@@ -116,15 +116,15 @@ static int find_pieces(const struct replay *replay, struct piece **pieces,
     }
     (void)closedir(dir);
     if (*count > 0) {
-        qsort(*pieces, *count, sizeof(**pieces), by_first);
+        qsort(*pieces, *count, sizeof(**pieces), compare_archive_files);
     }
     return CLI_OK;
 }
 
-static int take_records(struct replay *replay, const struct backup_file *file,
+static int replay_records(struct replay *replay, const struct backup_file *file,
                         struct slice records)
 {
-    const struct replay_end *end = replay->end;
+    const struct replay_target *end = replay->end;
     struct slice payload;
     struct txn txn;
     zxid_t zxid;
@@ -136,7 +136,7 @@ static int take_records(struct replay *replay, const struct backup_file *file,
         }
         arena_reset(replay->arena);
         if (txn_decode(payload, replay->arena, &txn) != 0) {
-            return backup_file_damaged(replay->cli, file, "no transaction");
+            return backup_file_report_corruption(replay->cli, file, "no transaction");
         }
         if (end->zxid != 0 ? zxid > end->zxid : txn.time_ms > end->time_ms) {
             replay->reached = true;
@@ -152,13 +152,13 @@ static int take_records(struct replay *replay, const struct backup_file *file,
     }
     return err == ERR_NOT_FOUND
                ? CLI_OK
-               : backup_file_damaged(replay->cli, file, "not a record");
+               : backup_file_report_corruption(replay->cli, file, "not a record");
 }
 
 /* Notes that a file from another ensemble was skipped, taking ownership of
  * name. After corrald --new-ensemble, an archive can contain files from two
  * ensembles for the same zxids. */
-static void pass_over(struct replay *replay, char *name)
+static void skip_foreign_file(struct replay *replay, char *name)
 {
     if (replay->foreign == NULL) {
         replay->foreign = name;
@@ -167,7 +167,7 @@ static void pass_over(struct replay *replay, char *name)
     }
 }
 
-static int only_foreign(const struct replay *replay)
+static int report_foreign_archive(const struct replay *replay)
 {
     return cli_error(replay->cli, CLI_USAGE,
                      "restore: %.512s is of another ensemble; the backup's own "
@@ -175,7 +175,7 @@ static int only_foreign(const struct replay *replay)
                      replay->foreign, replay->zxid);
 }
 
-static int take_piece(struct replay *replay, const struct piece *piece)
+static int replay_archive_file(struct replay *replay, const struct archive_file *piece)
 {
     struct cli *cli = replay->cli;
     size_t size = strlen(replay->archive) + 64;
@@ -191,12 +191,12 @@ static int take_piece(struct replay *replay, const struct piece *piece)
         memcmp(file.head.cluster_id, replay->backup->head.cluster_id,
                sizeof(file.head.cluster_id)) != 0) {
         backup_file_close(&file);
-        pass_over(replay, name);
+        skip_foreign_file(replay, name);
         return CLI_OK;
     }
     if (status == CLI_OK && file.head.zxid > replay->zxid) {
         status = replay->foreign != NULL
-                     ? only_foreign(replay)
+                     ? report_foreign_archive(replay)
                      : cli_error(cli, CLI_FAILED,
                                  "restore: the archive lacks what is between "
                                  "the zxids 0x%" PRIx64 " and 0x%" PRIx64
@@ -210,14 +210,14 @@ static int take_piece(struct replay *replay, const struct piece *piece)
         if (status != CLI_OK || records.len == 0) {
             break;
         }
-        status = take_records(replay, &file, records);
+        status = replay_records(replay, &file, records);
     }
     backup_file_close(&file);
     mem_free(name);
     return status;
 }
 
-static int not_reached(const struct replay *replay)
+static int report_target_not_reached(const struct replay *replay)
 {
     int64_t time_ms =
         replay->time_ms != 0 ? replay->time_ms : replay->backup->head.time_ms;
@@ -230,15 +230,15 @@ static int not_reached(const struct replay *replay)
                      replay->zxid, time);
 }
 
-int replay(struct cli *cli, struct backup_file *file, const char *archive,
-           const struct replay_end *end, struct tree **tree)
+int replay_archive(struct cli *cli, struct backup_file *file, const char *archive,
+           const struct replay_target *end, struct tree **tree)
 {
     struct replay replay = {.cli = cli,
                             .backup = file,
                             .archive = archive,
                             .end = end,
                             .zxid = file->head.zxid};
-    struct piece *pieces = NULL;
+    struct archive_file *pieces = NULL;
     size_t count = 0;
     int status;
 
@@ -250,21 +250,21 @@ int replay(struct cli *cli, struct backup_file *file, const char *archive,
                          "backup",
                          file->name);
     }
-    status = find_pieces(&replay, &pieces, &count);
+    status = list_archive_files(&replay, &pieces, &count);
     if (status == CLI_OK) {
         replay.tree = tree_create(0);
         replay.arena = arena_create((size_t)64 * 1024);
-        status = load(&replay, file);
+        status = load_backup_tree(&replay, file);
     }
     replay.reached = end->zxid == replay.zxid;
     for (size_t i = 0; i < count && status == CLI_OK && !replay.reached; i++) {
         if (pieces[i].last > replay.zxid) {
-            status = take_piece(&replay, &pieces[i]);
+            status = replay_archive_file(&replay, &pieces[i]);
         }
     }
     if (status == CLI_OK && !replay.reached) {
-        status = replay.foreign != NULL ? only_foreign(&replay)
-                                        : not_reached(&replay);
+        status = replay.foreign != NULL ? report_foreign_archive(&replay)
+                                        : report_target_not_reached(&replay);
     }
     mem_free(replay.foreign);
     mem_free(pieces);

@@ -24,9 +24,9 @@
 #define CONFIG_PATH "/zookeeper/config"
 
 enum {
-    PIECE = 128 * 1024,  /* Maximum bytes of records in one request. */
-    LOOK_EVERY_MS = 200, /* Polling interval while waiting for the new tree. */
-    BACK_WITHIN_MS = 600000,
+    CHUNK_SIZE = 128 * 1024,  /* Maximum bytes of records in one request. */
+    POLL_INTERVAL_MS = 200, /* Polling interval while waiting for the new tree. */
+    RESULT_TIMEOUT_MS = 600000,
     MEGABYTE = 1000000,
 };
 
@@ -69,10 +69,10 @@ const struct cli_option cli_restore_options[] = {
  * known to have issued, which may be later than the zxids of all znodes. The
  * zxid is sent as the mzxid of the config znode. The leader does not restore
  * that znode, but issues only higher zxids afterward. */
-static int put_last_zxid(struct cli *cli, const struct cli_args *args,
+static int append_last_zxid_record(struct cli *cli, const struct cli_args *args,
                          const struct backup_file *file, struct buf *records)
 {
-    const char *text = cli_value(args, OPTION_MIN_ZXID);
+    const char *text = cli_opt_value(args, OPTION_MIN_ZXID);
     struct znode_record record = {.path = SLICE_LITERAL(CONFIG_PATH)};
 
     if (text != NULL && !recovery_parse_zxid(text, &record.mzxid)) {
@@ -90,12 +90,12 @@ static int put_last_zxid(struct cli *cli, const struct cli_args *args,
 
 /* Builds the tree as of --at from the backup and the archive. Without --at,
  * leaves *tree NULL, because the file's records can be sent directly. */
-static int replay_to(struct cli *cli, const struct cli_args *args,
+static int replay_if_requested(struct cli *cli, const struct cli_args *args,
                      struct backup_file *file, struct tree **tree)
 {
-    const char *at = cli_value(args, CLI_OPTION_AT);
-    const char *archive = cli_value(args, OPTION_ARCHIVE);
-    struct replay_end end;
+    const char *at = cli_opt_value(args, CLI_OPTION_AT);
+    const char *archive = cli_opt_value(args, OPTION_ARCHIVE);
+    struct replay_target end;
 
     if (at == NULL && archive == NULL) {
         return CLI_OK;
@@ -104,7 +104,7 @@ static int replay_to(struct cli *cli, const struct cli_args *args,
         return cli_error(cli, CLI_USAGE,
                          "restore: --at and --archive go together");
     }
-    if (!replay_end_parse(at, &end)) {
+    if (!replay_parse_target(at, &end)) {
         return cli_error_about(cli, CLI_USAGE,
                                "restore: neither a zxid (0x...) nor a time "
                                "(2026-01-31T12:00:00Z)",
@@ -125,7 +125,7 @@ static int read_fences(struct cli *cli, struct fence_list *fences)
                           : fence_list_read_wait(client, "/", fences);
 }
 
-static int confirm(struct cli *cli, const char *name,
+static int confirm_restore(struct cli *cli, const char *name,
                    const struct backup_file *file)
 {
     struct fence_list fences = {0};
@@ -134,7 +134,7 @@ static int confirm(struct cli *cli, const char *name,
     struct corral *client = cli_root_client(cli, &status);
 
     if (client != NULL) {
-        status = cli_fail(cli, corral_count_wait(client, "/", cli_answer(cli)),
+        status = cli_fail(cli, corral_count_wait(client, "/", cli_result_slot(cli)),
                           "restore", NULL);
     }
     if (status != CLI_OK) {
@@ -157,18 +157,18 @@ static int confirm(struct cli *cli, const char *name,
                : cli_confirm(cli, "restore");
 }
 
-static int leader_is_gone(const struct cli *cli)
+static int report_leader_lost(const struct cli *cli)
 {
     return cli_error(cli, CLI_UNREACHABLE,
                      "restore: the leader is gone, nothing was replaced: begin "
                      "anew");
 }
 
-static int ask(struct cli *cli, struct restore *restore,
+static int send_restore_step(struct cli *cli, struct restore *restore,
                enum zk_restore_step step, struct slice records)
 {
     int code =
-        client_restore_wait(restore->client, step, records, cli_answer(cli));
+        client_restore_wait(restore->client, step, records, cli_result_slot(cli));
 
     if (code == CORRAL_OK) {
         restore->leads = cli->answer->number == -1;
@@ -185,8 +185,8 @@ static int ask(struct cli *cli, struct restore *restore,
                                    "restore: the leader has changed, nothing "
                                    "was replaced: begin anew");
         case CORRAL_CONNECTION_LOSS:
-            /* The restore may have succeeded; see_result() finds out. */
-            return step == ZK_RESTORE_END ? CLI_OK : leader_is_gone(cli);
+            /* The restore may have succeeded; wait_for_restore_result() finds out. */
+            return step == ZK_RESTORE_END ? CLI_OK : report_leader_lost(cli);
         case CORRAL_QUOTA_EXCEEDED:
             return cli_error(cli, CLI_FAILED,
                              "restore: the leader's disk, or most of the "
@@ -197,13 +197,13 @@ static int ask(struct cli *cli, struct restore *restore,
                 "restore: the leader refuses these znodes; nothing "
                 "was replaced");
         default:
-            return cli_backup_failed(cli, code, "restore");
+            return cli_backup_report_error(cli, code, "restore");
     }
 }
 
 /* Connects to each of the hosts in turn and asks it to begin the restore, until
  * one replies as the leader. cli->hosts points into hosts afterward. */
-static int try_hosts(struct cli *cli, struct restore *restore, char *hosts,
+static int find_leader_among_hosts(struct cli *cli, struct restore *restore, char *hosts,
                      bool *found)
 {
     char *rest = hosts;
@@ -215,7 +215,7 @@ static int try_hosts(struct cli *cli, struct restore *restore, char *hosts,
         if (host[0] == '\0') {
             continue;
         }
-        cli_client_end(cli);
+        cli_close_session(cli);
         cli->hosts = host;
         restore->client = cli_client(cli, &status);
         if (restore->client == NULL && cli->signal != 0) {
@@ -223,7 +223,7 @@ static int try_hosts(struct cli *cli, struct restore *restore, char *hosts,
         }
         /* Skip an unreachable server, since another one may be the leader. */
         if (restore->client != NULL) {
-            status = ask(cli, restore, ZK_RESTORE_BEGIN, (struct slice){0});
+            status = send_restore_step(cli, restore, ZK_RESTORE_BEGIN, (struct slice){0});
             if (status != CLI_OK) {
                 return status;
             }
@@ -246,21 +246,21 @@ static int find_leader(struct cli *cli, struct restore *restore)
     if (client == NULL) {
         return status;
     }
-    if (corral_get_wait(client, CONFIG_PATH, NULL, cli_answer(cli)) ==
+    if (corral_get_wait(client, CONFIG_PATH, NULL, cli_result_slot(cli)) ==
         CORRAL_OK) {
         buf_append(&text, slice_make(cli->answer->data, cli->answer->data_len));
     }
     buf_clear(&restore->members);
-    (void)members_clients(buf_text(&text), given,
-                          access_options(&cli->access).tls != CORRAL_TLS_OFF,
+    (void)members_client_addresses(buf_text(&text), given,
+                          security_client_options(&cli->access).tls != CORRAL_TLS_OFF,
                           &restore->members);
     buf_append(&restore->members, slice_make("", 1));
     buf_finish(&text);
     mem_free(restore->given);
     restore->given = mem_copy_text(given);
-    status = try_hosts(cli, restore, restore->given, &found);
+    status = find_leader_among_hosts(cli, restore, restore->given, &found);
     if (status == CLI_OK && !found) {
-        status = try_hosts(cli, restore, (char *)restore->members.data, &found);
+        status = find_leader_among_hosts(cli, restore, (char *)restore->members.data, &found);
     }
     if (status == CLI_OK && !found && restore->again) {
         status = CLI_UNREACHABLE;
@@ -276,7 +276,7 @@ static int find_leader(struct cli *cli, struct restore *restore)
 
 /* Appends the znode records of one block to the send buffer. Omits sessions and
  * ephemeral znodes, because a restore closes all sessions. */
-static int take(struct restore *restore, struct slice records,
+static int buffer_znode_records(struct restore *restore, struct slice records,
                 struct arena *arena)
 {
     struct record_entry entry;
@@ -308,12 +308,12 @@ static int take(struct restore *restore, struct slice records,
     return err == ERR_NOT_FOUND ? 0 : err;
 }
 
-static int send_piece(struct cli *cli, struct restore *restore)
+static int send_chunk(struct cli *cli, struct restore *restore)
 {
     struct buf *piece = &restore->piece;
-    size_t len = min_size(piece->len, PIECE);
+    size_t len = min_size(piece->len, CHUNK_SIZE);
     int status =
-        ask(cli, restore, ZK_RESTORE_RECORDS, slice_make(piece->data, len));
+        send_restore_step(cli, restore, ZK_RESTORE_RECORDS, slice_make(piece->data, len));
 
     piece->len -= len;
     memmove(piece->data, piece->data + len, piece->len);
@@ -322,7 +322,7 @@ static int send_piece(struct cli *cli, struct restore *restore)
     return status;
 }
 
-static int send_all(struct cli *cli, struct restore *restore,
+static int send_backup_file(struct cli *cli, struct restore *restore,
                     struct backup_file *file)
 {
     struct arena *arena = arena_create(4096);
@@ -331,22 +331,22 @@ static int send_all(struct cli *cli, struct restore *restore,
 
     do {
         status = backup_file_next(cli, file, &records);
-        if (status == CLI_OK && take(restore, records, arena) != 0) {
-            status = backup_file_damaged(cli, file, "not a record");
+        if (status == CLI_OK && buffer_znode_records(restore, records, arena) != 0) {
+            status = backup_file_report_corruption(cli, file, "not a record");
         }
         while (status == CLI_OK &&
-               restore->piece.len > (records.len > 0 ? (size_t)PIECE : 0)) {
-            status = send_piece(cli, restore);
+               restore->piece.len > (records.len > 0 ? (size_t)CHUNK_SIZE : 0)) {
+            status = send_chunk(cli, restore);
         }
         if (status == CLI_OK && cli_interrupted(cli)) {
-            status = cli_signalled(cli, cli->signal);
+            status = cli_signal_exit_status(cli, cli->signal);
         }
     } while (status == CLI_OK && records.len > 0);
     arena_destroy(arena);
     return status;
 }
 
-static void take_node(struct restore *restore, const struct tree *tree,
+static void buffer_znode(struct restore *restore, const struct tree *tree,
                       const struct znode *node, struct arena *arena)
 {
     struct znode_record record = {.path = znode_path(node, arena),
@@ -383,30 +383,30 @@ static int send_tree(struct cli *cli, struct restore *restore,
     for (const struct znode *node = root; node != NULL && status == CLI_OK;
          node = znode_walk_next(root, node)) {
         arena_reset(arena);
-        take_node(restore, tree, node, arena);
-        while (status == CLI_OK && restore->piece.len > (size_t)PIECE) {
-            status = send_piece(cli, restore);
+        buffer_znode(restore, tree, node, arena);
+        while (status == CLI_OK && restore->piece.len > (size_t)CHUNK_SIZE) {
+            status = send_chunk(cli, restore);
         }
     }
     while (status == CLI_OK && restore->piece.len > 0) {
-        status = send_piece(cli, restore);
+        status = send_chunk(cli, restore);
     }
     arena_destroy(arena);
     return status;
 }
 
-static int64_t find_czxid(struct cli *cli, struct corral *client, int *code)
+static int64_t read_config_czxid(struct cli *cli, struct corral *client, int *code)
 {
     *code = corral_sync_wait(client, "/");
     if (*code == CORRAL_OK) {
-        *code = corral_exists_wait(client, CONFIG_PATH, NULL, cli_answer(cli));
+        *code = corral_exists_wait(client, CONFIG_PATH, NULL, cli_result_slot(cli));
     }
     return *code == CORRAL_OK ? cli->answer->stat->czxid : 0;
 }
 
-static bool is_dropped(struct cli *cli, struct restore *restore)
+static bool confirm_request_discarded(struct cli *cli, struct restore *restore)
 {
-    cli_client_end(cli);
+    cli_close_session(cli);
     cli->hosts = restore->hosts;
     restore->again = true;
     return find_leader(cli, restore) == CLI_OK;
@@ -430,14 +430,14 @@ static void print_restored(const struct cli *cli, const struct restore *restore,
 
 /* Warns about each enforced fence (subtree ACL) that the restore removed
  * because the backup does not contain it. */
-static void warn_of_fences(struct cli *cli, const struct restore *restore)
+static void warn_about_removed_fences(struct cli *cli, const struct restore *restore)
 {
     const struct fence_list *before = &restore->fences;
     struct fence_list now = {0};
     int code = restore->brings_fences ? read_fences(cli, &now) : CORRAL_OK;
 
     if (code == CORRAL_UNIMPLEMENTED) {
-        cli_notice(cli, "%s", fence_list_problem(code));
+        cli_notice(cli, "%s", fence_list_explain_error(code));
     }
     for (size_t i = 0; i < before->count && code == CORRAL_OK; i++) {
         const struct listed_fence *fence = &before->items[i];
@@ -456,24 +456,24 @@ static void warn_of_fences(struct cli *cli, const struct restore *restore)
 /* Waits for the ensemble and reports whether the tree was replaced. Every
  * restore recreates /zookeeper/config, so its czxid identifies the tree. If the
  * leader has changed, the new leader may have kept the old tree. */
-static int see_result(struct cli *cli, struct restore *restore)
+static int wait_for_restore_result(struct cli *cli, struct restore *restore)
 {
-    int64_t end_ms = clock_monotonic_ms() + BACK_WITHIN_MS;
+    int64_t end_ms = clock_monotonic_ms() + RESULT_TIMEOUT_MS;
 
     for (;;) {
         int status;
         /* If the reply to the final request was lost, the request may still be
          * in flight. A leader that lets this client begin a new restore has
          * discarded that request. */
-        bool sure = restore->zxid != 0 || is_dropped(cli, restore);
+        bool sure = restore->zxid != 0 || confirm_request_discarded(cli, restore);
         struct corral *client = cli_root_client(cli, &status);
         int code = CORRAL_CONNECTION_LOSS;
-        int64_t czxid = client == NULL ? 0 : find_czxid(cli, client, &code);
+        int64_t czxid = client == NULL ? 0 : read_config_czxid(cli, client, &code);
 
         if (code == CORRAL_OK && czxid != restore->before &&
             (restore->zxid == 0 || czxid == restore->zxid)) {
             print_restored(cli, restore, czxid);
-            warn_of_fences(cli, restore);
+            warn_about_removed_fences(cli, restore);
             return CLI_OK;
         }
         if (code == CORRAL_OK && sure) {
@@ -489,7 +489,7 @@ static int see_result(struct cli *cli, struct restore *restore)
                 "the czxid of " CONFIG_PATH " is not 0x%" PRIx64 " any more",
                 (uint64_t)restore->before);
         }
-        (void)usleep(LOOK_EVERY_MS * 1000);
+        (void)usleep(POLL_INTERVAL_MS * 1000);
     }
 }
 
@@ -506,13 +506,13 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
                            file.name);
     }
     if (status == CLI_OK) {
-        status = put_last_zxid(cli, args, &file, &restore.piece);
+        status = append_last_zxid_record(cli, args, &file, &restore.piece);
     }
     if (status == CLI_OK) {
-        status = replay_to(cli, args, &file, &tree);
+        status = replay_if_requested(cli, args, &file, &tree);
     }
-    if (status == CLI_OK && !cli_has(args, 'y')) {
-        status = confirm(cli, args->words[0], &file);
+    if (status == CLI_OK && !cli_has_opt(args, 'y')) {
+        status = confirm_restore(cli, args->words[0], &file);
     }
     if (status == CLI_OK) {
         status = find_leader(cli, &restore);
@@ -521,25 +521,25 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
         /* The fences are needed only for a warning, so ignore errors. */
         (void)read_fences(cli, &restore.fences);
         cli_progress_begin(cli, &restore.progress);
-        status = tree == NULL ? send_all(cli, &restore, &file)
+        status = tree == NULL ? send_backup_file(cli, &restore, &file)
                               : send_tree(cli, &restore, tree);
         cli_progress_end(&restore.progress);
     }
     if (status == CLI_OK) {
-        restore.before = find_czxid(cli, restore.client, &code);
+        restore.before = read_config_czxid(cli, restore.client, &code);
         restore.zxid = 0;
         status = code == CORRAL_OK
-                     ? ask(cli, &restore, ZK_RESTORE_END, (struct slice){0})
-                     : leader_is_gone(cli);
+                     ? send_restore_step(cli, &restore, ZK_RESTORE_END, (struct slice){0})
+                     : report_leader_lost(cli);
     }
     /* The client's session does not survive the restore. */
-    cli_client_end(cli);
+    cli_close_session(cli);
     cli->hosts = restore.hosts;
     if (status == CLI_OK) {
-        status = see_result(cli, &restore);
+        status = wait_for_restore_result(cli, &restore);
     }
     if (restore.again) {
-        cli_client_end(cli);
+        cli_close_session(cli);
         cli->hosts = restore.hosts;
     }
     fence_list_finish(&restore.fences);

@@ -21,11 +21,11 @@ static const struct cli_option remove_options[] = {
 
 /* Returns path prefixed with the client's chroot. The caller must free the
  * result. */
-static char *with_chroot(const struct cli *cli, const char *path)
+static char *prepend_chroot(const struct cli *cli, const char *path)
 {
     const char *chroot = cli_chroot(cli);
 
-    return cli_path_move(path, "/", chroot[0] == '\0' ? "/" : chroot);
+    return cli_path_rebase(path, "/", chroot[0] == '\0' ? "/" : chroot);
 }
 
 int cli_fences_read(struct cli *cli, const char *path, struct fence_list *list)
@@ -37,13 +37,13 @@ int cli_fences_read(struct cli *cli, const char *path, struct fence_list *list)
     if (client == NULL) {
         return CORRAL_CONNECTION_LOSS;
     }
-    whole = with_chroot(cli, path);
+    whole = prepend_chroot(cli, path);
     code = fence_list_read_wait(client, whole, list);
     mem_free(whole);
     return code;
 }
 
-bool cli_fence_of_node(struct slice node, struct arena *arena,
+bool cli_parse_fence_node(struct slice node, struct arena *arena,
                        struct slice *fenced)
 {
     struct slice parent = SLICE_LITERAL(FENCES_PATH "/");
@@ -55,20 +55,20 @@ bool cli_fence_of_node(struct slice node, struct arena *arena,
            kind == FENCE_ENFORCED;
 }
 
-static int fail(const struct cli *cli, const struct cli_args *args, int code,
+static int report_fence_error(const struct cli *cli, const struct cli_args *args, int code,
                 const char *why)
 {
     char *text;
     int status;
 
     if (code == CORRAL_NO_AUTH) {
-        return cli_fail_superuser(cli, args->name);
+        return cli_fail_needs_superuser(cli, args->name);
     }
     if (why == NULL) {
         return cli_fail(cli, code, args->name, NULL);
     }
     text = text_printf("%s: %s", args->name, why);
-    status = cli_fail_as(cli, code, text, NULL);
+    status = cli_fail_with_text(cli, code, text, NULL);
     mem_free(text);
     return status;
 }
@@ -77,7 +77,7 @@ static int fail(const struct cli *cli, const struct cli_args *args, int code,
 
 /* Parses the arguments after the path into one ACL. Each argument holds one or
  * more entries. Returns CLI_USAGE after reporting an error. */
-static int read_acl(const struct cli *cli, const struct cli_args *args,
+static int parse_acl_arguments(const struct cli *cli, const struct cli_args *args,
                     struct cli_acl *acl)
 {
     struct buf all = {0};
@@ -105,7 +105,7 @@ static int read_acl(const struct cli *cli, const struct cli_args *args,
     return status;
 }
 
-static const char *describe(const struct fence_change *change)
+static const char *describe_fence_change(const struct fence_change *change)
 {
     switch (change->action) {
         case FENCE_SET:
@@ -130,7 +130,7 @@ static const char *describe(const struct fence_change *change)
                                       : "the fence is removed";
 }
 
-static void put_change(struct cli *cli, struct corral *client, const char *path,
+static void print_fence_change(struct cli *cli, struct corral *client, const char *path,
                        const struct fence_change *change)
 {
     if (cli->json) {
@@ -138,10 +138,10 @@ static void put_change(struct cli *cli, struct corral *client, const char *path,
 
         json_bool(&json, "had_fence", change->had[FENCE_ENFORCED]);
         json_bool(&json, "had_trial", change->had[FENCE_TRIAL]);
-        cli_put_json(&json);
+        cli_print_json(&json);
         return;
     }
-    cli_notice(cli, "%.512s: %s", path, describe(change));
+    cli_notice(cli, "%.512s: %s", path, describe_fence_change(change));
     /* Warn if the znode does not exist, because a misspelled path would leave
      * the intended subtree unprotected. */
     if ((change->acl.count > 0 || change->action == FENCE_ENFORCE) &&
@@ -155,13 +155,13 @@ static int run_change(struct cli *cli, const struct cli_args *args,
                       enum fence_action action)
 {
     const char *path = args->words[0];
-    char *whole = path[0] == '/' ? with_chroot(cli, path) : mem_copy_text(path);
-    const char *problem = fence_path_problem(whole);
+    char *whole = path[0] == '/' ? prepend_chroot(cli, path) : mem_copy_text(path);
+    const char *problem = fence_validate_path(whole);
     struct corral *client = NULL;
     struct cli_acl acl = {0};
     int status = problem != NULL
                      ? cli_error_about(cli, CLI_USAGE, problem, path)
-                     : read_acl(cli, args, &acl);
+                     : parse_acl_arguments(cli, args, &acl);
 
     if (status == CLI_OK) {
         client = cli_root_client(cli, &status);
@@ -172,9 +172,9 @@ static int run_change(struct cli *cli, const struct cli_args *args,
         int code = fence_change_wait(client, &change);
 
         if (code == CORRAL_OK) {
-            put_change(cli, client, path, &change);
+            print_fence_change(cli, client, path, &change);
         } else {
-            status = fail(cli, args, code, change.why);
+            status = report_fence_error(cli, args, code, change.why);
         }
     }
     cli_acl_finish(&acl);
@@ -195,13 +195,13 @@ static int run_try(struct cli *cli, const struct cli_args *args)
 static int run_remove(struct cli *cli, const struct cli_args *args)
 {
     return run_change(cli, args,
-                      cli_has(args, OPTION_TRIAL) ? FENCE_REMOVE_TRIAL
+                      cli_has_opt(args, OPTION_TRIAL) ? FENCE_REMOVE_TRIAL
                                                   : FENCE_REMOVE);
 }
 
 /* ---- list ---------------------------------------------------------------- */
 
-static void put_refused(const struct cli *cli, const struct listed_fence *fence)
+static void print_denied_requests(const struct cli *cli, const struct listed_fence *fence)
 {
     const char *verb =
         fence->kind == FENCE_TRIAL ? "would have refused" : "has refused";
@@ -215,7 +215,7 @@ static void put_refused(const struct cli *cli, const struct listed_fence *fence)
                  fence->refused == 1 ? "" : "s");
     for (size_t i = 0; i < fence->clients_count; i++) {
         (void)printf("    %8" PRId64 "  ", fence->clients[i].requests);
-        cli_line(cli, CLI_PLAIN, fence->clients[i].name);
+        cli_println(cli, CLI_PLAIN, fence->clients[i].name);
         others -= fence->clients[i].requests;
     }
     if (others > 0) {
@@ -224,7 +224,7 @@ static void put_refused(const struct cli *cli, const struct listed_fence *fence)
 }
 
 /* Prints a fence with its ACL in the argument syntax of "corral fence set". */
-static void put_fence(const struct cli *cli, const char *path,
+static void print_fence(const struct cli *cli, const char *path,
                       const struct listed_fence *fence)
 {
     struct buf words = {0};
@@ -239,55 +239,55 @@ static void put_fence(const struct cli *cli, const char *path,
         cli_word_quote(&words, word);
         mem_free(word);
     }
-    cli_put(cli, CLI_BLUE, path);
+    cli_print(cli, CLI_BLUE, path);
     (void)fputs(fence->kind == FENCE_TRIAL ? "  trial " : "  fence ", stdout);
-    cli_line(cli, CLI_PLAIN, buf_text(&words));
+    cli_println(cli, CLI_PLAIN, buf_text(&words));
     if (listed_fence_is_closed(fence)) {
-        cli_line(cli, CLI_RED,
+        cli_println(cli, CLI_RED,
                  "    closed to all but the superuser, as a newer release has "
                  "made it: set it again");
     }
-    put_refused(cli, fence);
+    print_denied_requests(cli, fence);
     buf_finish(&words);
 }
 
-static void put_fences(const struct cli *cli, const struct fence_list *list)
+static void print_fences(const struct cli *cli, const struct fence_list *list)
 {
-    char *root = with_chroot(cli, "/");
+    char *root = prepend_chroot(cli, "/");
 
     for (size_t i = 0; i < list->count; i++) {
         const struct listed_fence *fence = &list->items[i];
         char *path;
 
-        if (!cli_path_is_below(fence->path, root)) {
+        if (!cli_path_is_within(fence->path, root)) {
             (void)fflush(stdout);
             cli_notice(cli, "above the chroot, %.512s has a %s", fence->path,
                        fence->kind == FENCE_TRIAL ? "trial" : "fence");
             continue;
         }
-        path = cli_path_move(fence->path, root, "/");
+        path = cli_path_rebase(fence->path, root, "/");
         if (cli->json) {
             struct json json = cli_json_begin("path", path);
 
             listed_fence_json(fence, true, &json);
-            cli_put_json(&json);
+            cli_print_json(&json);
         } else {
-            put_fence(cli, path, fence);
+            print_fence(cli, path, fence);
         }
         mem_free(path);
     }
     mem_free(root);
 }
 
-static int count_and_put(struct cli *cli, struct fence_list *list)
+static int print_fences_with_counts(struct cli *cli, struct fence_list *list)
 {
     struct reports reports;
-    int status = cli_reports_ask(cli, ZK_OP_LOAD, FENCES_QUERY, &reports);
+    int status = cli_fetch_reports(cli, ZK_OP_LOAD, FENCES_QUERY, &reports);
 
     if (status == CLI_OK) {
-        fence_list_count(list, &reports);
-        put_fences(cli, list);
-        status = cli_reports_status(cli, "fence list: not counted", &reports);
+        fence_list_add_denials(list, &reports);
+        print_fences(cli, list);
+        status = cli_check_reports(cli, "fence list: not counted", &reports);
         reports_finish(&reports);
     }
     return status;
@@ -307,11 +307,11 @@ static int run_list(struct cli *cli, const struct cli_args *args)
     }
     code = cli_fences_read(cli, path, &list);
     if (code != CORRAL_OK) {
-        status = fail(cli, args, code, fence_list_problem(code));
+        status = report_fence_error(cli, args, code, fence_list_explain_error(code));
     } else if (list.count > 0) {
-        status = count_and_put(cli, &list);
+        status = print_fences_with_counts(cli, &list);
     } else if (strcmp(path, "/") != 0) {
-        status = cli_fail_as(cli, CORRAL_NO_NODE,
+        status = cli_fail_with_text(cli, CORRAL_NO_NODE,
                              "there is no fence above, at or below", path);
     } else if (!cli->json) {
         cli_notice(cli, "there are no fences");

@@ -22,10 +22,10 @@
 #include "tools/corral/text.h"
 
 #define CONFIG_PATH "/zookeeper/config"
-#define AGAIN_MS 300
-#define NOTE_EVERY_MS 10000
+#define RETRY_INTERVAL_MS 300
+#define NOTICE_INTERVAL_MS 10000
 
-struct change {
+struct membership_change {
     struct cli *cli;
     const char *what; /* Command name for messages. */
     struct arena *arena;
@@ -43,28 +43,28 @@ struct change {
 
 /* ---- current membership ---- */
 
-static void begin(struct cli *cli, const struct cli_args *args,
-                  struct change *change)
+static void begin_change(struct cli *cli, const struct cli_args *args,
+                  struct membership_change *change)
 {
     int64_t now_ms = clock_monotonic_ms();
 
-    *change = (struct change){
+    *change = (struct membership_change){
         .cli = cli,
         .what = args->name,
         .arena = arena_create(4096),
         .until_ms = args->wait_ms < 0 ? INT64_MAX : now_ms + args->wait_ms,
         .note_ms = now_ms + 1000};
-    cli_signals_take(cli);
+    cli_signals_intercept(cli);
 }
 
-static int end(struct change *change, int status)
+static int change_end(struct membership_change *change, int status)
 {
     arena_destroy(change->arena);
-    cli_signals_end(change->cli);
+    cli_signals_end_command(change->cli);
     return status;
 }
 
-static int read_members(struct change *change)
+static int read_members(struct membership_change *change)
 {
     struct cli *cli = change->cli;
     int status;
@@ -79,7 +79,7 @@ static int read_members(struct change *change)
      * server cannot sync and can only return its local state. */
     (void)corral_sync_wait(client, "/");
     status = cli_fail(
-        cli, corral_get_wait(client, CONFIG_PATH, NULL, cli_answer(cli)),
+        cli, corral_get_wait(client, CONFIG_PATH, NULL, cli_result_slot(cli)),
         change->what, CONFIG_PATH);
     if (status != CLI_OK) {
         return status;
@@ -88,7 +88,7 @@ static int read_members(struct change *change)
     /* ZooKeeper and Corral set the version to -1 once the membership is
      * dynamic. */
     change->records = answer->stat != NULL && answer->stat->version == -1;
-    wrong = members_text_read(slice_make(answer->data, answer->data_len),
+    wrong = members_text_parse(slice_make(answer->data, answer->data_len),
                               change->arena, &change->list);
     return wrong == NULL ? CLI_OK
                          : cli_error(cli, CLI_FAILED, "%s: %s has %s",
@@ -99,7 +99,7 @@ static int read_members(struct change *change)
 
 /* Returns the trimmed text before the next comma or newline, and advances *rest
  * past it. */
-static struct slice take_part(const char **rest)
+static struct slice next_list_item(const char **rest)
 {
     size_t len = strcspn(*rest, ",\n");
     struct slice part = slice_make(*rest, len);
@@ -108,47 +108,47 @@ static struct slice take_part(const char **rest)
     return slice_trim(part);
 }
 
-static bool is_number(struct slice text)
+static bool is_server_number(struct slice text)
 {
     return text.len == 0 ||
            parse_uint(text, 10, SERVER_NUMBER_MAX, &(uint64_t){0});
 }
 
-static void put_wrong(struct slice part, const char *wrong, struct buf *why)
+static void append_parse_error(struct slice part, const char *wrong, struct buf *why)
 {
     buf_printf(why, "%.*s: %s", (int)part.len, (const char *)part.ptr, wrong);
 }
 
 /* Appends to why the error for the first server in the list that cannot be
  * parsed. If joins is true, each server must also have a client port. */
-static void explain_servers(const char *servers, bool joins,
+static void explain_invalid_servers(const char *servers, bool joins,
                             struct arena *arena, struct buf *why)
 {
     while (servers != NULL && *servers != '\0' && why->len == 0) {
-        struct slice part = take_part(&servers);
+        struct slice part = next_list_item(&servers);
         struct member member;
         const char *wrong = NULL;
 
         if (part.len > 0 &&
             (joins || slice_starts_with(part, SLICE_LITERAL("server.")))) {
-            wrong = members_text_server(part, arena, &member);
+            wrong = members_text_parse_server(part, arena, &member);
             if (wrong == NULL && joins &&
                 memchr(part.ptr, ';', part.len) == NULL) {
                 wrong = "the client port is missing (;2181)";
             }
         }
         if (wrong != NULL) {
-            put_wrong(part, wrong, why);
+            append_parse_error(part, wrong, why);
         }
     }
 }
 
-static void explain_list(const char *members, struct arena *arena,
+static void explain_invalid_member_list(const char *members, struct arena *arena,
                          struct buf *why)
 {
     struct member_list list;
     const char *wrong =
-        members_text_read(slice_from_text(members), arena, &list);
+        members_text_parse(slice_from_text(members), arena, &list);
 
     if (wrong != NULL) {
         buf_append_text(why, wrong);
@@ -163,12 +163,12 @@ static void explain_list(const char *members, struct arena *arena,
 /* Servers use only the last entry for each server number. Without this check,
  * copying a line and forgetting to change its number would silently drop a
  * server. */
-bool cli_reconfig_doubled(const char *joining)
+bool cli_reconfig_has_duplicate_id(const char *joining)
 {
     bool seen[SERVER_NUMBER_MAX + 1] = {false};
 
     while (joining != NULL && *joining != '\0') {
-        struct slice part = take_part(&joining);
+        struct slice part = next_list_item(&joining);
         const uint8_t *equals = memchr(part.ptr, '=', part.len);
         struct slice number = part;
         char *end;
@@ -201,16 +201,16 @@ void cli_reconfig_explain(const struct corral_reconfig *change, int code,
     }
     arena = arena_create(4096);
     while (leaving != NULL && *leaving != '\0' && why->len == 0) {
-        struct slice part = take_part(&leaving);
+        struct slice part = next_list_item(&leaving);
 
-        if (!is_number(part)) {
-            put_wrong(part, "not a server's number, 0 to 255", why);
+        if (!is_server_number(part)) {
+            append_parse_error(part, "not a server's number, 0 to 255", why);
         }
     }
-    explain_servers(change->joining, true, arena, why);
-    explain_servers(change->members, false, arena, why);
+    explain_invalid_servers(change->joining, true, arena, why);
+    explain_invalid_servers(change->members, false, arena, why);
     if (why->len == 0 && change->members != NULL) {
-        explain_list(change->members, arena, why);
+        explain_invalid_member_list(change->members, arena, why);
     }
     if (why->len == 0 && code == CORRAL_BAD_ARGUMENTS) {
         buf_printf(why,
@@ -225,12 +225,12 @@ void cli_reconfig_explain(const struct corral_reconfig *change, int code,
 
 /* ---- membership requests ---- */
 
-static int explain(const struct change *change,
+static int report_change_error(const struct membership_change *change,
                    enum corral_members_action action, int code)
 {
     switch (code) {
         case CORRAL_NO_AUTH:
-            return cli_fail_admin(change->cli, change->what);
+            return cli_fail_needs_admin(change->cli, change->what);
         case CORRAL_RECONFIG_DISABLED:
             return cli_error(
                 change->cli, CLI_FAILED,
@@ -261,7 +261,7 @@ static int explain(const struct change *change,
 
 /* Waits before a retry and periodically prints why. Returns CLI_OK if the
  * caller should retry, or the exit status after a timeout or signal. */
-static int pause_for(struct change *change, uint64_t number, const char *why)
+static int wait_before_retry(struct membership_change *change, uint64_t number, const char *why)
 {
     int64_t now_ms = clock_monotonic_ms();
 
@@ -271,18 +271,18 @@ static int pause_for(struct change *change, uint64_t number, const char *why)
                          change->what, why, number);
     }
     if (now_ms >= change->note_ms) {
-        change->note_ms = now_ms + NOTE_EVERY_MS;
+        change->note_ms = now_ms + NOTICE_INTERVAL_MS;
         cli_notice(change->cli, "server %" PRIu64 ": %s", number, why);
     }
-    if ((cli_wait(change->cli, -1, AGAIN_MS) & CLI_WAKE_SIGNAL) != 0) {
-        return cli_signalled(change->cli, change->cli->signal);
+    if ((cli_wait(change->cli, -1, RETRY_INTERVAL_MS) & CLI_WAKE_SIGNAL) != 0) {
+        return cli_signal_exit_status(change->cli, change->cli->signal);
     }
     return CLI_OK;
 }
 
 /* Returns true if the error is transient, for example because of a leader
  * change or a concurrent reconfiguration. */
-static bool passes(int code)
+static bool is_transient_error(int code)
 {
     return code == CORRAL_CONNECTION_LOSS || code == CORRAL_OPERATION_TIMEOUT ||
            code == CORRAL_RECONFIG_IN_PROGRESS || code == CORRAL_SESSION_MOVED;
@@ -291,7 +291,7 @@ static bool passes(int code)
 /* Sends a membership change and retries it until the result is final. Removing
  * a server that is not in the ensemble succeeds and sets change->absent.
  * Returns the exit status. */
-static int ask(struct change *change, enum corral_members_action action,
+static int request_change(struct membership_change *change, enum corral_members_action action,
                const char *servers, uint64_t number)
 {
     for (bool again = false;; again = true) {
@@ -314,15 +314,15 @@ static int ask(struct change *change, enum corral_members_action action,
         }
         if (code == CORRAL_NEW_CONFIG_NO_QUORUM) {
             status =
-                pause_for(change, number,
+                wait_before_retry(change, number,
                           action == CORRAL_MEMBERS_REMOVE
                               ? "the others are no quorum without it"
                               : "it is not up to date yet: 'corral status' "
                                 "says how it is");
-        } else if (passes(code)) {
-            status = pause_for(change, number, "waiting for the leader");
+        } else if (is_transient_error(code)) {
+            status = wait_before_retry(change, number, "waiting for the leader");
         } else {
-            return explain(change, action, code);
+            return report_change_error(change, action, code);
         }
         if (status != CLI_OK) {
             return status;
@@ -332,20 +332,20 @@ static int ask(struct change *change, enum corral_members_action action,
 
 /* ---- servers ---- */
 
-static int parse_number(const struct cli *cli, const char *text, uint64_t *id)
+static int parse_server_id(const struct cli *cli, const char *text, uint64_t *id)
 {
     int64_t number;
 
     if (!cli_parse_int(text, 0, SERVER_NUMBER_MAX, &number)) {
         return cli_error_about(cli, CLI_USAGE, "not a server's number", text);
     }
-    *id = server_id_of((uint64_t)number);
+    *id = server_id_from_number((uint64_t)number);
     return CLI_OK;
 }
 
 /* Formats the server's "server.N=..." line with the given role. The caller must
  * free the result. */
-static char *line_of(const struct change *change, struct member member,
+static char *format_server_line(const struct membership_change *change, struct member member,
                      bool observer)
 {
     members_text_set_role(&member, observer, change->arena);
@@ -354,18 +354,18 @@ static char *line_of(const struct change *change, struct member member,
                        (const char *)member.address.ptr);
 }
 
-static int set_role(struct change *change, const struct member *member,
+static int set_role(struct membership_change *change, const struct member *member,
                     bool observer)
 {
-    char *line = line_of(change, *member, observer);
+    char *line = format_server_line(change, *member, observer);
     int status =
-        ask(change, CORRAL_MEMBERS_ADD, line, server_number(member->id));
+        request_change(change, CORRAL_MEMBERS_ADD, line, server_number(member->id));
 
     mem_free(line);
     return status;
 }
 
-static void print_done(const struct change *change, uint64_t id,
+static void print_done(const struct membership_change *change, uint64_t id,
                        const char *state)
 {
     char text[80];
@@ -377,16 +377,16 @@ static void print_done(const struct change *change, uint64_t id,
 
         json_int(&json, "server", (int64_t)server_number(id));
         json_text(&json, "message", text);
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else if (!change->cli->quiet) {
-        cli_line(change->cli, CLI_GREEN, text);
+        cli_println(change->cli, CLI_GREEN, text);
     }
 }
 
 /* Adds a server as an observer and then promotes it if it is to be a voter. If
  * fresh is true, the machine has no data yet, even if a server with this number
  * is already configured. */
-static int add_member(struct change *change, const struct member *member,
+static int add_member(struct membership_change *change, const struct member *member,
                       bool fresh)
 {
     const struct member *before = members_find(&change->list, member->id);
@@ -412,28 +412,28 @@ static int add_member(struct change *change, const struct member *member,
 
 /* Adds all given servers as observers in one request. This is needed for a
  * standalone server, which must learn its own address first. */
-static int add_own(struct change *change, const struct member *members,
+static int bootstrap_from_standalone(struct membership_change *change, const struct member *members,
                    size_t count)
 {
     struct buf all = {0};
     int status;
 
     for (size_t i = 0; i < count; i++) {
-        char *line = line_of(change, members[i], true);
+        char *line = format_server_line(change, members[i], true);
 
         buf_printf(&all, "%s%s", i > 0 ? "," : "", line);
         mem_free(line);
     }
-    status = ask(change, CORRAL_MEMBERS_ADD, buf_text(&all), 1);
+    status = request_change(change, CORRAL_MEMBERS_ADD, buf_text(&all), 1);
     buf_finish(&all);
     return status == CLI_OK ? read_members(change) : status;
 }
 
-static int parse_member(const struct change *change, const char *word,
+static int parse_member(const struct membership_change *change, const char *word,
                         struct member *member)
 {
     const char *wrong =
-        members_text_server(slice_from_text(word), change->arena, member);
+        members_text_parse_server(slice_from_text(word), change->arena, member);
 
     return wrong == NULL ? CLI_OK
                          : cli_error(change->cli, CLI_USAGE,
@@ -444,11 +444,11 @@ static int parse_member(const struct change *change, const char *word,
 
 static int run_add(struct cli *cli, const struct cli_args *args)
 {
-    struct change change;
+    struct membership_change change;
     struct member *members;
     int status = CLI_OK;
 
-    begin(cli, args, &change);
+    begin_change(cli, args, &change);
     members = ARENA_NEW(change.arena, struct member, (size_t)args->count);
     for (int i = 0; i < args->count && status == CLI_OK; i++) {
         status = parse_member(&change, args->words[i], &members[i]);
@@ -457,12 +457,12 @@ static int run_add(struct cli *cli, const struct cli_args *args)
         status = read_members(&change);
     }
     if (status == CLI_OK && change.list.count == 0 && args->count > 1) {
-        status = add_own(&change, members, (size_t)args->count);
+        status = bootstrap_from_standalone(&change, members, (size_t)args->count);
     }
     for (int i = 0; i < args->count && status == CLI_OK; i++) {
         status = add_member(&change, &members[i], false);
     }
-    return end(&change, status);
+    return change_end(&change, status);
 }
 
 /* Implements "member remove". It first tries to remove all servers in one
@@ -471,7 +471,7 @@ static int run_add(struct cli *cli, const struct cli_args *args)
  * the servers are removed one by one. */
 static int run_remove(struct cli *cli, const struct cli_args *args)
 {
-    struct change change;
+    struct membership_change change;
     struct buf all = {0};
     uint64_t *ids;
     int status = CLI_OK;
@@ -479,20 +479,20 @@ static int run_remove(struct cli *cli, const struct cli_args *args)
      * that this client is connected to. */
     bool done;
 
-    begin(cli, args, &change);
+    begin_change(cli, args, &change);
     ids = ARENA_NEW(change.arena, uint64_t, (size_t)args->count);
     for (int i = 0; i < args->count && status == CLI_OK; i++) {
-        status = parse_number(cli, args->words[i], &ids[i]);
+        status = parse_server_id(cli, args->words[i], &ids[i]);
         buf_printf(&all, "%s%s", i > 0 ? "," : "", args->words[i]);
     }
     if (status == CLI_OK) {
-        status = ask(&change, CORRAL_MEMBERS_REMOVE, buf_text(&all),
+        status = request_change(&change, CORRAL_MEMBERS_REMOVE, buf_text(&all),
                      server_number(ids[0]));
     }
     done = !change.absent;
     for (int i = 0; i < args->count && status == CLI_OK; i++) {
         if (!done && args->count > 1) {
-            status = ask(&change, CORRAL_MEMBERS_REMOVE, args->words[i],
+            status = request_change(&change, CORRAL_MEMBERS_REMOVE, args->words[i],
                          server_number(ids[i]));
         }
         if (status == CLI_OK) {
@@ -505,16 +505,16 @@ static int run_remove(struct cli *cli, const struct cli_args *args)
         }
     }
     buf_finish(&all);
-    return end(&change, status);
+    return change_end(&change, status);
 }
 
 /* Reads the membership and finds the server whose number is given in word.
  * Reports any error and returns the exit status. */
-static int find(struct change *change, const char *word,
+static int find_member_by_argument(struct membership_change *change, const char *word,
                 const struct member **member)
 {
     uint64_t id = 0;
-    int status = parse_number(change->cli, word, &id);
+    int status = parse_server_id(change->cli, word, &id);
 
     if (status == CLI_OK) {
         status = read_members(change);
@@ -530,39 +530,39 @@ static int find(struct change *change, const char *word,
 }
 
 /* Implements "member promote" and "member demote". */
-static int run_role(struct cli *cli, const struct cli_args *args)
+static int run_promote_or_demote(struct cli *cli, const struct cli_args *args)
 {
     bool observer = strcmp(args->name, "member demote") == 0;
-    struct change change;
+    struct membership_change change;
     const struct member *member;
     int status;
 
-    begin(cli, args, &change);
-    status = find(&change, args->words[0], &member);
+    begin_change(cli, args, &change);
+    status = find_member_by_argument(&change, args->words[0], &member);
     if (status == CLI_OK) {
         status = set_role(&change, member, observer);
     }
     if (status == CLI_OK) {
         print_done(&change, member->id, observer ? "observes" : "votes");
     }
-    return end(&change, status);
+    return change_end(&change, status);
 }
 
 /* Replaces a voter with a new machine, which takes over its vote, weight and
  * group after synchronizing. A changed address is announced to the other
  * servers first, because the new machine may not know the leader. */
-static int replace_voter(struct change *change, const struct member *member)
+static int replace_voter(struct membership_change *change, const struct member *member)
 {
     const struct member *before = members_find(&change->list, member->id);
     uint64_t number = server_number(member->id);
-    char *line = line_of(change, *member, false);
+    char *line = format_server_line(change, *member, false);
     int status = CLI_OK;
 
     if (!slice_equal(before->address, member->address)) {
-        status = ask(change, CORRAL_MEMBERS_ADD, line, number);
+        status = request_change(change, CORRAL_MEMBERS_ADD, line, number);
     }
     if (status == CLI_OK) {
-        status = ask(change, CORRAL_MEMBERS_REPLACE, line, number);
+        status = request_change(change, CORRAL_MEMBERS_REPLACE, line, number);
     }
     mem_free(line);
     if (status == CLI_OK) {
@@ -575,7 +575,7 @@ static int replace_voter(struct change *change, const struct member *member)
  * address as well. */
 static int run_replace(struct cli *cli, const struct cli_args *args)
 {
-    struct change change;
+    struct membership_change change;
     char *word = mem_copy_text(args->words[0]);
     size_t number_len = strcspn(word, "=");
     bool moves = word[number_len] == '=';
@@ -583,9 +583,9 @@ static int run_replace(struct cli *cli, const struct cli_args *args)
     struct member member = {0};
     int status;
 
-    begin(cli, args, &change);
+    begin_change(cli, args, &change);
     word[number_len] = '\0';
-    status = find(&change, word, &before);
+    status = find_member_by_argument(&change, word, &before);
     if (status == CLI_OK) {
         member = *before;
     }
@@ -598,12 +598,12 @@ static int run_replace(struct cli *cli, const struct cli_args *args)
                      : add_member(&change, &member, true);
     }
     mem_free(word);
-    return end(&change, status);
+    return change_end(&change, status);
 }
 
 /* ---- listing ---- */
 
-static void put_member(const struct cli *cli, const struct member *member)
+static void print_member(const struct cli *cli, const struct member *member)
 {
     char number[24];
 
@@ -613,98 +613,98 @@ static void put_member(const struct cli *cli, const struct member *member)
         json_int(&json, "server", (int64_t)server_number(member->id));
         json_bytes(&json, "address", member->address);
         json_bool(&json, "votes", member->weight > 0);
-        cli_put_json(&json);
+        cli_print_json(&json);
         return;
     }
     (void)snprintf(number, sizeof(number), "%" PRIu64 "=",
                    server_number(member->id));
-    cli_put(cli, CLI_BLUE, number);
-    cli_put_bytes(member->address);
+    cli_print(cli, CLI_BLUE, number);
+    cli_print_bytes(member->address);
     (void)putchar('\n');
 }
 
 int cli_members_list(struct cli *cli, const struct cli_args *args)
 {
-    struct change change;
+    struct membership_change change;
     int status;
 
-    begin(cli, args, &change);
+    begin_change(cli, args, &change);
     status = read_members(&change);
     if (status == CLI_OK && change.list.count == 0) {
         status = cli_error(cli, CLI_FAILED, "a server without others");
     }
     for (size_t i = 0; status == CLI_OK && i < change.list.count; i++) {
-        put_member(cli, &change.list.items[i]);
+        print_member(cli, &change.list.items[i]);
     }
-    return end(&change, status);
+    return change_end(&change, status);
 }
 
 /* ---- leadership and upgrades ---- */
 
-static int run_lead(struct cli *cli, const struct cli_args *args)
+static int run_leader_move(struct cli *cli, const struct cli_args *args)
 {
-    struct change change;
+    struct membership_change change;
     const struct member *member;
     int status;
 
-    begin(cli, args, &change);
-    status = find(&change, args->words[0], &member);
+    begin_change(cli, args, &change);
+    status = find_member_by_argument(&change, args->words[0], &member);
     if (status == CLI_OK && member->weight == 0) {
         status = cli_error_about(cli, CLI_FAILED, "this server has no vote",
                                  args->words[0]);
     }
     if (status == CLI_OK) {
-        status = ask(&change, CORRAL_MEMBERS_LEAD, args->words[0],
+        status = request_change(&change, CORRAL_MEMBERS_LEAD, args->words[0],
                      server_number(member->id));
     }
     if (status == CLI_OK) {
         print_done(&change, member->id, "is to take over: see corral status");
     }
-    return end(&change, status);
+    return change_end(&change, status);
 }
 
 static int run_upgrade_status(struct cli *cli, const struct cli_args *args)
 {
-    struct change change;
+    struct membership_change change;
     int status;
 
-    begin(cli, args, &change);
+    begin_change(cli, args, &change);
     status = read_members(&change);
     if (status == CLI_OK && cli->json) {
         struct json json = cli_json_begin(NULL, NULL);
 
         json_bool(&json, "finished", change.records);
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else if (status == CLI_OK) {
-        cli_line(cli, change.records ? CLI_GREEN : CLI_YELLOW,
+        cli_println(cli, change.records ? CLI_GREEN : CLI_YELLOW,
                  change.records
                      ? "finished: servers of release 0.1.0 cannot come back"
                      : "open: servers of release 0.1.0 may still come back. "
                        "When all have been upgraded for good: corral upgrade "
                        "finish");
     }
-    return end(&change, status);
+    return change_end(&change, status);
 }
 
 static int run_upgrade_finish(struct cli *cli, const struct cli_args *args)
 {
-    struct change change;
+    struct membership_change change;
     int status;
 
-    begin(cli, args, &change);
+    begin_change(cli, args, &change);
     status = read_members(&change);
     if (status == CLI_OK && !change.records) {
-        status = ask(&change, CORRAL_MEMBERS_UPGRADE, "", 0);
+        status = request_change(&change, CORRAL_MEMBERS_UPGRADE, "", 0);
     }
     if (status == CLI_OK && cli->json) {
         struct json json = cli_json_begin(NULL, NULL);
 
         json_bool(&json, "finished", true);
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else if (status == CLI_OK) {
-        cli_line(cli, CLI_GREEN, "finished");
+        cli_println(cli, CLI_GREEN, "finished");
     }
-    return end(&change, status);
+    return change_end(&change, status);
 }
 
 static const struct cli_option wait_options[] = {
@@ -719,16 +719,16 @@ const struct cli_command cli_member_commands[] = {
      "Takes servers out of the ensemble.", wait_options, 1, -1, run_remove,
      .example = CLI_OPERATOR_AUTH "member remove 4"},
     {"member promote", "[--wait TIME] N", "Gives an observer a vote.",
-     wait_options, 1, 1, run_role,
+     wait_options, 1, 1, run_promote_or_demote,
      .example = CLI_OPERATOR_AUTH "member promote 4"},
     {"member demote", "[--wait TIME] N", "Makes a voter an observer.",
-     wait_options, 1, 1, run_role,
+     wait_options, 1, 1, run_promote_or_demote,
      .example = CLI_OPERATOR_AUTH "member demote 4"},
     {"member replace", "[--wait TIME] N[=HOST:2888:3888[;PORT]]",
      "A new machine takes the place of server N.", wait_options, 1, 1,
      run_replace, .example = CLI_OPERATOR_AUTH "member replace 3"},
     {"leader move", "[--wait TIME] N", "Hands leadership over to server N.",
-     wait_options, 1, 1, run_lead,
+     wait_options, 1, 1, run_leader_move,
      .example = CLI_OPERATOR_AUTH "leader move 2"},
     {"upgrade status", "", "Prints whether release 0.1.0 may come back.", NULL,
      0, 0, run_upgrade_status, .example = CLI_OPERATOR_AUTH "upgrade status"},

@@ -10,7 +10,7 @@
  * path. */
 int cli_members_list(struct cli *cli, const struct cli_args *args);
 /* Returns true if two servers in the joining list have the same number. */
-bool cli_reconfig_doubled(const char *joining);
+bool cli_reconfig_has_duplicate_id(const char *joining);
 /* Appends to why the reason that the servers rejected a reconfig with this
  * code. The reply contains no explanation, so the request is validated with the
  * same parser that the servers use. Appends nothing if the code does not

@@ -33,7 +33,7 @@ const struct cli_option cli_quota_delete_options[] = {
 /* Returns the path of the znode that holds the quota for path, including the
  * chroot. The caller must free the result. Returns NULL after reporting an
  * error. */
-static char *quota_node(struct cli *cli, const char *path)
+static char *quota_node_path(struct cli *cli, const char *path)
 {
     char *node;
 
@@ -51,7 +51,7 @@ static char *quota_node(struct cli *cli, const char *path)
     return node;
 }
 
-static bool is_limits(const char *path)
+static bool is_limits_node(const char *path)
 {
     return slice_ends_with(slice_from_text(path), SLICE_LITERAL(QUOTA_LIMITS));
 }
@@ -62,7 +62,7 @@ static int read_quota(struct cli *cli, struct corral *client, const char *node,
                       const char *child, struct quota *quota)
 {
     char *path = text_printf("%s%s", node, child);
-    int code = corral_get_wait(client, path, NULL, cli_answer(cli));
+    int code = corral_get_wait(client, path, NULL, cli_result_slot(cli));
 
     if (code == CORRAL_OK) {
         quota_parse(slice_make(cli->answer->data, cli->answer->data_len),
@@ -73,7 +73,7 @@ static int read_quota(struct cli *cli, struct corral *client, const char *node,
 }
 
 /* Reports the failure of a change. */
-static int fail_change(const struct cli *cli, const struct cli_args *args,
+static int report_change_result(const struct cli *cli, const struct cli_args *args,
                        int code)
 {
     int status;
@@ -81,7 +81,7 @@ static int fail_change(const struct cli *cli, const struct cli_args *args,
     if (code != CORRAL_NO_AUTH) {
         return cli_fail(cli, code, "quota", args->words[0]);
     }
-    status = cli_fail_admin(cli, args->name);
+    status = cli_fail_needs_admin(cli, args->name);
     if (!cli->json) {
         cli_notice(cli, QUOTA_CLOSED);
     }
@@ -96,20 +96,20 @@ struct limits_below {
     char *found;
 };
 
-static void find_limits(void *arg, const struct walk_node *node)
+static void find_nested_limits(void *arg, const struct walk_node *node)
 {
     struct limits_below *below = arg;
 
-    if (below->found == NULL && is_limits(node->path) &&
+    if (below->found == NULL && is_limits_node(node->path) &&
         strcmp(node->path, below->own) != 0) {
         below->found = mem_copy_text(node->path);
     }
 }
 
-static bool has_fences(struct cli *cli, struct corral *client)
+static bool server_supports_fences(struct cli *cli, struct corral *client)
 {
     int code = client_report_wait(client, ZK_OP_LOAD, FENCES_QUERY, NULL,
-                                  cli_answer(cli));
+                                  cli_result_slot(cli));
 
     return code == CORRAL_OK || code == CORRAL_NO_AUTH;
 }
@@ -117,12 +117,12 @@ static bool has_fences(struct cli *cli, struct corral *client)
 /* Rejects a quota that is nested above or below another one if the servers do
  * not support fences (subtree ACLs). Such servers check only the nearest quota,
  * so they would not enforce both. */
-static int check_line(struct cli *cli, struct corral *client, const char *node)
+static int check_no_nested_quota(struct cli *cli, struct corral *client, const char *node)
 {
     char *own = text_printf("%s" QUOTA_LIMITS, node);
     struct limits_below below = {.own = own};
     const struct cli_walk walk = {
-        .path = node, .what = "quota", .visit = find_limits, .arg = &below};
+        .path = node, .what = "quota", .visit = find_nested_limits, .arg = &below};
     char *above = mem_copy_text(node);
     int code = CORRAL_NO_NODE;
     int status = CLI_OK;
@@ -145,7 +145,7 @@ static int check_line(struct cli *cli, struct corral *client, const char *node)
     if (below.found == NULL && code == CORRAL_OK) {
         status = cli_walk(cli, client, &walk);
     }
-    if (below.found != NULL && !has_fences(cli, client)) {
+    if (below.found != NULL && !server_supports_fences(cli, client)) {
         below.found[strlen(below.found) - strlen(QUOTA_LIMITS)] = '\0';
         status = cli_error_about(cli, CLI_FAILED, QUOTA_NESTED,
                                  below.found + strlen(QUOTA_ROOT));
@@ -157,10 +157,10 @@ static int check_line(struct cli *cli, struct corral *client, const char *node)
 }
 
 /* Returns true if the command line names at least one limit. */
-static bool names_limit(const struct cli_args *args)
+static bool has_limit_option(const struct cli_args *args)
 {
-    return cli_has(args, 'n') || cli_has(args, 'b') || cli_has(args, 'N') ||
-           cli_has(args, 'B');
+    return cli_has_opt(args, 'n') || cli_has_opt(args, 'b') || cli_has_opt(args, 'N') ||
+           cli_has_opt(args, 'B');
 }
 
 /* Creates the limits znode and the usage znode in one multi, because servers
@@ -200,10 +200,10 @@ static int set_limits(struct cli *cli, struct corral *client, const char *node,
     char *path = text_printf("%s" QUOTA_LIMITS, node);
     struct buf text = {0};
 
-    quota.count = cli_number(args, 'n', quota.count);
-    quota.bytes = cli_number(args, 'b', quota.bytes);
-    quota.hard_count = cli_number(args, 'N', quota.hard_count);
-    quota.hard_bytes = cli_number(args, 'B', quota.hard_bytes);
+    quota.count = cli_opt_number(args, 'n', quota.count);
+    quota.bytes = cli_opt_number(args, 'b', quota.bytes);
+    quota.hard_count = cli_opt_number(args, 'N', quota.hard_count);
+    quota.hard_bytes = cli_opt_number(args, 'B', quota.hard_bytes);
     quota_format(&quota, &text);
     if (code == CORRAL_OK) {
         code =
@@ -213,16 +213,16 @@ static int set_limits(struct cli *cli, struct corral *client, const char *node,
     }
     buf_finish(&text);
     mem_free(path);
-    return fail_change(cli, args, code);
+    return report_change_result(cli, args, code);
 }
 
 int cli_quota_set(struct cli *cli, const struct cli_args *args)
 {
-    char *node = quota_node(cli, args->words[0]);
+    char *node = quota_node_path(cli, args->words[0]);
     struct corral *client = NULL;
     int status = node == NULL ? CLI_USAGE : CLI_OK;
 
-    if (status == CLI_OK && !names_limit(args)) {
+    if (status == CLI_OK && !has_limit_option(args)) {
         status = cli_error(cli, CLI_USAGE,
                            "quota set: one of -n, -b, -N and -B (-1: none)");
     }
@@ -230,12 +230,12 @@ int cli_quota_set(struct cli *cli, const struct cli_args *args)
         client = cli_root_client(cli, &status);
     }
     if (client != NULL) {
-        status = fail_change(
+        status = report_change_result(
             cli, args,
             corral_exists_wait(client, node + strlen(QUOTA_ROOT), NULL, NULL));
     }
     if (status == CLI_OK) {
-        status = check_line(cli, client, node);
+        status = check_no_nested_quota(cli, client, node);
     }
     if (status == CLI_OK) {
         status = set_limits(cli, client, node, args);
@@ -246,7 +246,7 @@ int cli_quota_set(struct cli *cli, const struct cli_args *args)
 
 /* ---- list ---------------------------------------------------------------- */
 
-static void put_number(const char *name, int64_t value, int64_t used)
+static void print_limit_usage(const char *name, int64_t value, int64_t used)
 {
     if (value >= 0) {
         (void)printf("  %s=%" PRId64 "/%" PRId64, name, used, value);
@@ -259,14 +259,14 @@ static bool has_limit(const struct quota *quota)
            quota->hard_bytes >= 0;
 }
 
-static int fail(const struct cli *cli, int code, const char *path)
+static int report_quota_error(const struct cli *cli, int code, const char *path)
 {
     return code == CORRAL_NO_NODE
-               ? cli_fail_as(cli, code, "there is no quota", path)
+               ? cli_fail_with_text(cli, code, "there is no quota", path)
                : cli_fail(cli, code, "quota", path);
 }
 
-static int put_quota(struct cli *cli, struct corral *client, const char *node)
+static int print_quota(struct cli *cli, struct corral *client, const char *node)
 {
     struct quota limit, used;
     const char *path = node + strlen(QUOTA_ROOT) + strlen(cli_chroot(cli));
@@ -277,7 +277,7 @@ static int put_quota(struct cli *cli, struct corral *client, const char *node)
         code = read_quota(cli, client, node, QUOTA_STATS, &used);
     }
     if (code != CORRAL_OK) {
-        return fail(cli, code, path);
+        return report_quota_error(cli, code, path);
     }
     if (cli->json) {
         struct json json = cli_json_begin("path", path);
@@ -285,13 +285,13 @@ static int put_quota(struct cli *cli, struct corral *client, const char *node)
         json_int(&json, "used_count", used.count);
         json_int(&json, "used_bytes", used.bytes);
         json_quota(&json, &limit);
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else {
-        cli_put(cli, CLI_BLUE, path);
-        put_number("nodes", limit.count, used.count);
-        put_number("bytes", limit.bytes, used.bytes);
-        put_number("hard-nodes", limit.hard_count, used.count);
-        put_number("hard-bytes", limit.hard_bytes, used.bytes);
+        cli_print(cli, CLI_BLUE, path);
+        print_limit_usage("nodes", limit.count, used.count);
+        print_limit_usage("bytes", limit.bytes, used.bytes);
+        print_limit_usage("hard-nodes", limit.hard_count, used.count);
+        print_limit_usage("hard-bytes", limit.hard_bytes, used.bytes);
         (void)fputs(has_limit(&limit) ? "" : "  no limits", stdout);
         (void)putchar('\n');
     }
@@ -300,7 +300,7 @@ static int put_quota(struct cli *cli, struct corral *client, const char *node)
 
 /* Prints a notice for each quota on an ancestor, because any of them can cause
  * a write to be rejected. */
-static void name_those_above(struct cli *cli, struct corral *client, char *node)
+static void print_ancestor_quotas(struct cli *cli, struct corral *client, char *node)
 {
     size_t top = strlen(QUOTA_ROOT) + strlen(cli_chroot(cli));
     struct quota limit;
@@ -320,19 +320,19 @@ static void name_those_above(struct cli *cli, struct corral *client, char *node)
 
 /* Prints all quotas. Quotas that a fence (subtree ACL) hides from this client
  * are reported as errors and skipped. */
-static int put_all(struct cli *cli, struct corral *client)
+static int print_all_quotas(struct cli *cli, struct corral *client)
 {
     char *top = text_printf(QUOTA_ROOT "%s", cli_chroot(cli));
     struct cli_paths paths = {0};
-    int status = cli_paths_below(cli, client, top, &paths);
+    int status = cli_collect_subtree_paths(cli, client, top, &paths);
     bool go_on = status == CLI_OK || status == CLI_NO_AUTH;
 
     for (size_t i = 0; i < paths.count && go_on; i++) {
-        if (is_limits(paths.items[i])) {
+        if (is_limits_node(paths.items[i])) {
             int put;
 
             *strrchr(paths.items[i], '/') = '\0';
-            put = put_quota(cli, client, paths.items[i]);
+            put = print_quota(cli, client, paths.items[i]);
             go_on = put == CLI_OK;
             status = go_on ? status : put;
         }
@@ -347,17 +347,17 @@ int cli_quota_list(struct cli *cli, const struct cli_args *args)
     /* Only a chroot can have a quota at "/". */
     bool all = args->count == 0 ||
                (strcmp(args->words[0], "/") == 0 && cli_chroot(cli)[0] == '\0');
-    char *node = all ? NULL : quota_node(cli, args->words[0]);
+    char *node = all ? NULL : quota_node_path(cli, args->words[0]);
     int status = CLI_USAGE;
     struct corral *client =
         all || node != NULL ? cli_root_client(cli, &status) : NULL;
 
     if (client != NULL && all) {
-        status = put_all(cli, client);
+        status = print_all_quotas(cli, client);
     } else if (client != NULL) {
-        status = put_quota(cli, client, node);
+        status = print_quota(cli, client, node);
         if (!cli->json) {
-            name_those_above(cli, client, node);
+            print_ancestor_quotas(cli, client, node);
         }
     }
     mem_free(node);
@@ -367,7 +367,7 @@ int cli_quota_list(struct cli *cli, const struct cli_args *args)
 /* ---- delete -------------------------------------------------------------- */
 
 /* Removes only the limits named on the command line, by setting them to -1. */
-static int delete_some(struct cli *cli, const struct cli_args *args)
+static int delete_named_limits(struct cli *cli, const struct cli_args *args)
 {
     struct cli_args set = *args;
 
@@ -377,9 +377,9 @@ static int delete_some(struct cli *cli, const struct cli_args *args)
     return cli_quota_set(cli, &set);
 }
 
-static int delete_all(struct cli *cli, const struct cli_args *args)
+static int delete_all_limits(struct cli *cli, const struct cli_args *args)
 {
-    char *node = quota_node(cli, args->words[0]);
+    char *node = quota_node_path(cli, args->words[0]);
     char *limits, *stats;
     int status;
     int code;
@@ -398,8 +398,8 @@ static int delete_all(struct cli *cli, const struct cli_args *args)
         };
 
         code = corral_multi_wait(client, ops, 2, NULL);
-        status = code == CORRAL_NO_NODE ? fail(cli, code, args->words[0])
-                                        : fail_change(cli, args, code);
+        status = code == CORRAL_NO_NODE ? report_quota_error(cli, code, args->words[0])
+                                        : report_change_result(cli, args, code);
         mem_free(limits);
         mem_free(stats);
         /* Delete the quota's znode and its ancestors, up to the first that is
@@ -415,5 +415,5 @@ static int delete_all(struct cli *cli, const struct cli_args *args)
 
 int cli_quota_delete(struct cli *cli, const struct cli_args *args)
 {
-    return names_limit(args) ? delete_some(cli, args) : delete_all(cli, args);
+    return has_limit_option(args) ? delete_named_limits(cli, args) : delete_all_limits(cli, args);
 }

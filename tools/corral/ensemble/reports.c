@@ -7,9 +7,9 @@
 #include "tools/corral/output.h"
 
 /* A server that takes longer to reply is considered unhealthy. */
-#define ANSWER_MS_MAX 3000
+#define REPLY_TIMEOUT_MAX_MS 3000
 
-static struct server_login *make_logins(const struct cli *cli)
+static struct server_login *make_credentials(const struct cli *cli)
 {
     struct server_login *logins =
         MEM_ARRAY(struct server_login, cli->auths_count + 1);
@@ -21,71 +21,71 @@ static struct server_login *make_logins(const struct cli *cli)
     return logins;
 }
 
-static struct server_access make_access(struct cli *cli,
+static struct server_access make_server_access(struct cli *cli,
                                         const struct server_login *logins)
 {
     struct server_access access = {.logins = logins,
                                    .logins_count = cli->auths_count,
                                    .timeout_ms = cli->timeout_ms};
 
-    if (access.timeout_ms > ANSWER_MS_MAX) {
-        access.timeout_ms = ANSWER_MS_MAX;
+    if (access.timeout_ms > REPLY_TIMEOUT_MAX_MS) {
+        access.timeout_ms = REPLY_TIMEOUT_MAX_MS;
     }
-    access_ask(&cli->access);
-    access.client = access_options(&cli->access);
+    security_prompt_for_password(&cli->access);
+    access.client = security_client_options(&cli->access);
     access.client.hosts = cli->hosts;
     return access;
 }
 
-/* Reports the error that servers_ask() or a similar function returned in err
+/* Reports the error that servers_query_status() or a similar function returned in err
  * and why, if any. Returns the exit status. */
-static int fail_to_ask(const struct cli *cli, int err, const char *why)
+static int report_query_error(const struct cli *cli, int err, const char *why)
 {
     return err == 0        ? CLI_OK
            : err == ERR_IO ? cli_error(cli, CLI_USAGE, "%s", corral_reason())
                            : cli_error_about(cli, CLI_USAGE, why, cli->hosts);
 }
 
-int cli_servers_ask(struct cli *cli, struct servers *servers)
+int cli_query_server_states(struct cli *cli, struct servers *servers)
 {
-    struct server_login *logins = make_logins(cli);
-    struct server_access access = make_access(cli, logins);
+    struct server_login *logins = make_credentials(cli);
+    struct server_access access = make_server_access(cli, logins);
     const char *why;
-    int err = servers_ask(&access, NULL, servers, &why);
+    int err = servers_query_status(&access, NULL, servers, &why);
 
     mem_free(logins);
-    return fail_to_ask(cli, err, why);
+    return report_query_error(cli, err, why);
 }
 
-int cli_reports_ask(struct cli *cli, enum zk_op op, const char *query,
+int cli_fetch_reports(struct cli *cli, enum zk_op op, const char *query,
                     struct reports *reports)
 {
-    struct server_login *logins = make_logins(cli);
-    struct server_access access = make_access(cli, logins);
+    struct server_login *logins = make_credentials(cli);
+    struct server_access access = make_server_access(cli, logins);
     const char *why;
-    int err = reports_ask(&access, op, query, reports, &why);
+    int err = reports_collect(&access, op, query, reports, &why);
 
     mem_free(logins);
-    return fail_to_ask(cli, err, why);
+    return report_query_error(cli, err, why);
 }
 
-int cli_forget_everywhere(struct cli *cli, const struct forget_request *request,
+int cli_redact_on_all_servers(struct cli *cli, const struct forget_request *request,
                           struct reports *reports)
 {
-    struct server_login *logins = make_logins(cli);
-    struct server_access access = make_access(cli, logins);
+    struct server_login *logins = make_credentials(cli);
+    struct server_access access = make_server_access(cli, logins);
     const char *why;
-    int err = forget_everywhere(&access, request, reports, &why);
+    int err = forget_on_all_servers(&access, request, reports, &why);
 
     mem_free(logins);
-    return fail_to_ask(cli, err, why);
+    return report_query_error(cli, err, why);
 }
 
 bool cli_server_open(struct cli *cli, const char *hosts,
                      struct server_client *opened)
 {
-    struct server_login *logins = make_logins(cli);
-    struct server_access access = make_access(cli, logins);
+    struct server_login *logins = make_credentials(cli);
+    struct server_access access = make_server_access(cli, logins);
 
     access.client.request_size_max = CLI_REQUEST_SIZE_MAX;
     server_client_open(&access, hosts, opened);
@@ -93,7 +93,7 @@ bool cli_server_open(struct cli *cli, const char *hosts,
     return opened->code == CORRAL_OK;
 }
 
-int cli_reports_status(const struct cli *cli, const char *what,
+int cli_check_reports(const struct cli *cli, const char *what,
                        const struct reports *reports)
 {
     size_t answers = 0, refused = 0;
@@ -105,7 +105,7 @@ int cli_reports_status(const struct cli *cli, const char *what,
         refused += reports->items[i].code == CORRAL_NO_AUTH;
     }
     if (refused > 0 && answers == 0) {
-        return cli_fail_admin(cli, what);
+        return cli_fail_needs_admin(cli, what);
     }
     for (size_t i = 0; i < reports->count; i++) {
         const struct report *report = &reports->items[i];

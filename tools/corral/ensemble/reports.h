@@ -11,10 +11,10 @@
 /* The next three functions contact every server, using the options and
  * credentials from the command line. query may be NULL. If they return
  * CLI_USAGE, the error has been reported and the result needs no cleanup. */
-int cli_servers_ask(struct cli *cli, struct servers *servers);
-int cli_reports_ask(struct cli *cli, enum zk_op op, const char *query,
+int cli_query_server_states(struct cli *cli, struct servers *servers);
+int cli_fetch_reports(struct cli *cli, enum zk_op op, const char *query,
                     struct reports *reports);
-int cli_forget_everywhere(struct cli *cli, const struct forget_request *request,
+int cli_redact_on_all_servers(struct cli *cli, const struct forget_request *request,
                           struct reports *reports);
 /* Connects to the given hosts instead of those from the command line. Returns
  * true on success. The caller must close opened even after a failure. */
@@ -23,7 +23,7 @@ bool cli_server_open(struct cli *cli, const char *hosts,
 /* Prints an error for each server that did not return a report. what is the
  * command name. Returns CLI_OK if all servers replied, CLI_FAILED if only some
  * did, and another error status if none did. */
-int cli_reports_status(const struct cli *cli, const char *what,
+int cli_check_reports(const struct cli *cli, const char *what,
                        const struct reports *reports);
 
 #endif

@@ -21,7 +21,7 @@
 
 static int run_whoami(struct cli *cli, const struct cli_args *args)
 {
-    int status = cli_fail(cli, corral_whoami_wait(cli->client, cli_answer(cli)),
+    int status = cli_fail(cli, corral_whoami_wait(cli->client, cli_result_slot(cli)),
                           "whoami", NULL);
     const struct corral_result *answer = cli->answer;
     bool digest = false;
@@ -35,13 +35,13 @@ static int run_whoami(struct cli *cli, const struct cli_args *args)
 
         json_acl(&json, "ids", answer->acl, answer->acl_count, false);
         json_hex(&json, "session", corral_session(cli->client).id);
-        cli_put_json(&json);
+        cli_print_json(&json);
         return CLI_OK;
     }
     for (size_t i = 0; i < answer->acl_count; i++) {
-        cli_put(cli, CLI_PLAIN, answer->acl[i].scheme);
+        cli_print(cli, CLI_PLAIN, answer->acl[i].scheme);
         (void)putchar(':');
-        cli_line(cli, CLI_PLAIN, answer->acl[i].id);
+        cli_println(cli, CLI_PLAIN, answer->acl[i].id);
         digest = digest || strcmp(answer->acl[i].scheme, "digest") == 0;
     }
     if (digest) {
@@ -55,7 +55,7 @@ static int run_whoami(struct cli *cli, const struct cli_args *args)
 static int run_version(struct cli *cli, const struct cli_args *args)
 {
     (void)args;
-    cli_put_version(cli);
+    cli_print_version(cli);
     return CLI_OK;
 }
 
@@ -77,7 +77,7 @@ static const struct cli_option reconfig_options[] = {
     {0}};
 
 /* Prints the lines "server.1=..." and "version=...". */
-static void put_config(const struct cli *cli,
+static void print_config(const struct cli *cli,
                        const struct corral_result *result, bool with_stat)
 {
     struct slice text = slice_make(result->data, result->data_len);
@@ -85,12 +85,12 @@ static void put_config(const struct cli *cli,
     struct slice line, version = {0};
 
     json_open(&json, "servers", '[');
-    while (text_take_line(&text, &line)) {
+    while (text_next_line(&text, &line)) {
         if (line.len == 0) {
             continue;
         }
         if (!cli->json) {
-            cli_put_bytes(line);
+            cli_print_bytes(line);
             (void)putchar('\n');
         } else if (slice_starts_with(line, SLICE_LITERAL("version="))) {
             version = slice_after(line, 8);
@@ -100,9 +100,9 @@ static void put_config(const struct cli *cli,
     }
     json_close(&json, ']');
     if (!cli->json) {
-        cli_json_drop(&json);
+        cli_json_discard(&json);
         if (with_stat && result->stat != NULL) {
-            cli_put_stat(cli, result->stat);
+            cli_print_stat(cli, result->stat);
         }
         return;
     }
@@ -112,10 +112,10 @@ static void put_config(const struct cli *cli,
     if (result->stat != NULL) {
         json_stat(&json, result->stat);
     }
-    cli_put_json(&json);
+    cli_print_json(&json);
 }
 
-static int put_clients(const struct cli *cli,
+static int print_connect_string(const struct cli *cli,
                        const struct corral_result *config)
 {
     struct buf text = {0}, clients = {0};
@@ -123,17 +123,17 @@ static int put_clients(const struct cli *cli,
     size_t members;
 
     buf_append(&text, slice_make(config->data, config->data_len));
-    members = members_clients(
+    members = members_client_addresses(
         buf_text(&text), cli->hosts,
-        access_options(&cli->access).tls != CORRAL_TLS_OFF, &clients);
+        security_client_options(&cli->access).tls != CORRAL_TLS_OFF, &clients);
     if (members == 0) {
         status = cli_error(cli, CLI_FAILED, "config: a server without others");
     } else if (cli->json) {
         struct json json = cli_json_begin("clients", buf_text(&clients));
 
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else {
-        cli_line(cli, CLI_PLAIN, buf_text(&clients));
+        cli_println(cli, CLI_PLAIN, buf_text(&clients));
     }
     buf_finish(&text);
     buf_finish(&clients);
@@ -142,8 +142,8 @@ static int put_clients(const struct cli *cli,
 
 static int run_config(struct cli *cli, const struct cli_args *args)
 {
-    struct corral_watch watch = cli_watch(cli);
-    bool watches = cli_has(args, 'w');
+    struct corral_watch watch = cli_make_watch(cli);
+    bool watches = cli_has_opt(args, 'w');
     int status;
     struct corral *client = cli_root_client(cli, &status);
 
@@ -151,13 +151,13 @@ static int run_config(struct cli *cli, const struct cli_args *args)
         status =
             cli_fail(cli,
                      corral_get_wait(client, CONFIG_PATH,
-                                     watches ? &watch : NULL, cli_answer(cli)),
+                                     watches ? &watch : NULL, cli_result_slot(cli)),
                      "config", CONFIG_PATH);
     }
-    if (status == CLI_OK && cli_has(args, 'c')) {
-        status = put_clients(cli, cli->answer);
+    if (status == CLI_OK && cli_has_opt(args, 'c')) {
+        status = print_connect_string(cli, cli->answer);
     } else if (status == CLI_OK) {
-        put_config(cli, cli->answer, cli_has(args, 's'));
+        print_config(cli, cli->answer, cli_has_opt(args, 's'));
     }
     return status == CLI_OK && watches ? cli_watch_wait(cli) : status;
 }
@@ -172,15 +172,15 @@ static int reconfigure(struct cli *cli, const struct corral_reconfig *change)
     if (client == NULL) {
         return status;
     }
-    code = corral_reconfig_wait(client, change, cli_answer(cli));
+    code = corral_reconfig_wait(client, change, cli_result_slot(cli));
     if (code == CORRAL_OK) {
-        put_config(cli, cli->answer, false);
+        print_config(cli, cli->answer, false);
         return CLI_OK;
     }
     cli_reconfig_explain(change, code, &why);
     text = text_printf("reconfig: %s", buf_text(&why));
     status = why.len == 0 ? cli_fail(cli, code, "reconfig", NULL)
-                          : cli_fail_as(cli, code, text, NULL);
+                          : cli_fail_with_text(cli, code, text, NULL);
     mem_free(text);
     buf_finish(&why);
     return status;
@@ -188,19 +188,19 @@ static int reconfigure(struct cli *cli, const struct corral_reconfig *change)
 
 /* Returns true if the server list is NULL or has only separators, as happens
  * when a script passes an empty variable. */
-static bool names_nobody(const char *servers)
+static bool is_empty_server_list(const char *servers)
 {
     return servers == NULL || servers[strspn(servers, ", \t\r\n")] == '\0';
 }
 
 static int run_reconfig(struct cli *cli, const struct cli_args *args)
 {
-    const char *file = cli_value(args, 'f');
+    const char *file = cli_opt_value(args, 'f');
     struct corral_reconfig change = {
-        .joining = cli_value(args, CLI_OPTION_ADD),
-        .leaving = cli_value(args, CLI_OPTION_REMOVE),
-        .members = cli_value(args, CLI_OPTION_MEMBERS),
-        .from_config = cli_number(args, 'v', -1),
+        .joining = cli_opt_value(args, CLI_OPTION_ADD),
+        .leaving = cli_opt_value(args, CLI_OPTION_REMOVE),
+        .members = cli_opt_value(args, CLI_OPTION_MEMBERS),
+        .from_config = cli_opt_number(args, 'v', -1),
     };
     bool all = file != NULL || change.members != NULL;
     bool some = change.joining != NULL || change.leaving != NULL;
@@ -217,7 +217,7 @@ static int run_reconfig(struct cli *cli, const struct cli_args *args)
         if (status != CLI_OK) {
             return status;
         }
-        wrong = members_join(text);
+        wrong = members_text_to_list(text);
         if (wrong != NULL) {
             status = cli_error_about(
                 cli, CLI_USAGE,
@@ -227,13 +227,13 @@ static int run_reconfig(struct cli *cli, const struct cli_args *args)
         }
         change.members = text;
     }
-    if (cli_reconfig_doubled(change.joining)) {
+    if (cli_reconfig_has_duplicate_id(change.joining)) {
         return cli_error_about(cli, CLI_USAGE,
                                "reconfig: two servers have one number",
                                change.joining);
     }
-    status = names_nobody(change.joining) && names_nobody(change.leaving) &&
-                     names_nobody(change.members)
+    status = is_empty_server_list(change.joining) && is_empty_server_list(change.leaving) &&
+                     is_empty_server_list(change.members)
                  ? cli_error(cli, CLI_USAGE, "reconfig: no server is named")
                  : reconfigure(cli, &change);
     mem_free(text);
@@ -242,7 +242,7 @@ static int run_reconfig(struct cli *cli, const struct cli_args *args)
 
 /* ---- four-letter commands ------------------------------------------------ */
 
-static void put_answer(const struct cli *cli, const char *server,
+static void print_4lw_reply(const struct cli *cli, const char *server,
                        const char *word, struct slice answer)
 {
     if (cli->json) {
@@ -250,16 +250,16 @@ static void put_answer(const struct cli *cli, const char *server,
 
         json_text(&json, "word", word);
         json_bytes(&json, "answer", answer);
-        cli_put_json(&json);
+        cli_print_json(&json);
         return;
     }
-    cli_put_data(cli, answer);
-    cli_end_data();
+    cli_print_data(cli, answer);
+    cli_ensure_newline();
 }
 
 /* Returns the reason if the reply is one of ZooKeeper's rejection messages, or
  * NULL otherwise. */
-static const char *find_refusal(struct slice answer)
+static const char *find_rejection_reason(struct slice answer)
 {
     static const struct {
         const char *text, *reason;
@@ -283,7 +283,7 @@ static const char *find_refusal(struct slice answer)
     return NULL;
 }
 
-static int ask_all(struct cli *cli, const struct hosts *hosts,
+static int send_4lw_to_all_hosts(struct cli *cli, const struct hosts *hosts,
                    const struct secure *secure, const char *word)
 {
     size_t count;
@@ -298,10 +298,10 @@ static int ask_all(struct cli *cli, const struct hosts *hosts,
         buf_init(&answer);
         (void)snprintf(server, sizeof(server), "%s:%u", names[i].name,
                        (unsigned)names[i].port);
-        (void)word_ask_host(&names[i], secure, word, cli->timeout_ms, &answer,
+        (void)four_letter_send_to_host(&names[i], secure, word, cli->timeout_ms, &answer,
                             &failure);
         if (count > 1 && !cli->json) {
-            cli_line(cli, CLI_BLUE, server);
+            cli_println(cli, CLI_BLUE, server);
         }
         if (failure != NULL) {
             status = cli_error(cli, CLI_UNREACHABLE, "%s: %s: %s", word, server,
@@ -312,8 +312,8 @@ static int ask_all(struct cli *cli, const struct hosts *hosts,
             status =
                 cli_error(cli, CLI_FAILED, "%s: %s: no answer", word, server);
         } else {
-            put_answer(cli, server, word, buf_bytes(&answer));
-            failure = find_refusal(buf_bytes(&answer));
+            print_4lw_reply(cli, server, word, buf_bytes(&answer));
+            failure = find_rejection_reason(buf_bytes(&answer));
             if (failure != NULL) {
                 status = cli_error(cli, CLI_FAILED, "%s: %s: %s", word, server,
                                    failure);
@@ -324,9 +324,9 @@ static int ask_all(struct cli *cli, const struct hosts *hosts,
     return status;
 }
 
-static int run_word(struct cli *cli, const struct cli_args *args)
+static int run_four_letter_command(struct cli *cli, const struct cli_args *args)
 {
-    struct corral_options options = access_options(&cli->access);
+    struct corral_options options = security_client_options(&cli->access);
     const char *word = args->words[0];
     struct secure *secure;
     struct hosts *hosts;
@@ -340,7 +340,7 @@ static int run_word(struct cli *cli, const struct cli_args *args)
         return cli_error_about(cli, CLI_USAGE, reason, cli->hosts);
     }
     if (secure_create(&options, &secure) == CORRAL_OK) {
-        status = ask_all(cli, hosts, secure, word);
+        status = send_4lw_to_all_hosts(cli, hosts, secure, word);
         secure_release(secure);
     } else {
         status = cli_error(cli, CLI_USAGE, "%s", corral_reason());
@@ -363,7 +363,7 @@ static const struct cli_option web_options[] = {
 
 static int run_web(struct cli *cli, const struct cli_args *args)
 {
-    return cli_web(cli, cli_value(args, 'l'), cli_value(args, 'N'), args->words,
+    return cli_serve_web(cli, cli_opt_value(args, 'l'), cli_opt_value(args, 'N'), args->words,
                    args->count);
 }
 
@@ -397,7 +397,7 @@ const struct cli_command cli_admin_commands[] = {
      .example = "reconfig --remove 3"},
     {"word", "WORD",
      "Asks each server a four-letter word (srvr, mntr, ruok, ...).", NULL, 1, 1,
-     run_word, .example = "word mntr"},
+     run_four_letter_command, .example = "word mntr"},
     {"web", "[--listen ADDRESS:PORT] [--names NAMES] [NAME=HOSTS]...",
      "Serves the console and the HTTP API, for --servers or the named. "
      "Browsers may reach it by --names, too: a.example,b.example.",

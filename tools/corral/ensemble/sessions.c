@@ -12,7 +12,7 @@
 #include "tools/corral/text.h"
 
 enum {
-    SHOWN = 20, /* Default number of rows to print. */
+    DEFAULT_ROWS = 20, /* Default number of rows to print. */
     OPTION_ADDRESS = CLI_OPTION_LAST,
     OPTION_WHO,
     OPTION_EPHEMERALS,
@@ -29,7 +29,7 @@ static const char *const groups_by[] = {"address", "server", "who", NULL};
 
 /* ---- filtering and sorting ----------------------------------------------- */
 
-struct choice {
+struct session_filter {
     /* Address prefix and principal substring to match; NULL matches any. */
     const char *address, *who;
     int64_t ephemerals; /* Minimum number of ephemeral znodes. */
@@ -37,23 +37,23 @@ struct choice {
     int ids_count; /* Number of entries in ids; 0 matches any session. */
 };
 
-static bool is_chosen(const struct choice *choice,
+static bool matches_filter(const struct session_filter *filter,
                       const struct listed_session *session)
 {
-    bool named = choice->ids_count == 0;
+    bool named = filter->ids_count == 0;
 
-    for (int i = 0; i < choice->ids_count; i++) {
-        named |= choice->ids[i] == session->id;
+    for (int i = 0; i < filter->ids_count; i++) {
+        named |= filter->ids[i] == session->id;
     }
-    return named && session->ephemerals >= choice->ephemerals &&
-           (choice->address == NULL ||
+    return named && session->ephemerals >= filter->ephemerals &&
+           (filter->address == NULL ||
             (session->address != NULL &&
-             strncmp(session->address, choice->address,
-                     strlen(choice->address)) == 0)) &&
-           (choice->who == NULL || strstr(session->who, choice->who) != NULL);
+             strncmp(session->address, filter->address,
+                     strlen(filter->address)) == 0)) &&
+           (filter->who == NULL || strstr(session->who, filter->who) != NULL);
 }
 
-static int64_t value_of(const struct listed_session *session,
+static int64_t column_value(const struct listed_session *session,
                         enum column column)
 {
     switch (column) {
@@ -70,17 +70,17 @@ static int64_t value_of(const struct listed_session *session,
 }
 
 /* Orders sessions by descending value of the enum column that arg points to. */
-static int compare(const void *a, const void *b, void *arg)
+static int compare_by_column(const void *a, const void *b, void *arg)
 {
     enum column column = *(const enum column *)arg;
-    int64_t x = value_of(a, column), y = value_of(b, column);
+    int64_t x = column_value(a, column), y = column_value(b, column);
 
     return x > y ? -1 : x < y ? 1 : 0;
 }
 
 /* ---- output -------------------------------------------------------------- */
 
-static void number_text(int64_t value, char text[24])
+static void format_number(int64_t value, char text[24])
 {
     (void)snprintf(text, 24, "%" PRId64, value);
     if (value == SESSION_UNKNOWN) {
@@ -90,7 +90,7 @@ static void number_text(int64_t value, char text[24])
 
 /* Formats the client address as "10.0.0.7:40312" or "[2001:db8::7]:40312", or
  * as "-" if it is unknown. */
-static void address_text(const struct listed_session *session, char text[80])
+static void format_client_address(const struct listed_session *session, char text[80])
 {
     const char *address = session->address;
 
@@ -106,7 +106,7 @@ static void address_text(const struct listed_session *session, char text[80])
 
 /* Formats the server that the session is connected to, or the reason why none
  * is known. */
-static void place_text(const struct listed_session *session, char text[320])
+static void format_session_server(const struct listed_session *session, char text[320])
 {
     char left[24];
 
@@ -120,49 +120,49 @@ static void place_text(const struct listed_session *session, char text[320])
     }
 }
 
-static void put_row(const struct cli *cli, const struct listed_session *session)
+static void print_session_row(const struct cli *cli, const struct listed_session *session)
 {
     char ephemerals[24], watches[24], age[24], silent[24], place[320];
     char address[80];
     char line[1024];
 
-    number_text(session->ephemerals, ephemerals);
-    number_text(session->watches, watches);
+    format_number(session->ephemerals, ephemerals);
+    format_number(session->watches, watches);
     cli_age_format(session->connected_ms, age);
     cli_age_format(session->heard_ms, silent);
-    address_text(session, address);
-    place_text(session, place);
+    format_client_address(session, address);
+    format_session_server(session, place);
     (void)snprintf(line, sizeof(line),
                    "0x%-16" PRIx64 " %10s %7s %7s %7s  %-21s %s%s%s%s",
                    (uint64_t)session->id, ephemerals, watches, age, silent,
                    address, place, session->local ? " (local)" : "",
                    session->who[0] == '\0' ? "" : "  ", session->who);
-    cli_line(cli, session->server == NULL ? CLI_YELLOW : CLI_PLAIN, line);
+    cli_println(cli, session->server == NULL ? CLI_YELLOW : CLI_PLAIN, line);
 }
 
-static void put_json(const struct listed_session *session)
+static void print_session_json(const struct listed_session *session)
 {
     struct buf text = {0};
     struct json json = {.out = &text};
 
     session_list_json(session, &json);
-    cli_put_object(buf_bytes(&text));
+    cli_print_raw_json(buf_bytes(&text));
     buf_finish(&text);
 }
 
-static void put_rows(const struct cli *cli, const struct listed_session *items,
+static void print_sessions(const struct cli *cli, const struct listed_session *items,
                      size_t count, size_t shown)
 {
     if (!cli->json && count > 0) {
-        cli_line(cli, CLI_DIM,
+        cli_println(cli, CLI_DIM,
                  "SESSION            EPHEMERALS WATCHES     AGE  SILENT  "
                  "ADDRESS               SERVER, IDENTITIES");
     }
     for (size_t i = 0; i < count && i < shown; i++) {
         if (cli->json) {
-            put_json(&items[i]);
+            print_session_json(&items[i]);
         } else {
-            put_row(cli, &items[i]);
+            print_session_row(cli, &items[i]);
         }
     }
 }
@@ -174,7 +174,7 @@ struct group {
     int64_t sessions, ephemerals, watches;
 };
 
-static const char *group_of(const struct listed_session *session,
+static const char *session_group_name(const struct listed_session *session,
                             enum group_by by)
 {
     const char *name = by == BY_ADDRESS  ? session->address
@@ -202,7 +202,7 @@ static int compare_sizes(const void *a, const void *b)
 /* Merges the items that have the same name and sorts the result by descending
  * session count. items initially has one entry per session. Returns the number
  * of groups. */
-static size_t join_groups(struct group *items, size_t count)
+static size_t merge_groups(struct group *items, size_t count)
 {
     size_t kept = 0;
 
@@ -220,7 +220,7 @@ static size_t join_groups(struct group *items, size_t count)
     return kept;
 }
 
-static void put_group(const struct cli *cli, const struct group *group,
+static void print_group(const struct cli *cli, const struct group *group,
                       enum group_by by)
 {
     char line[1024];
@@ -231,18 +231,18 @@ static void put_group(const struct cli *cli, const struct group *group,
         json_int(&json, "sessions", group->sessions);
         json_int(&json, "ephemerals", group->ephemerals);
         json_int(&json, "watches", group->watches);
-        cli_put_json(&json);
+        cli_print_json(&json);
         return;
     }
     (void)snprintf(
         line, sizeof(line), "%8" PRId64 " %10" PRId64 " %7" PRId64 "  %s",
         group->sessions, group->ephemerals, group->watches, group->name);
-    cli_line(cli, CLI_PLAIN, line);
+    cli_println(cli, CLI_PLAIN, line);
 }
 
 /* Prints the sessions grouped by address, server or principal. Returns the
  * total number of groups. */
-static size_t put_groups(const struct cli *cli,
+static size_t print_groups(const struct cli *cli,
                          const struct listed_session *sessions, size_t count,
                          size_t shown, enum group_by by)
 {
@@ -251,18 +251,18 @@ static size_t put_groups(const struct cli *cli,
 
     for (size_t i = 0; i < count; i++) {
         groups[i] = (struct group){
-            group_of(&sessions[i], by), 1, sessions[i].ephemerals,
+            session_group_name(&sessions[i], by), 1, sessions[i].ephemerals,
             sessions[i].watches < 0 ? 0 : sessions[i].watches};
     }
-    groups_count = join_groups(groups, count);
+    groups_count = merge_groups(groups, count);
     if (!cli->json && count > 0) {
-        cli_line(cli, CLI_DIM,
+        cli_println(cli, CLI_DIM,
                  by == BY_ADDRESS  ? "SESSIONS EPHEMERALS WATCHES  ADDRESS"
                  : by == BY_SERVER ? "SESSIONS EPHEMERALS WATCHES  SERVER"
                                    : "SESSIONS EPHEMERALS WATCHES  IDENTITIES");
     }
     for (size_t i = 0; i < groups_count && i < shown; i++) {
-        put_group(cli, &groups[i], by);
+        print_group(cli, &groups[i], by);
     }
     mem_free(groups);
     return groups_count;
@@ -270,12 +270,12 @@ static size_t put_groups(const struct cli *cli,
 
 /* ---- the command --------------------------------------------------------- */
 
-static size_t choose(struct session_list *list, const struct choice *choice)
+static size_t filter_sessions(struct session_list *list, const struct session_filter *filter)
 {
     size_t kept = 0;
 
     for (size_t i = 0; i < list->count; i++) {
-        if (is_chosen(choice, &list->items[i])) {
+        if (matches_filter(filter, &list->items[i])) {
             struct listed_session session = list->items[kept];
 
             list->items[kept++] = list->items[i];
@@ -285,7 +285,7 @@ static size_t choose(struct session_list *list, const struct choice *choice)
     return kept;
 }
 
-static void put_end(const struct cli *cli, const struct session_list *list,
+static void print_summary(const struct cli *cli, const struct session_list *list,
                     size_t chosen, size_t lines, size_t shown, bool asked)
 {
     size_t away = 0;
@@ -310,7 +310,7 @@ static void put_end(const struct cli *cli, const struct session_list *list,
 
 /* Parses the arguments as session IDs into *ids, which the caller must free on
  * success. Returns CLI_USAGE after reporting an invalid ID. */
-static int read_ids(struct cli *cli, const struct cli_args *args, int64_t **ids)
+static int parse_session_ids(struct cli *cli, const struct cli_args *args, int64_t **ids)
 {
     *ids = MEM_ARRAY(int64_t, (size_t)args->count + 1);
     for (int i = 0; i < args->count; i++) {
@@ -325,43 +325,43 @@ static int read_ids(struct cli *cli, const struct cli_args *args, int64_t **ids)
 
 static int run_sessions(struct cli *cli, const struct cli_args *args)
 {
-    int64_t by = cli_number(args, OPTION_BY, -1); /* -1 means no grouping. */
-    struct choice choice = {.address = cli_value(args, OPTION_ADDRESS),
-                            .who = cli_value(args, OPTION_WHO),
+    int64_t by = cli_opt_number(args, OPTION_BY, -1); /* -1 means no grouping. */
+    struct session_filter filter = {.address = cli_opt_value(args, OPTION_ADDRESS),
+                            .who = cli_opt_value(args, OPTION_WHO),
                             .ephemerals =
-                                cli_number(args, OPTION_EPHEMERALS, 0),
+                                cli_opt_number(args, OPTION_EPHEMERALS, 0),
                             .ids_count = args->count};
-    int64_t most = cli_number(args, 'n', cli->json ? 0 : SHOWN);
+    int64_t most = cli_opt_number(args, 'n', cli->json ? 0 : DEFAULT_ROWS);
     struct session_list list;
     struct reports reports;
     size_t count, shown, lines;
-    int status = read_ids(cli, args, &choice.ids);
+    int status = parse_session_ids(cli, args, &filter.ids);
 
     if (status != CLI_OK) {
         return status;
     }
-    status = cli_reports_ask(cli, ZK_OP_SESSIONS, NULL, &reports);
+    status = cli_fetch_reports(cli, ZK_OP_SESSIONS, NULL, &reports);
     if (status != CLI_OK) {
-        mem_free(choice.ids);
+        mem_free(filter.ids);
         return status;
     }
     session_list_make(&reports, &list);
-    count = choose(&list, &choice);
-    mem_free(choice.ids);
+    count = filter_sessions(&list, &filter);
+    mem_free(filter.ids);
     shown = most == 0 ? SIZE_MAX : (size_t)most;
     if (by >= 0) {
-        lines = put_groups(cli, list.items, count, shown, (enum group_by)by);
+        lines = print_groups(cli, list.items, count, shown, (enum group_by)by);
     } else {
         enum column column =
-            (enum column)cli_number(args, OPTION_SORT, EPHEMERALS);
+            (enum column)cli_opt_number(args, OPTION_SORT, EPHEMERALS);
 
-        qsort_r(list.items, count, sizeof(*list.items), compare, &column);
+        qsort_r(list.items, count, sizeof(*list.items), compare_by_column, &column);
         lines = count;
-        put_rows(cli, list.items, count, shown);
+        print_sessions(cli, list.items, count, shown);
     }
-    status = cli_reports_status(cli, "sessions", &list.reports);
+    status = cli_check_reports(cli, "sessions", &list.reports);
     if (status == CLI_OK || status == CLI_FAILED) {
-        put_end(cli, &list, count, lines, shown, choice.ids_count > 0);
+        print_summary(cli, &list, count, lines, shown, filter.ids_count > 0);
     }
     session_list_finish(&list);
     return status;
@@ -369,13 +369,13 @@ static int run_sessions(struct cli *cli, const struct cli_args *args)
 
 /* Returns the address of the server that owns the local session id, or NULL if
  * there is no such local session. The caller must free the result. */
-static char *find_local(struct cli *cli, int64_t id)
+static char *find_local_session_server(struct cli *cli, int64_t id)
 {
     struct session_list list;
     struct reports reports;
     char *server = NULL;
 
-    if (cli_reports_ask(cli, ZK_OP_SESSIONS, NULL, &reports) != CLI_OK) {
+    if (cli_fetch_reports(cli, ZK_OP_SESSIONS, NULL, &reports) != CLI_OK) {
         return NULL;
     }
     session_list_make(&reports, &list);
@@ -390,27 +390,27 @@ static char *find_local(struct cli *cli, int64_t id)
     return server;
 }
 
-static int end_local(struct cli *cli, int64_t id)
+static int close_local_session(struct cli *cli, int64_t id)
 {
     const char *hosts = cli->hosts;
-    char *server = find_local(cli, id);
+    char *server = find_local_session_server(cli, id);
     struct corral *client;
     int status, code = CORRAL_NO_NODE;
 
     if (server != NULL) {
-        cli_client_end(cli);
+        cli_close_session(cli);
         cli->hosts = server;
         client = cli_client(cli, &status);
         code = client == NULL ? CORRAL_CONNECTION_LOSS
                               : client_end_session_wait(client, id);
-        cli_client_end(cli);
+        cli_close_session(cli);
         cli->hosts = hosts;
         mem_free(server);
     }
     return code;
 }
 
-static int end_session(struct cli *cli, const char *id, int64_t number)
+static int close_session(struct cli *cli, const char *id, int64_t number)
 {
     struct corral *client;
     int status, code;
@@ -421,7 +421,7 @@ static int end_session(struct cli *cli, const char *id, int64_t number)
     }
     code = client_end_session_wait(client, number);
     if (code == CORRAL_NO_NODE) {
-        code = end_local(cli, number);
+        code = close_local_session(cli, number);
     }
     switch (code) {
         case CORRAL_OK:
@@ -429,7 +429,7 @@ static int end_session(struct cli *cli, const char *id, int64_t number)
                        (uint64_t)number);
             return CLI_OK;
         case CORRAL_NO_AUTH:
-            return cli_fail_admin(cli, "session end");
+            return cli_fail_needs_admin(cli, "session end");
         case CORRAL_NO_NODE:
             return cli_error_about(cli, CLI_NO_NODE,
                                    "session end: there is no such session", id);
@@ -442,16 +442,16 @@ static int end_session(struct cli *cli, const char *id, int64_t number)
     }
 }
 
-static int run_end(struct cli *cli, const struct cli_args *args)
+static int run_session_end(struct cli *cli, const struct cli_args *args)
 {
     int64_t *ids;
-    int status = read_ids(cli, args, &ids);
+    int status = parse_session_ids(cli, args, &ids);
 
     if (status != CLI_OK) {
         return status;
     }
     for (int i = 0; i < args->count && status == CLI_OK; i++) {
-        status = end_session(cli, args->words[i], ids[i]);
+        status = close_session(cli, args->words[i], ids[i]);
     }
     mem_free(ids);
     return status;
@@ -479,5 +479,5 @@ const struct cli_command cli_session_commands[] = {
      sessions_options, 0, -1, run_sessions,
      .example = "sessions --address 10.0.0.7"},
     {"session end", "ID...", "Ends sessions, and deletes their ephemerals.",
-     NULL, 1, -1, run_end, .example = "session end 0x100000000000001"},
+     NULL, 1, -1, run_session_end, .example = "session end 0x100000000000001"},
     {0}};

@@ -14,7 +14,7 @@
 #define COLUMNS 120 /* Output width at which text is wrapped. */
 #define ROW_FORMAT "%-*s  %-10s %-11s %6s %7s %8s  %-7s "
 
-static void number_text(int64_t value, char text[32])
+static void format_number(int64_t value, char text[32])
 {
     if (value == STATE_UNKNOWN) {
         (void)snprintf(text, 32, "-");
@@ -23,7 +23,7 @@ static void number_text(int64_t value, char text[32])
     }
 }
 
-static void disk_text(const struct server_state *state, char text[32])
+static void format_free_disk_space(const struct server_state *state, char text[32])
 {
     double megabytes = (double)state->disk_free_bytes / 1e6;
 
@@ -39,7 +39,7 @@ static void disk_text(const struct server_state *state, char text[32])
 
 /* Returns the version to display. For a string such as "3.10.0-corral-0.2.0",
  * this is only the Corral version. */
-static const char *version_text(const struct server_state *state)
+static const char *display_version(const struct server_state *state)
 {
     const char *own = strstr(state->version, "corral-");
 
@@ -50,7 +50,7 @@ static const char *version_text(const struct server_state *state)
 
 /* Formats the server's number and address, as in "2 zk2.example:2181". Returns
  * the length. */
-static int name_text(const struct server *server, char *text, size_t size)
+static int format_server_name(const struct server *server, char *text, size_t size)
 {
     if (server->state.number == 0) {
         return snprintf(text, size, "%s", server->address);
@@ -61,7 +61,7 @@ static int name_text(const struct server *server, char *text, size_t size)
 
 /* Prints text and a newline, starting at the given column of the current line.
  * Text that does not fit wraps onto indented lines. */
-static void put_text(const struct cli *cli, enum cli_color color,
+static void print_wrapped(const struct cli *cli, enum cli_color color,
                      const char *text, size_t column)
 {
     size_t indent = column > COLUMNS - 40 ? 4 : column;
@@ -76,61 +76,61 @@ static void put_text(const struct cli *cli, enum cli_color color,
         }
         part =
             text_printf("%.*s", blank == NULL ? 0 : (int)(blank - text), text);
-        cli_line(cli, color, part);
+        cli_println(cli, color, part);
         mem_free(part);
         text = blank == NULL ? text : blank + 1;
         (void)printf("%*s", (int)indent, "");
         column = indent;
     }
-    cli_line(cli, color, text);
+    cli_println(cli, color, text);
 }
 
-static void put_health(const struct cli *cli, const struct server_state *state,
+static void print_health(const struct cli *cli, const struct server_state *state,
                        size_t column)
 {
     if (state->problem[0] != '\0') {
-        put_text(cli, CLI_RED, state->problem, column);
+        print_wrapped(cli, CLI_RED, state->problem, column);
     } else if (state->warning[0] != '\0') {
-        put_text(cli, CLI_YELLOW, state->warning, column);
+        print_wrapped(cli, CLI_YELLOW, state->warning, column);
     } else {
-        cli_line(cli, CLI_GREEN, "ok");
+        cli_println(cli, CLI_GREEN, "ok");
     }
 }
 
-static void put_table(const struct cli *cli, const struct servers *servers)
+static void print_server_table(const struct cli *cli, const struct servers *servers)
 {
     int width = 6; /* At least the length of the heading "SERVER". */
     char line[1024], name[400];
 
     for (size_t i = 0; i < servers->count; i++) {
-        int len = name_text(&servers->items[i], name, sizeof(name));
+        int len = format_server_name(&servers->items[i], name, sizeof(name));
 
         width = len > width ? len : width;
     }
     (void)snprintf(line, sizeof(line), ROW_FORMAT, width, "SERVER", "ROLE",
                    "ZXID", "LAG", "CLIENTS", "DISKFREE", "VERSION");
-    cli_put(cli, CLI_DIM, line);
-    cli_line(cli, CLI_DIM, "HEALTH");
+    cli_print(cli, CLI_DIM, line);
+    cli_println(cli, CLI_DIM, "HEALTH");
     for (size_t i = 0; i < servers->count; i++) {
         const struct server_state *state = &servers->items[i].state;
         char zxid[32] = "-", lag[32], clients[32], disk[32];
 
-        (void)name_text(&servers->items[i], name, sizeof(name));
+        (void)format_server_name(&servers->items[i], name, sizeof(name));
         if (state->role[0] != '\0') {
             (void)snprintf(zxid, sizeof(zxid), "0x%" PRIx64, state->zxid);
         }
-        number_text(state->lag, lag);
-        number_text(state->connections, clients);
-        disk_text(state, disk);
+        format_number(state->lag, lag);
+        format_number(state->connections, clients);
+        format_free_disk_space(state, disk);
         (void)snprintf(line, sizeof(line), ROW_FORMAT, width, name,
                        state->role[0] != '\0' ? state->role : "-", zxid, lag,
-                       clients, disk, version_text(state));
-        cli_put(cli, CLI_PLAIN, line);
-        put_health(cli, state, strlen(line));
+                       clients, disk, display_version(state));
+        cli_print(cli, CLI_PLAIN, line);
+        print_health(cli, state, strlen(line));
     }
 }
 
-static size_t count_answers(const struct servers *servers)
+static size_t count_responding_servers(const struct servers *servers)
 {
     size_t count = 0;
 
@@ -142,25 +142,25 @@ static size_t count_answers(const struct servers *servers)
 
 /* Prints whether the ensemble is available and how many more voter failures it
  * can tolerate. */
-static void put_quorum(const struct cli *cli, const struct servers *servers)
+static void print_quorum_summary(const struct cli *cli, const struct servers *servers)
 {
     size_t quorum = servers->voters / 2 + 1, up = servers->voters_up;
-    size_t answers = count_answers(servers);
+    size_t answers = count_responding_servers(servers);
     char line[200];
 
     if (servers->refuses_writes) {
-        cli_line(cli, CLI_RED,
+        cli_println(cli, CLI_RED,
                  "Writes that add data are refused: disks are full.");
     }
     if (servers->voters == 1 && servers->count > 1 && servers->serves) {
-        cli_line(cli, CLI_YELLOW,
+        cli_println(cli, CLI_YELLOW,
                  "Only one server votes: without it the ensemble stops. "
                  "'corral member promote N' gives another one a vote.");
         return;
     }
     if (servers->voters < 2 || servers->missing > 0) {
         if (!servers->serves) {
-            cli_line(cli, CLI_RED,
+            cli_println(cli, CLI_RED,
                      answers > 0
                          ? "Nobody serves clients."
                          : "No server has answered. If there are others, name "
@@ -188,7 +188,7 @@ static void put_quorum(const struct cli *cli, const struct servers *servers)
                        "may fail.",
                        up, servers->voters, up - quorum);
     }
-    cli_line(cli,
+    cli_println(cli,
              !servers->serves       ? CLI_RED
              : up < servers->voters ? CLI_YELLOW
                                     : CLI_PLAIN,
@@ -197,7 +197,7 @@ static void put_quorum(const struct cli *cli, const struct servers *servers)
 
 /* Prints each distinct piece of advice once, with the servers to which it
  * applies. */
-static void put_advice(const struct cli *cli, const struct servers *servers)
+static void print_advice(const struct cli *cli, const struct servers *servers)
 {
     for (size_t i = 0; i < servers->count; i++) {
         const char *advice = servers->items[i].state.advice;
@@ -213,12 +213,12 @@ static void put_advice(const struct cli *cli, const struct servers *servers)
                 continue;
             }
             repeated = repeated || k < i;
-            (void)name_text(other, name, sizeof(name));
+            (void)format_server_name(other, name, sizeof(name));
             buf_printf(&line, "%s%s", line.len > 0 ? ", " : "", name);
         }
         if (advice != NULL && !repeated) {
             buf_printf(&line, ": %s", advice);
-            cli_line(cli, CLI_PLAIN, buf_text(&line));
+            cli_println(cli, CLI_PLAIN, buf_text(&line));
         }
         buf_finish(&line);
     }
@@ -253,7 +253,7 @@ static void describe_history(const struct server_history *history,
 
 /* Prints the state of each server's history. It is shown separately because a
  * paused history or a gap does not make a server unhealthy. */
-static void put_histories(const struct cli *cli, const struct servers *servers)
+static void print_history_states(const struct cli *cli, const struct servers *servers)
 {
     for (size_t i = 0; i < servers->count; i++) {
         const struct server *server = &servers->items[i];
@@ -271,14 +271,14 @@ static void put_histories(const struct cli *cli, const struct servers *servers)
         }
         buf_append_text(&line, ": ");
         describe_history(history, &line);
-        put_text(cli,
+        print_wrapped(cli,
                  strcmp(history->state, "paused") == 0 ? CLI_YELLOW : CLI_DIM,
                  buf_text(&line), 0);
         buf_finish(&line);
     }
 }
 
-static void print_missing(const struct cli *cli, const struct servers *servers)
+static void warn_about_missing_info(const struct cli *cli, const struct servers *servers)
 {
     (void)fflush(stdout);
     if (servers->serves && servers->missing > 0) {
@@ -299,27 +299,27 @@ static void print_missing(const struct cli *cli, const struct servers *servers)
     }
 }
 
-static int show(struct cli *cli, const struct servers *servers)
+static int print_status(struct cli *cli, const struct servers *servers)
 {
     if (cli->json) {
         struct buf text = {0};
         struct json json = {.out = &text};
 
         servers_json(servers, &json);
-        cli_put_object(buf_bytes(&text));
+        cli_print_raw_json(buf_bytes(&text));
         buf_finish(&text);
     } else {
-        put_table(cli, servers);
-        put_histories(cli, servers);
-        put_quorum(cli, servers);
-        put_advice(cli, servers);
+        print_server_table(cli, servers);
+        print_history_states(cli, servers);
+        print_quorum_summary(cli, servers);
+        print_advice(cli, servers);
         if (servers->limits_open) {
-            put_text(cli, CLI_PLAIN,
+            print_wrapped(cli, CLI_PLAIN,
                      "Any client may change or delete the quotas. To prevent "
                      "that, set 'administrators' in each zoo.cfg.",
                      0);
         }
-        print_missing(cli, servers);
+        warn_about_missing_info(cli, servers);
     }
     if (!servers->serves) {
         return CLI_UNREACHABLE;
@@ -330,10 +330,10 @@ static int show(struct cli *cli, const struct servers *servers)
 int status_show(struct cli *cli)
 {
     struct servers servers;
-    int status = cli_servers_ask(cli, &servers);
+    int status = cli_query_server_states(cli, &servers);
 
     if (status == CLI_OK) {
-        status = show(cli, &servers);
+        status = print_status(cli, &servers);
         servers_finish(&servers);
     }
     return status;

@@ -14,7 +14,7 @@
 
 /* Refresh interval. It is long because each refresh opens a session on every
  * server. */
-#define EVERY_MS 5000
+#define REFRESH_INTERVAL_MS 5000
 enum { OPTION_ONCE = CLI_OPTION_LAST };
 
 static const struct cli_option top_options[] = {
@@ -24,7 +24,7 @@ static const struct cli_option top_options[] = {
 
 /* Redraws the screen. The terminal size is read each time because it may have
  * changed. */
-static void draw(const struct cli *cli, const struct buf *load)
+static void redraw_screen(const struct cli *cli, const struct buf *load)
 {
     struct winsize window = {0};
 
@@ -42,21 +42,21 @@ static void draw(const struct cli *cli, const struct buf *load)
  * terminal is resized. */
 static void wait_and_draw(struct cli *cli, const struct buf *load)
 {
-    int64_t until_ms = clock_monotonic_ms() + EVERY_MS;
+    int64_t until_ms = clock_monotonic_ms() + REFRESH_INTERVAL_MS;
     int64_t left_ms;
 
-    draw(cli, load);
+    redraw_screen(cli, load);
     while (!cli_interrupted(cli) &&
            (left_ms = until_ms - clock_monotonic_ms()) > 0) {
         if ((cli_wait(cli, -1, (int)left_ms) & CLI_WAKE_WINDOW) != 0) {
-            draw(cli, load);
+            redraw_screen(cli, load);
         }
     }
 }
 
 static int run_top(struct cli *cli, const struct cli_args *args)
 {
-    bool once = cli->json || !cli->terminal || cli_has(args, OPTION_ONCE);
+    bool once = cli->json || !cli->terminal || cli_has_opt(args, OPTION_ONCE);
     struct buf load = {0};
     int status;
 
@@ -64,22 +64,22 @@ static int run_top(struct cli *cli, const struct cli_args *args)
         struct json json = {.out = &load};
         struct reports reports;
 
-        status = cli_reports_ask(cli, ZK_OP_LOAD, NULL, &reports);
+        status = cli_fetch_reports(cli, ZK_OP_LOAD, NULL, &reports);
         if (status != CLI_OK) {
             break;
         }
         buf_clear(&load);
         load_merge(&reports, true, &json);
         if (cli->json) {
-            cli_put_object(buf_bytes(&load));
+            cli_print_raw_json(buf_bytes(&load));
         } else if (once) {
             top_print(cli, buf_bytes(&load), 0, 80);
         } else {
-            cli_signals_take(cli);
+            cli_signals_intercept(cli);
             wait_and_draw(cli, &load);
         }
         if (once) {
-            status = cli_reports_status(cli, "top", &reports);
+            status = cli_check_reports(cli, "top", &reports);
         }
         reports_finish(&reports);
     } while (!once && !cli_interrupted(cli));

@@ -13,7 +13,7 @@
 #include "tools/corral/text.h"
 
 enum {
-    SHOWN = 20, /* Default number of rows to print. */
+    DEFAULT_ROWS = 20, /* Default number of rows to print. */
     OPTION_SORT = CLI_OPTION_LAST
 };
 
@@ -50,7 +50,7 @@ static struct slice child_name(const char *root, const char *path)
     return slice_make(path, strcspn(path, "/"));
 }
 
-static void take_subtree(struct cli_search *search,
+static void on_subtree_found(struct cli_search *search,
                          const struct cli_found *found)
 {
     struct usage_row *row =
@@ -60,7 +60,7 @@ static void take_subtree(struct cli_search *search,
     row->unreadable = found->stat == NULL;
 }
 
-static void take_ephemeral(struct cli_search *search,
+static void on_ephemeral_found(struct cli_search *search,
                            const struct cli_found *found)
 {
     if (found->stat != NULL) {
@@ -72,19 +72,19 @@ static void take_ephemeral(struct cli_search *search,
 /* Adds the subtree sizes and the ephemeral znodes to the totals. Stores the
  * subtree search in *subtrees, so that the caller can report unreadable
  * znodes. */
-static int add_nodes(struct usage *usage, struct cli_search *subtrees)
+static int collect_node_totals(struct usage *usage, struct cli_search *subtrees)
 {
     struct cli_search ephemerals = {.cli = usage->cli,
                                     .what = "usage",
                                     .path = usage->path,
-                                    .take = take_ephemeral,
+                                    .take = on_ephemeral_found,
                                     .arg = &usage->sums,
                                     .limit = -1};
     int status;
 
     find_request_init(&ephemerals.request, (struct slice){0});
     *subtrees = ephemerals;
-    subtrees->take = take_subtree;
+    subtrees->take = on_subtree_found;
     subtrees->request.depth = 1;
     ephemerals.request.kinds = ZK_FIND_EPHEMERAL;
     if (cli_client(usage->cli, &status) == NULL) {
@@ -94,7 +94,7 @@ static int add_nodes(struct usage *usage, struct cli_search *subtrees)
     return status == CLI_OK ? cli_search_run(&ephemerals) : status;
 }
 
-static bool has_answer(const struct reports *reports)
+static bool any_server_replied(const struct reports *reports)
 {
     for (size_t i = 0; i < reports->count; i++) {
         if (reports->items[i].code == CORRAL_OK) {
@@ -104,10 +104,10 @@ static bool has_answer(const struct reports *reports)
     return false;
 }
 
-static int add_reports(struct usage *usage, struct reports *reports)
+static int collect_server_reports(struct usage *usage, struct reports *reports)
 {
     char *query = text_printf("usage %s", usage->full_path);
-    int status = cli_reports_ask(usage->cli, ZK_OP_LOAD, query, reports);
+    int status = cli_fetch_reports(usage->cli, ZK_OP_LOAD, query, reports);
 
     for (size_t i = 0; status == CLI_OK && i < reports->count; i++) {
         struct report *report = &reports->items[i];
@@ -126,7 +126,7 @@ static int add_reports(struct usage *usage, struct reports *reports)
 
 /* Returns the path of the child name of path, or a copy of path if name is "".
  * The caller must free the result. */
-static char *path_below(const char *path, const char *name)
+static char *join_child_path(const char *path, const char *name)
 {
     bool slash = name[0] != '\0' && strcmp(path, "/") != 0;
 
@@ -141,7 +141,7 @@ static int get_quota(struct cli *cli, const char *path, const char *node,
     struct corral *client = cli_root_client(cli, &status);
 
     if (client != NULL) {
-        code = corral_get_wait(client, full, NULL, cli_answer(cli));
+        code = corral_get_wait(client, full, NULL, cli_result_slot(cli));
     }
     if (code == CORRAL_OK) {
         quota_parse(slice_make(cli->answer->data, cli->answer->data_len),
@@ -156,7 +156,7 @@ static int get_quota(struct cli *cli, const char *path, const char *node,
 static int read_limits(const struct usage *usage, const struct usage_row *row,
                        struct limits *limits)
 {
-    char *path = path_below(usage->full_path, row->name);
+    char *path = join_child_path(usage->full_path, row->name);
     int code = strcmp(path, "/") == 0
                    ? CORRAL_NO_NODE
                    : get_quota(usage->cli, path, QUOTA_LIMITS, &limits->limit);
@@ -175,22 +175,22 @@ static int read_limits(const struct usage *usage, const struct usage_row *row,
 
 /* ---- output -------------------------------------------------------------- */
 
-static bool is_known(const struct usage_row *row, size_t column)
+static bool is_value_known(const struct usage_row *row, size_t column)
 {
     return !row->closed && !(row->unreadable && column <= USAGE_DATA);
 }
 
-static bool is_rate(size_t column)
+static bool is_rate_column(size_t column)
 {
     return column == USAGE_READS || column == USAGE_WRITES;
 }
 
-static void json_values(struct json *json, const struct usage_row *row)
+static void add_row_values_json(struct json *json, const struct usage_row *row)
 {
     for (size_t i = 0; i < USAGE_COLUMNS; i++) {
-        if (!is_known(row, i)) {
+        if (!is_value_known(row, i)) {
             json_null(json, json_keys[i]);
-        } else if (is_rate(i)) {
+        } else if (is_rate_column(i)) {
             json_double(json, json_keys[i],
                         (double)(int64_t)(row->values[i] * 100 + 0.5) / 100);
         } else {
@@ -199,18 +199,18 @@ static void json_values(struct json *json, const struct usage_row *row)
     }
 }
 
-static void put_values(const struct usage_row *row)
+static void print_row_values(const struct usage_row *row)
 {
-    cli_end_data();
+    cli_ensure_newline();
     for (size_t i = 0; i < USAGE_COLUMNS; i++) {
         double value = row->values[i];
         char text[32] = "-";
 
-        if (is_known(row, i) && i == USAGE_DATA) {
+        if (is_value_known(row, i) && i == USAGE_DATA) {
             cli_size_format((int64_t)value, text);
-        } else if (is_known(row, i)) {
+        } else if (is_value_known(row, i)) {
             (void)snprintf(text, sizeof(text), "%.*f",
-                           is_rate(i) && value > 0 && value < 10, value);
+                           is_rate_column(i) && value > 0 && value < 10, value);
         }
         (void)printf("%8s ", text);
     }
@@ -218,7 +218,7 @@ static void put_values(const struct usage_row *row)
 
 /* Returns the percentage of the limit that is used, or -1 if there is no
  * limit. */
-static double percent_of(int64_t used, int64_t limit)
+static double percent_of_limit(int64_t used, int64_t limit)
 {
     if (limit <= 0) {
         return limit < 0 ? -1 : 100;
@@ -226,10 +226,10 @@ static double percent_of(int64_t used, int64_t limit)
     return 100 * (double)used / (double)limit;
 }
 
-static double fullest(const struct quota *used, int64_t count, int64_t bytes)
+static double highest_usage_percent(const struct quota *used, int64_t count, int64_t bytes)
 {
-    double of_count = percent_of(used->count, count);
-    double of_bytes = percent_of(used->bytes, bytes);
+    double of_count = percent_of_limit(used->count, count);
+    double of_bytes = percent_of_limit(used->bytes, bytes);
 
     return of_count > of_bytes ? of_count : of_bytes;
 }
@@ -237,7 +237,7 @@ static double fullest(const struct quota *used, int64_t count, int64_t bytes)
 /* Formats the usage of the hard limit that is closest to being reached, as in
  * "93%". Without a hard limit, the result is "93% soft" for a soft limit or "-"
  * for none. */
-static void limits_text(const struct limits *limits, char text[32])
+static void format_quota_usage(const struct limits *limits, char text[32])
 {
     const struct quota *limit = &limits->limit;
     double hard, soft;
@@ -246,8 +246,8 @@ static void limits_text(const struct limits *limits, char text[32])
     if (!limits->exist) {
         return;
     }
-    hard = fullest(&limits->used, limit->hard_count, limit->hard_bytes);
-    soft = fullest(&limits->used, limit->count, limit->bytes);
+    hard = highest_usage_percent(&limits->used, limit->hard_count, limit->hard_bytes);
+    soft = highest_usage_percent(&limits->used, limit->count, limit->bytes);
     if (hard >= 0 || soft >= 0) {
         (void)snprintf(text, 32, "%lld%%%s",
                        (long long)(hard >= 0 ? hard : soft),
@@ -255,12 +255,12 @@ static void limits_text(const struct limits *limits, char text[32])
     }
 }
 
-static void put_subtree_json(const char *path, const struct usage_row *row,
+static void print_subtree_json(const char *path, const struct usage_row *row,
                              const struct limits *limits)
 {
     struct json json = cli_json_begin("path", path);
 
-    json_values(&json, row);
+    add_row_values_json(&json, row);
     json_bool(&json, "fenced", row->fenced);
     json_bool(&json, "trial", row->trial);
     if (limits->exist) {
@@ -272,32 +272,32 @@ static void put_subtree_json(const char *path, const struct usage_row *row,
     } else {
         json_null(&json, "quota");
     }
-    cli_put_json(&json);
+    cli_print_json(&json);
 }
 
-static int put_subtree(const struct usage *usage, const struct usage_row *row)
+static int print_subtree_row(const struct usage *usage, const struct usage_row *row)
 {
     struct limits limits;
     int status = read_limits(usage, row, &limits);
-    char *path = path_below(usage->path, row->name), quota[32];
+    char *path = join_child_path(usage->path, row->name), quota[32];
 
     if (status == CLI_OK && usage->cli->json) {
-        put_subtree_json(path, row, &limits);
+        print_subtree_json(path, row, &limits);
     } else if (status == CLI_OK) {
-        put_values(row);
-        limits_text(&limits, quota);
+        print_row_values(row);
+        format_quota_usage(&limits, quota);
         (void)printf("%9s %-5s  ", quota,
                      row->fenced  ? "yes"
                      : row->trial ? "trial"
                                   : "-");
-        cli_put_name(usage->cli, path);
+        cli_print_name(usage->cli, path);
         (void)putchar('\n');
     }
     mem_free(path);
     return status;
 }
 
-static void put_identity(const struct cli *cli, const struct usage_row *row)
+static void print_identity_row(const struct cli *cli, const struct usage_row *row)
 {
     bool known = row->name[0] != '\0';
 
@@ -305,44 +305,44 @@ static void put_identity(const struct cli *cli, const struct usage_row *row)
         struct json json = cli_json_begin(NULL, NULL);
 
         json_text(&json, "identity", known ? row->name : NULL);
-        json_values(&json, row);
-        cli_put_json(&json);
+        add_row_values_json(&json, row);
+        cli_print_json(&json);
     } else {
-        put_values(row);
-        cli_put_name(cli, known ? row->name : "(not connected)");
+        print_row_values(row);
+        cli_print_name(cli, known ? row->name : "(not connected)");
         (void)putchar('\n');
     }
 }
 
-static void put_heading(const struct cli *cli, const char *text)
+static void print_heading(const struct cli *cli, const char *text)
 {
     if (!cli->json) {
-        cli_line(cli, CLI_DIM, text);
+        cli_println(cli, CLI_DIM, text);
     }
 }
 
-static int put_tables(const struct usage *usage)
+static int print_usage_tables(const struct usage *usage)
 {
     const struct cli *cli = usage->cli;
     const struct usage_rows *children = &usage->sums.children;
     const struct usage_rows *identities = &usage->sums.identities;
     int status;
 
-    put_heading(cli, "   NODES     DATA  READS/S WRITES/S    CONNS  WATCHES"
+    print_heading(cli, "   NODES     DATA  READS/S WRITES/S    CONNS  WATCHES"
                      "     QUOTA FENCE  PATH");
-    status = put_subtree(usage, usage->sums.whole);
+    status = print_subtree_row(usage, usage->sums.whole);
     for (size_t i = 0;
          status == CLI_OK && i < min_size(children->count, usage->shown); i++) {
-        status = put_subtree(usage, children->items[i]);
+        status = print_subtree_row(usage, children->items[i]);
     }
     if (status != CLI_OK) {
         return status;
     }
-    put_heading(cli, "");
-    put_heading(cli, "EPHEMERAL    DATA  READS/S WRITES/S    CONNS  WATCHES "
+    print_heading(cli, "");
+    print_heading(cli, "EPHEMERAL    DATA  READS/S WRITES/S    CONNS  WATCHES "
                      "IDENTITY");
     for (size_t i = 0; i < min_size(identities->count, usage->shown); i++) {
-        put_identity(cli, identities->items[i]);
+        print_identity_row(cli, identities->items[i]);
     }
     (void)fflush(stdout);
     if (!cli->json) {
@@ -360,30 +360,30 @@ static int put_tables(const struct usage *usage)
 
 /* ---- the command --------------------------------------------------------- */
 
-static int ask_and_put(struct usage *usage)
+static int collect_and_print_usage(struct usage *usage)
 {
     struct reports reports = {0};
     struct cli_search subtrees;
-    int status = add_nodes(usage, &subtrees);
+    int status = collect_node_totals(usage, &subtrees);
 
     if (status == CLI_OK) {
-        status = add_reports(usage, &reports);
+        status = collect_server_reports(usage, &reports);
     }
-    if (status == CLI_OK && has_answer(&reports)) {
+    if (status == CLI_OK && any_server_replied(&reports)) {
         if (strcmp(usage->full_path, "/") == 0) {
             usage_add_all_connections(&usage->sums);
         }
-        usage_sums_end(&usage->sums, usage->sort);
-        status = put_tables(usage);
-        cli_search_note_unreadable(&subtrees);
+        usage_sums_count_and_sort(&usage->sums, usage->sort);
+        status = print_usage_tables(usage);
+        cli_search_warn_unreadable(&subtrees);
     }
     if (status == CLI_OK) {
-        status = cli_reports_status(usage->cli, "usage", &reports);
+        status = cli_check_reports(usage->cli, "usage", &reports);
     }
     /* Check the session reports too, because a server may have missed only that
      * earlier query. */
     if (status == CLI_OK) {
-        status = cli_reports_status(usage->cli, "usage",
+        status = cli_check_reports(usage->cli, "usage",
                                     &usage->sums.sessions->reports);
     }
     reports_finish(&reports);
@@ -392,32 +392,32 @@ static int ask_and_put(struct usage *usage)
 
 static int run_usage(struct cli *cli, const struct cli_args *args)
 {
-    int64_t most = cli_number(args, 'n', cli->json ? 0 : SHOWN);
+    int64_t most = cli_opt_number(args, 'n', cli->json ? 0 : DEFAULT_ROWS);
     struct usage usage = {
         .cli = cli,
         .path = args->count > 0 ? args->words[0] : "/",
-        .sort = (enum usage_column)cli_number(args, OPTION_SORT, USAGE_NODES),
+        .sort = (enum usage_column)cli_opt_number(args, OPTION_SORT, USAGE_NODES),
         .shown = most == 0 ? SIZE_MAX : (size_t)most};
     const char *chroot = cli_chroot(cli);
     struct session_list sessions;
     struct reports reports;
-    int status = cli_reports_ask(cli, ZK_OP_SESSIONS, NULL, &reports);
+    int status = cli_fetch_reports(cli, ZK_OP_SESSIONS, NULL, &reports);
 
     if (status != CLI_OK) {
         return status;
     }
     session_list_make(&reports, &sessions);
-    if (has_answer(&sessions.reports)) {
+    if (any_server_replied(&sessions.reports)) {
         usage.full_path = text_printf(
             "%s%s", chroot,
             chroot[0] != '\0' && strcmp(usage.path, "/") == 0 ? ""
                                                               : usage.path);
         usage_sums_init(&usage.sums, &sessions);
-        status = ask_and_put(&usage);
+        status = collect_and_print_usage(&usage);
         usage_sums_finish(&usage.sums);
         mem_free(usage.full_path);
     } else {
-        status = cli_reports_status(cli, "usage", &sessions.reports);
+        status = cli_check_reports(cli, "usage", &sessions.reports);
     }
     session_list_finish(&sessions);
     return status;

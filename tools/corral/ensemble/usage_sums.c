@@ -15,13 +15,13 @@
  * to fit it. */
 #define IDENTITY_SIZE (HEAVY_HITTER_KEY_MAX + 1)
 
-struct usage_visit {
+struct usage_connection {
     struct usage_row *row;
     const struct listed_session *session;
 };
 
 /* The usage that one session contributes to one child subtree. */
-struct use {
+struct session_usage {
     struct slice name;
     int64_t session_id;
     /* Identity from a sample; NULL to rely on the session list. */
@@ -45,7 +45,7 @@ static struct usage_row *row_find(const struct usage_rows *rows,
     return link == NULL ? NULL : MAP_ENTRY(link, struct usage_row, link);
 }
 
-static struct usage_row *row_get(struct usage_rows *rows, struct slice name)
+static struct usage_row *row_find_or_create(struct usage_rows *rows, struct slice name)
 {
     struct usage_row *row = row_find(rows, name);
 
@@ -88,7 +88,7 @@ find_connected(const struct session_list *list, int64_t id)
     return session != NULL && session->server != NULL ? session : NULL;
 }
 
-static void join(char identity[IDENTITY_SIZE], const char *scheme,
+static void format_identity(char identity[IDENTITY_SIZE], const char *scheme,
                  const char *id)
 {
     id = id == NULL ? "" : id;
@@ -98,36 +98,36 @@ static void join(char identity[IDENTITY_SIZE], const char *scheme,
 
 /* Formats the session's first authenticated ID, or its IP address if it has
  * none. */
-static void identity_of(const struct listed_session *session,
+static void format_session_identity(const struct listed_session *session,
                         char identity[IDENTITY_SIZE])
 {
     const cJSON *id = cJSON_GetArrayItem(session->ids, 0);
 
     if (id == NULL) {
-        join(identity, "ip", session->address);
+        format_identity(identity, "ip", session->address);
     } else {
-        join(identity, json_get_text(id, "scheme"), json_get_text(id, "id"));
+        format_identity(identity, json_get_text(id, "scheme"), json_get_text(id, "id"));
     }
 }
 
-static void add_values(struct usage_row *row, const struct use *use)
+static void add_values(struct usage_row *row, const struct session_usage *use)
 {
     for (size_t i = 0; i < USAGE_COLUMNS; i++) {
         row->values[i] += use->values[i];
     }
 }
 
-static void add_visit(struct usage_sums *sums, struct usage_row *row,
+static void record_row_connection(struct usage_sums *sums, struct usage_row *row,
                       const struct listed_session *session)
 {
     if (session != NULL) {
         sums->visits = mem_grow(sums->visits, &sums->visits_capacity,
                                 sums->visits_count + 1, sizeof(*sums->visits));
-        sums->visits[sums->visits_count++] = (struct usage_visit){row, session};
+        sums->visits[sums->visits_count++] = (struct usage_connection){row, session};
     }
 }
 
-static void add_use(struct usage_sums *sums, struct use use)
+static void add_session_usage(struct usage_sums *sums, struct session_usage use)
 {
     const struct listed_session *session =
         find_connected(sums->sessions, use.session_id);
@@ -135,22 +135,22 @@ static void add_use(struct usage_sums *sums, struct use use)
     char identity[IDENTITY_SIZE] = "";
 
     if (session != NULL) {
-        identity_of(session, identity);
+        format_session_identity(session, identity);
     }
     if (session != NULL || use.identity == NULL) {
         use.identity = identity;
     }
-    user = row_get(&sums->identities, slice_from_text(use.identity));
+    user = row_find_or_create(&sums->identities, slice_from_text(use.identity));
     add_values(user, &use);
-    add_visit(sums, user, session);
+    record_row_connection(sums, user, session);
     /* Clear the znode and data counts, because the subtree totals already
      * include them. */
     use.values[USAGE_NODES] = use.values[USAGE_DATA] = 0;
     add_values(sums->whole, &use);
-    add_visit(sums, sums->whole, session);
+    record_row_connection(sums, sums->whole, session);
     if (child != NULL) {
         add_values(child, &use);
-        add_visit(sums, child, session);
+        record_row_connection(sums, child, session);
     }
 }
 
@@ -169,11 +169,11 @@ static void add_fence(struct usage_sums *sums, struct slice name,
 
 /* Adds one line of a server's report. seconds is the length of the server's
  * sampling period. */
-static void add_line(struct usage_sums *sums, const cJSON *line, double seconds)
+static void add_report_line(struct usage_sums *sums, const cJSON *line, double seconds)
 {
     const char *name = json_get_text(line, "name");
     const char *session = json_get_text(line, "session");
-    struct use use = {
+    struct session_usage use = {
         .name = slice_from_text(name == NULL ? "" : name),
         .identity = json_get_text(line, "identity"),
         .values = {[USAGE_READS] = json_get_number(line, "reads", 0) / seconds,
@@ -183,19 +183,19 @@ static void add_line(struct usage_sums *sums, const cJSON *line, double seconds)
     char address[IDENTITY_SIZE];
 
     if (use.identity != NULL && use.identity[0] == '\0') {
-        join(address, "ip", json_get_text(line, "address"));
+        format_identity(address, "ip", json_get_text(line, "address"));
         use.identity = address;
     }
     if (json_get(line, "fenced") != NULL) {
         add_fence(sums, use.name, line);
     } else if (session != NULL && session_id_parse(session, &use.session_id)) {
-        add_use(sums, use);
+        add_session_usage(sums, use);
     }
 }
 
-static int compare_visits(const void *a, const void *b)
+static int compare_row_connections(const void *a, const void *b)
 {
-    return memcmp(a, b, sizeof(struct usage_visit));
+    return memcmp(a, b, sizeof(struct usage_connection));
 }
 
 /* Orders rows by descending value of the column that arg points to. Ties are
@@ -243,14 +243,14 @@ void usage_sums_finish(struct usage_sums *sums)
 struct usage_row *usage_add_nodes(struct usage_sums *sums, struct slice name,
                                   int64_t nodes, int64_t bytes)
 {
-    const struct use use = {
+    const struct session_usage use = {
         .values = {
             [USAGE_NODES] = (double)nodes, [USAGE_DATA] = (double)bytes}};
     struct usage_row *row = sums->whole;
 
     add_values(row, &use);
     if (name.len > 0) {
-        row = row_get(&sums->children, name);
+        row = row_find_or_create(&sums->children, name);
         add_values(row, &use);
     }
     return row;
@@ -259,9 +259,9 @@ struct usage_row *usage_add_nodes(struct usage_sums *sums, struct slice name,
 void usage_add_ephemeral(struct usage_sums *sums, struct slice name,
                          const struct corral_stat *stat)
 {
-    add_use(
+    add_session_usage(
         sums,
-        (struct use){
+        (struct session_usage){
             .name = name,
             .session_id = stat->ephemeral_owner,
             .values = {[USAGE_NODES] = 1, [USAGE_DATA] = stat->data_length}});
@@ -278,7 +278,7 @@ void usage_add_report(struct usage_sums *sums, struct report *report)
         double period_ms = json_get_number(line, "period_ms", 0);
 
         seconds = period_ms > 1000 ? period_ms / 1000 : seconds;
-        add_line(sums, line, seconds);
+        add_report_line(sums, line, seconds);
         cJSON_Delete(line);
     }
 }
@@ -289,20 +289,20 @@ void usage_add_all_connections(struct usage_sums *sums)
         const struct listed_session *session = &sums->sessions->items[i];
 
         if (session->server != NULL) {
-            add_use(sums, (struct use){.session_id = session->id});
+            add_session_usage(sums, (struct session_usage){.session_id = session->id});
         }
     }
 }
 
-void usage_sums_end(struct usage_sums *sums, enum usage_column column)
+void usage_sums_count_and_sort(struct usage_sums *sums, enum usage_column column)
 {
-    struct usage_visit *visits = sums->visits;
+    struct usage_connection *visits = sums->visits;
 
     if (sums->visits_count > 0) {
-        qsort(visits, sums->visits_count, sizeof(*visits), compare_visits);
+        qsort(visits, sums->visits_count, sizeof(*visits), compare_row_connections);
     }
     for (size_t i = 0; i < sums->visits_count; i++) {
-        if (i == 0 || compare_visits(&visits[i - 1], &visits[i]) != 0) {
+        if (i == 0 || compare_row_connections(&visits[i - 1], &visits[i]) != 0) {
             visits[i].row->values[USAGE_CONNECTIONS]++;
         }
     }

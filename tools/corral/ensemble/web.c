@@ -50,7 +50,7 @@ struct ensembles {
     size_t count;
 };
 
-static void log_nothing(void *arg, enum corral_log_level level,
+static void discard_log_line(void *arg, enum corral_log_level level,
                         const char *line)
 {
     (void)arg;
@@ -70,9 +70,9 @@ static int add_ensemble(struct cli *cli, struct ensembles *ensembles,
     struct hosts *parsed;
 
     ensembles->names[i] = name;
-    ensembles->options[i] = access_options(&cli->access);
+    ensembles->options[i] = security_client_options(&cli->access);
     ensembles->options[i].hosts = hosts;
-    ensembles->options[i].log = log_nothing;
+    ensembles->options[i].log = discard_log_line;
     ensembles->items[i] = (struct gateway_ensemble){
         .name = name, .options = &ensembles->options[i]};
     if (hosts_create(hosts, true, 0, &parsed, &reason) != 0) {
@@ -103,7 +103,7 @@ static void ensembles_finish(struct ensembles *ensembles)
     mem_free(ensembles->items);
 }
 
-static int serve(struct cli *cli, const struct http_settings *settings,
+static int serve_http(struct cli *cli, const struct http_settings *settings,
                  const struct ensembles *ensembles)
 {
     struct buf why = {0};
@@ -119,10 +119,10 @@ static int serve(struct cli *cli, const struct http_settings *settings,
         buf_finish(&why);
         return status;
     }
-    console_route(http);
+    console_add_route(http);
     gateway =
         gateway_create(http, ensembles->items, ensembles->count, SESSIONS_MAX);
-    cli_signals_take(cli);
+    cli_signals_intercept(cli);
     http_start(http);
     (void)snprintf(url, sizeof(url),
                    settings->address != NULL &&
@@ -134,9 +134,9 @@ static int serve(struct cli *cli, const struct http_settings *settings,
     if (cli->json) {
         struct json json = cli_json_begin("url", url);
 
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else {
-        cli_line(cli, CLI_PLAIN, url);
+        cli_println(cli, CLI_PLAIN, url);
     }
     (void)fflush(stdout);
     while (!cli_interrupted(cli)) {
@@ -149,7 +149,7 @@ static int serve(struct cli *cli, const struct http_settings *settings,
     return CLI_OK;
 }
 
-int cli_web(struct cli *cli, const char *listen, const char *names,
+int cli_serve_web(struct cli *cli, const char *listen, const char *names,
             char *const *words, int given)
 {
     size_t count = given == 0 ? 1 : (size_t)given;
@@ -171,7 +171,7 @@ int cli_web(struct cli *cli, const char *listen, const char *names,
         status = cli_error_about(cli, CLI_USAGE, "not ADDRESS:PORT", listen);
     }
     if (status == CLI_OK) {
-        status = serve(cli, &settings, &ensembles);
+        status = serve_http(cli, &settings, &ensembles);
     }
     ensembles_finish(&ensembles);
     return status;

@@ -9,7 +9,7 @@
  * listen is "ADDRESS:PORT", or NULL for the default. names is passed on to
  * http_settings. words holds "NAME=HOSTS" for each ensemble; if there are none,
  * cli->hosts is used. */
-int cli_web(struct cli *cli, const char *listen, const char *names,
+int cli_serve_web(struct cli *cli, const char *listen, const char *names,
             char *const *words, int given);
 
 #endif

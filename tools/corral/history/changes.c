@@ -15,7 +15,7 @@
 
 #define INDENT "    "
 
-static void put_author(const struct cli *cli, const struct corral_entry *entry)
+static void print_author(const struct cli *cli, const struct corral_entry *entry)
 {
     if ((entry->flags & CORRAL_ENTRY_BY_SERVER) != 0) {
         (void)fputs("  by the leader, as it was no longer used", stdout);
@@ -23,28 +23,28 @@ static void put_author(const struct cli *cli, const struct corral_entry *entry)
     }
     if (entry->users != NULL && entry->users[0] != '\0') {
         (void)fputs("  by ", stdout);
-        cli_put_name(cli, entry->users);
+        cli_print_name(cli, entry->users);
     }
     if (entry->address != NULL) {
         (void)fputs("  from ", stdout);
-        cli_put_name(cli, entry->address);
+        cli_print_name(cli, entry->address);
     }
     if (entry->session != 0) {
         (void)printf("  session 0x%" PRIx64, (uint64_t)entry->session);
     }
 }
 
-void cli_put_change(const struct cli *cli, const struct corral_entry *entry)
+void cli_print_change(const struct cli *cli, const struct corral_entry *entry)
 {
     bool removes = entry->kind == CORRAL_ENTRY_DELETED ||
                    entry->kind == CORRAL_ENTRY_EXPIRED;
     char time[40], kind[16];
 
     cli_time_format(entry->time, time);
-    cli_put(cli, CLI_DIM, time);
+    cli_print(cli, CLI_DIM, time);
     (void)printf("  0x%" PRIx64 "  ", (uint64_t)entry->zxid);
     (void)snprintf(kind, sizeof(kind), "%-9s", corral_entry_text(entry->kind));
-    cli_put(cli,
+    cli_print(cli,
             removes                               ? CLI_RED
             : entry->kind == CORRAL_ENTRY_CREATED ? CLI_GREEN
                                                   : CLI_YELLOW,
@@ -53,8 +53,8 @@ void cli_put_change(const struct cli *cli, const struct corral_entry *entry)
         (void)puts("this server does not know the changes up to here");
         return;
     }
-    cli_put_name(cli, entry->path);
-    put_author(cli, entry);
+    cli_print_name(cli, entry->path);
+    print_author(cli, entry);
     (void)putchar('\n');
 }
 
@@ -68,7 +68,7 @@ struct patch {
     const uint8_t *shown_end;
 };
 
-static void put_line(void *arg, char sign, struct slice line)
+static void print_patch_line(void *arg, char sign, struct slice line)
 {
     const struct patch *patch = arg;
     struct buf text = {0};
@@ -80,7 +80,7 @@ static void put_line(void *arg, char sign, struct slice line)
     buf_printf(&text, INDENT "%c%s%s", sign, sign == '.' ? ".." : " ",
                patch->label);
     cli_escape(&text, line, CLI_ESCAPE_LINE);
-    cli_line(patch->cli,
+    cli_println(patch->cli,
              sign == '-'   ? CLI_RED
              : sign == '+' ? CLI_GREEN
                            : CLI_DIM,
@@ -88,13 +88,13 @@ static void put_line(void *arg, char sign, struct slice line)
     buf_finish(&text);
 }
 
-static struct slice data_of(const struct corral_entry *entry)
+static struct slice entry_data(const struct corral_entry *entry)
 {
     return entry == NULL ? SLICE_LITERAL("")
                          : slice_make(entry->data, entry->data_len);
 }
 
-static bool ends_line(struct slice text)
+static bool ends_with_newline(struct slice text)
 {
     return text.len > 0 && text.ptr[text.len - 1] == '\n';
 }
@@ -104,7 +104,7 @@ static bool is_binary(struct slice data)
     return data.len > 0 && !utf8_is_text(data);
 }
 
-static void put_data(const struct cli *cli, struct slice from, struct slice to)
+static void print_data_diff(const struct cli *cli, struct slice from, struct slice to)
 {
     struct patch patch = {.cli = cli, .label = ""};
     struct buf dumps[2] = {{0}, {0}};
@@ -114,25 +114,25 @@ static void put_data(const struct cli *cli, struct slice from, struct slice to)
         cli_hex_dump(&dumps[1], to);
         from = buf_bytes(&dumps[0]);
         to = buf_bytes(&dumps[1]);
-    } else if (from.len > 0 && to.len > 0 && ends_line(from) != ends_line(to)) {
+    } else if (from.len > 0 && to.len > 0 && ends_with_newline(from) != ends_with_newline(to)) {
         patch.shown_end =
-            ends_line(from) ? from.ptr + from.len : to.ptr + to.len;
+            ends_with_newline(from) ? from.ptr + from.len : to.ptr + to.len;
     }
-    line_diff(from, to, put_line, &patch);
+    line_diff(from, to, print_patch_line, &patch);
     buf_finish(&dumps[0]);
     buf_finish(&dumps[1]);
 }
 
-static void put_values(const struct cli *cli, const struct corral_entry *from,
+static void print_value_diff(const struct cli *cli, const struct corral_entry *from,
                        const struct corral_entry *to)
 {
-    const char *no_old = from == NULL ? NULL : cli_value_missing(from);
-    const char *no_new = to == NULL ? NULL : cli_value_missing(to);
+    const char *no_old = from == NULL ? NULL : cli_missing_value_reason(from);
+    const char *no_new = to == NULL ? NULL : cli_missing_value_reason(to);
 
     if (no_old != NULL) {
         (void)printf(INDENT "(before: %s)\n", no_old);
     }
-    put_data(cli, data_of(from), data_of(to));
+    print_data_diff(cli, entry_data(from), entry_data(to));
     if (no_new != NULL) {
         (void)printf(INDENT "(after: %s)\n", no_new);
     }
@@ -148,7 +148,7 @@ static void put_values(const struct cli *cli, const struct corral_entry *from,
 /* Appends the entry's ACL to text, one line per ACL entry. Omits the open ACL
  * of a znode that was created or deleted (other is NULL), because it carries no
  * information. */
-static void write_acl(struct buf *text, const struct corral_entry *entry,
+static void append_acl_lines(struct buf *text, const struct corral_entry *entry,
                       const struct corral_entry *other)
 {
     struct arena *arena;
@@ -171,15 +171,15 @@ static void write_acl(struct buf *text, const struct corral_entry *entry,
     arena_destroy(arena);
 }
 
-static void put_acls(const struct cli *cli, const struct corral_entry *from,
+static void print_acl_diff(const struct cli *cli, const struct corral_entry *from,
                      const struct corral_entry *to, int differs)
 {
     struct patch patch = {.cli = cli, .label = "(ACL) "};
     struct buf before = {0}, after = {0};
 
-    write_acl(&before, from, to);
-    write_acl(&after, to, from);
-    line_diff(buf_bytes(&before), buf_bytes(&after), put_line, &patch);
+    append_acl_lines(&before, from, to);
+    append_acl_lines(&after, to, from);
+    line_diff(buf_bytes(&before), buf_bytes(&after), print_patch_line, &patch);
     if (from != NULL && to != NULL &&
         slice_equal(buf_bytes(&before), buf_bytes(&after))) {
         (void)puts((differs & CORRAL_DIFFERS_ACL) != 0
@@ -190,7 +190,7 @@ static void put_acls(const struct cli *cli, const struct corral_entry *from,
     buf_finish(&after);
 }
 
-void cli_put_patch(const struct cli *cli, const struct corral_entry *from,
+void cli_print_patch(const struct cli *cli, const struct corral_entry *from,
                    const struct corral_entry *to, int differs)
 {
     int whole = CORRAL_DIFFERS_CREATED | CORRAL_DIFFERS_DELETED;
@@ -199,9 +199,9 @@ void cli_put_patch(const struct cli *cli, const struct corral_entry *from,
         return;
     }
     if ((differs & (whole | ENTRIES_ANY_DATA)) != 0) {
-        put_values(cli, from, to);
+        print_value_diff(cli, from, to);
     }
     if ((differs & (whole | ENTRIES_ANY_ACL)) != 0) {
-        put_acls(cli, from, to, differs);
+        print_acl_diff(cli, from, to, differs);
     }
 }

@@ -25,7 +25,7 @@ static const struct cli_option follow_options[] = {
      .help = "ends after as many, with their last transaction"},
     {0}};
 
-struct following {
+struct subscription {
     struct cli *cli;
     const char *path;
     struct corral_follower *follower;
@@ -40,7 +40,7 @@ struct following {
 
 /* ---- output -------------------------------------------------------------- */
 
-static void put_entry(const struct cli *cli, const struct corral_entry *entry)
+static void print_entry(const struct cli *cli, const struct corral_entry *entry)
 {
     bool removes = entry->kind == CORRAL_ENTRY_DELETED ||
                    entry->kind == CORRAL_ENTRY_EXPIRED ||
@@ -49,54 +49,54 @@ static void put_entry(const struct cli *cli, const struct corral_entry *entry)
                 entry->kind == CORRAL_ENTRY_APPEARED;
 
     (void)printf("0x%" PRIx64 " ", (uint64_t)entry->zxid);
-    cli_put(cli,
+    cli_print(cli,
             removes ? CLI_RED
             : adds  ? CLI_GREEN
                     : CLI_YELLOW,
             corral_entry_text(entry->kind));
     (void)putchar(' ');
-    cli_put_name(cli, entry->path);
+    cli_print_name(cli, entry->path);
     if (removes) {
         /* Omit the last value of a deleted znode, which would look like a new
          * value. */
     } else if ((entry->flags & CORRAL_ENTRY_FORGOTTEN) != 0) {
-        cli_put(cli, CLI_DIM, " (forgotten)");
+        cli_print(cli, CLI_DIM, " (forgotten)");
     } else if ((entry->flags & CORRAL_ENTRY_NOT_RECORDED) != 0) {
-        cli_put(cli, CLI_DIM, " (not recorded)");
+        cli_print(cli, CLI_DIM, " (not recorded)");
     } else if ((entry->flags & CORRAL_ENTRY_DATA_LOST) != 0) {
-        cli_put(cli, CLI_DIM, " (damaged)");
+        cli_print(cli, CLI_DIM, " (damaged)");
     } else if (entry->data_len > 0) {
         (void)putchar(' ');
-        cli_put_bytes(slice_make(entry->data, entry->data_len));
+        cli_print_bytes(slice_make(entry->data, entry->data_len));
     }
     (void)putchar('\n');
 }
 
-static void put_event(struct following *following,
+static void print_event(struct subscription *subscription,
                       const struct corral_feed_event *event)
 {
-    const struct cli *cli = following->cli;
+    const struct cli *cli = subscription->cli;
 
     if (cli->json) {
         struct json json = cli_json_begin("event", feed_event_name(event));
 
         json_feed_event(&json, event);
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else if (event->entry != NULL) {
-        put_entry(cli, event->entry);
+        print_entry(cli, event->entry);
     } else if (event->type == CORRAL_FEED_STALE) {
-        following->was_stale = true;
+        subscription->was_stale = true;
         cli_notice(cli, "no connection: the changes come later");
-    } else if (event->type == CORRAL_FEED_CURRENT && !following->once) {
+    } else if (event->type == CORRAL_FEED_CURRENT && !subscription->once) {
         (void)fflush(stdout);
         cli_notice(cli,
-                   following->was_stale ? "caught up" : "waits for changes");
+                   subscription->was_stale ? "caught up" : "waits for changes");
     }
     if (event->id != NULL) {
-        (void)snprintf(following->id, sizeof(following->id), "%s", event->id);
+        (void)snprintf(subscription->id, sizeof(subscription->id), "%s", event->id);
     }
     if (event->id != NULL || event->entry != NULL) {
-        following->at_id = event->id != NULL;
+        subscription->at_id = event->id != NULL;
     }
 }
 
@@ -104,25 +104,25 @@ static void put_event(struct following *following,
 
 /* Resumes the subscription on a new client that the caller has opened. Returns
  * the exit status. */
-static int go_on(struct following *following, struct corral *client)
+static int resume_subscription(struct subscription *subscription, struct corral *client)
 {
-    struct corral_follower *ended = following->follower;
+    struct corral_follower *ended = subscription->follower;
     int code;
 
     if (client == NULL) {
         return CLI_USAGE;
     }
-    code = corral_follow_continue(client, ended, &following->follower);
+    code = corral_follow_continue(client, ended, &subscription->follower);
     corral_follow_stop(ended);
-    return cli_fail(following->cli, code, "follow", following->path);
+    return cli_fail(subscription->cli, code, "follow", subscription->path);
 }
 
 /* Connects cli->client to the next untried server. Returns false if none is
  * left. Each server has its own history gaps, so a cursor is reported as too
  * old only after every server has rejected it. */
-static bool try_next_server(struct following *following)
+static bool try_next_server(struct subscription *subscription)
 {
-    struct cli *cli = following->cli;
+    struct cli *cli = subscription->cli;
     const char *all = cli->hosts;
     bool connected = false;
 
@@ -130,17 +130,17 @@ static bool try_next_server(struct following *following)
     if (cli->shell || strchr(all, ',') == NULL) {
         return false;
     }
-    while (!connected && *following->untried != '\0' && !cli_interrupted(cli)) {
-        const char *host = following->untried;
+    while (!connected && *subscription->untried != '\0' && !cli_interrupted(cli)) {
+        const char *host = subscription->untried;
         size_t len = strcspn(host, ",");
         const char *chroot =
             memchr(host, '/', len) != NULL ? "" : cli_chroot(cli);
         char *one = text_printf("%.*s%s", (int)len, host, chroot);
 
-        following->untried += len + (host[len] == ',');
-        cli_client_end(cli);
+        subscription->untried += len + (host[len] == ',');
+        cli_close_session(cli);
         cli->hosts = one;
-        connected = cli_client_opened(cli) != NULL &&
+        connected = cli_client_nowait(cli) != NULL &&
                     corral_connect_wait(cli->client, CONNECT_MS) == CORRAL_OK &&
                     corral_set_hosts(cli->client, all) == CORRAL_OK;
         cli->hosts = all;
@@ -149,18 +149,18 @@ static bool try_next_server(struct following *following)
     return connected;
 }
 
-static int fail(struct following *following,
+static int report_feed_error(struct subscription *subscription,
                 const struct corral_feed_event *end)
 {
     const char *why =
         end->reason[0] != '\0' ? end->reason : corral_code_text(end->code);
     char text[REASON_SIZE * 2];
 
-    if (following->cli->json) {
-        put_event(following, end);
+    if (subscription->cli->json) {
+        print_event(subscription, end);
     }
     (void)fflush(stdout);
-    following->id[0] = '\0';
+    subscription->id[0] = '\0';
     (void)snprintf(text, sizeof(text), "follow: %s%.*s%s",
                    end->code == CORRAL_HISTORY_UNKNOWN ? "too old or unknown: "
                                                        : "",
@@ -168,54 +168,54 @@ static int fail(struct following *following,
                    end->code == CORRAL_HISTORY_UNKNOWN
                        ? "; read everything again, with --state and no --from"
                        : "");
-    return cli_fail_as(following->cli, end->code, text, following->path);
+    return cli_fail_with_text(subscription->cli, end->code, text, subscription->path);
 }
 
 /* Counts the event and returns true if the command should exit. The command
  * exits only at the end of a transaction, so that a later run can resume from
  * there. */
-static bool is_done(struct following *following,
+static bool should_stop_after_event(struct subscription *subscription,
                     const struct corral_feed_event *event)
 {
     if (event->entry != NULL && event->entry->kind != CORRAL_ENTRY_NODE) {
-        following->left--;
+        subscription->left--;
     }
-    return (following->left <= 0 && event->id != NULL) ||
-           (following->once && event->type == CORRAL_FEED_CURRENT);
+    return (subscription->left <= 0 && event->id != NULL) ||
+           (subscription->once && event->type == CORRAL_FEED_CURRENT);
 }
 
-static int print_events(struct following *following)
+static int print_events(struct subscription *subscription)
 {
-    struct cli *cli = following->cli;
+    struct cli *cli = subscription->cli;
     const struct corral_feed_event *event;
     int status = CLI_OK;
 
     while (status == CLI_OK && !cli_interrupted(cli)) {
-        if (corral_follow_next(following->follower, 0, &event) != CORRAL_OK) {
+        if (corral_follow_next(subscription->follower, 0, &event) != CORRAL_OK) {
             if (fflush(stdout) != 0) {
                 return CLI_FAILED;
             }
-            cli_forget_mail(cli);
-            (void)corral_follow_next(following->follower, SIGNALS_EVERY_MS,
+            cli_discard_events(cli);
+            (void)corral_follow_next(subscription->follower, SIGNALS_EVERY_MS,
                                      &event);
         }
         if (event == NULL) {
             continue;
         }
         if (event->code == CORRAL_SESSION_EXPIRED) {
-            cli_client_end(cli);
-            status = go_on(following, cli_client_opened(cli));
+            cli_close_session(cli);
+            status = resume_subscription(subscription, cli_client_nowait(cli));
         } else if (event->code == CORRAL_HISTORY_UNKNOWN &&
-                   try_next_server(following)) {
-            status = go_on(following, cli->client);
+                   try_next_server(subscription)) {
+            status = resume_subscription(subscription, cli->client);
         } else if (event->type == CORRAL_FEED_END) {
-            status = fail(following, event);
+            status = report_feed_error(subscription, event);
         } else {
             if (event->entry != NULL || event->type == CORRAL_FEED_CURRENT) {
-                following->untried = cli->hosts;
+                subscription->untried = cli->hosts;
             }
-            put_event(following, event);
-            if (is_done(following, event)) {
+            print_event(subscription, event);
+            if (should_stop_after_event(subscription, event)) {
                 break;
             }
         }
@@ -225,18 +225,18 @@ static int print_events(struct following *following)
 
 static int run_follow(struct cli *cli, const struct cli_args *args)
 {
-    struct following following = {.cli = cli,
+    struct subscription subscription = {.cli = cli,
                                   .path =
                                       args->count > 0 ? args->words[0] : "/",
-                                  .once = cli_has(args, OPTION_ONCE),
+                                  .once = cli_has_opt(args, OPTION_ONCE),
                                   .untried = cli->hosts,
-                                  .left = cli_number(args, 'n', INT64_MAX)};
-    const char *from = cli_value(args, OPTION_FROM);
+                                  .left = cli_opt_number(args, 'n', INT64_MAX)};
+    const char *from = cli_opt_value(args, OPTION_FROM);
     struct corral_follow_options options;
     struct corral *client;
     int status;
 
-    if (feed_parse_beginning(from == NULL ? "now" : from, clock_wall_ms(),
+    if (feed_parse_start(from == NULL ? "now" : from, clock_wall_ms(),
                              &options)) {
         return cli_error_about(cli, CLI_USAGE,
                                "--from is the id of an event, a zxid (0x...), "
@@ -247,22 +247,22 @@ static int run_follow(struct cli *cli, const struct cli_args *args)
     if (client == NULL) {
         return status;
     }
-    options.with_state = cli_has(args, OPTION_STATE);
+    options.with_state = cli_has_opt(args, OPTION_STATE);
     status = cli_fail(
         cli,
-        corral_follow(client, following.path, &options, &following.follower),
-        "follow", following.path);
+        corral_follow(client, subscription.path, &options, &subscription.follower),
+        "follow", subscription.path);
     if (status != CLI_OK) {
         return status;
     }
-    cli_signals_take(cli);
-    cli_end_data();
-    status = print_events(&following);
-    corral_follow_stop(following.follower);
-    if (fflush(stdout) == 0 && !cli->json && following.id[0] != '\0') {
+    cli_signals_intercept(cli);
+    cli_ensure_newline();
+    status = print_events(&subscription);
+    corral_follow_stop(subscription.follower);
+    if (fflush(stdout) == 0 && !cli->json && subscription.id[0] != '\0') {
         cli_notice(cli, "to go on%s: --from %s",
-                   following.at_id ? "" : " from before the last transaction",
-                   following.id);
+                   subscription.at_id ? "" : " from before the last transaction",
+                   subscription.id);
     }
     cli->signal = cli->shell ? 0 : cli->signal;
     return status;

@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 
-#define AROUND 2 /* Unchanged context lines shown around each change. */
+#define CONTEXT_LINES 2 /* Unchanged context lines shown around each change. */
 /* Maximum number of cells in the LCS table. If more are needed, all lines
  * between the common prefix and suffix are reported as changed. */
 #define TABLE_MAX ((size_t)4 << 20)
@@ -26,7 +26,7 @@ struct edits {
     size_t count;
 };
 
-static struct text split(struct slice bytes)
+static struct text split_lines(struct slice bytes)
 {
     struct text text = {0};
 
@@ -46,7 +46,7 @@ static struct text split(struct slice bytes)
  * of a[i...] and b[j...], which is at most the square root of TABLE_MAX.
  * Returns NULL if the table would be too large. The caller must free the
  * result. */
-static uint16_t *make_table(const struct slice *a, size_t rows,
+static uint16_t *build_lcs_table(const struct slice *a, size_t rows,
                             const struct slice *b, size_t columns)
 {
     size_t wide = columns + 1;
@@ -67,7 +67,7 @@ static uint16_t *make_table(const struct slice *a, size_t rows,
     return common;
 }
 
-static void compare(const struct text *a, const struct text *b,
+static void compute_edits(const struct text *a, const struct text *b,
                     struct edits *edits)
 {
     size_t most = min_size(a->count, b->count), first = 0, last = 0, rows,
@@ -85,7 +85,7 @@ static void compare(const struct text *a, const struct text *b,
     rows = a->count - first - last;
     columns = b->count - first - last;
     if (rows > 0 && columns > 0) {
-        common = make_table(a->lines + first, rows, b->lines + first, columns);
+        common = build_lcs_table(a->lines + first, rows, b->lines + first, columns);
     }
     for (size_t i = 0, j = 0; i < rows || j < columns;) {
         bool both = i < rows && j < columns && common != NULL;
@@ -110,8 +110,8 @@ static void compare(const struct text *a, const struct text *b,
 
 static bool is_near_change(const struct edits *edits, size_t at)
 {
-    for (size_t i = at - min_size(at, AROUND);
-         i <= at + AROUND && i < edits->count; i++) {
+    for (size_t i = at - min_size(at, CONTEXT_LINES);
+         i <= at + CONTEXT_LINES && i < edits->count; i++) {
         if (edits->items[i].sign != ' ') {
             return true;
         }
@@ -129,10 +129,10 @@ void line_diff(struct slice before, struct slice after, line_diff_fn *put,
     if (slice_equal(before, after)) {
         return;
     }
-    a = split(before);
-    b = split(after);
+    a = split_lines(before);
+    b = split_lines(after);
     edits.items = MEM_ARRAY(struct edit, a.count + b.count);
-    compare(&a, &b, &edits);
+    compute_edits(&a, &b, &edits);
     for (size_t i = 0; i < edits.count; i++) {
         bool shown = is_near_change(&edits, i);
 

@@ -17,7 +17,7 @@
 #include "tools/corral/text.h"
 
 #define LINES_AT_TERMINAL 50
-#define LOOK_MS 5000 /* Timeout of the query in warn_if_unknown(). */
+#define PATH_CHECK_TIMEOUT_MS 5000 /* Timeout of the query in warn_if_path_unknown(). */
 
 enum {
     OPTION_SINCE = CLI_OPTION_LAST,
@@ -47,14 +47,14 @@ static const struct cli_option log_options[] = {
 
 /* ---- log --forget -------------------------------------------------------- */
 
-static void put_forgotten(const struct cli *cli, const struct reports *reports)
+static void print_redaction_reports(const struct cli *cli, const struct reports *reports)
 {
     int notes = 0;
 
     for (size_t i = 0; i < reports->count; i++) {
         const struct report *report = &reports->items[i];
 
-        cli_put(cli, CLI_PLAIN, report->server);
+        cli_print(cli, CLI_PLAIN, report->server);
         (void)printf(": %s%s%s\n",
                      report->code == CORRAL_OK ? "forgotten" : "NOT forgotten",
                      (report->notes & CORRAL_PAGE_STILL_ON_DISK) != 0
@@ -68,14 +68,14 @@ static void put_forgotten(const struct cli *cli, const struct reports *reports)
     }
     (void)puts(FORGET_BACKUPS);
     if (!forget_is_replicated(reports)) {
-        cli_line(cli, CLI_YELLOW,
+        cli_println(cli, CLI_YELLOW,
                  "warning: the redaction was not replicated, so servers that "
                  "are added later may show the values. See "
                  "history_forget_not_replicated in the servers' logs, and run "
                  "the command again");
     }
     if ((notes & FORGET_STILL_IN_TREE) != 0) {
-        cli_line(
+        cli_println(
             cli, CLI_YELLOW,
             "warning: the tree still has a value there. If it must go, too, "
             "set or delete the node, and forget again");
@@ -85,13 +85,13 @@ static void put_forgotten(const struct cli *cli, const struct reports *reports)
 /* Warns if the path neither exists nor appears in the history. Servers accept a
  * redaction for any path, so a misspelled path would silently leave the secret
  * in place. */
-static void warn_if_unknown(struct cli *cli, const char *path, bool recursive)
+static void warn_if_path_unknown(struct cli *cli, const char *path, bool recursive)
 {
     struct corral_history_options options = {
         .question = CORRAL_HISTORY_LOG,
         .depth = recursive ? CORRAL_ALL_DEPTHS : 0,
         .limit = 1,
-        .wait_ms = LOOK_MS};
+        .wait_ms = PATH_CHECK_TIMEOUT_MS};
     struct corral_page *kept = NULL, page;
     bool changed;
     int status;
@@ -102,7 +102,7 @@ static void warn_if_unknown(struct cli *cli, const char *path, bool recursive)
         return;
     }
     do {
-        page = cli_page_ask(client, path, &options, &kept);
+        page = cli_fetch_history_page(client, path, &options, &kept);
         changed =
             page.entries_count > 0 && page.entries[0].kind != CORRAL_ENTRY_GAP;
         options.next = page.next;
@@ -115,9 +115,9 @@ static void warn_if_unknown(struct cli *cli, const char *path, bool recursive)
     corral_page_free(kept);
 }
 
-static int run_forget(struct cli *cli, const struct cli_args *args)
+static int run_log_forget(struct cli *cli, const struct cli_args *args)
 {
-    struct forget_request request = {.recursive = cli_has(args, 'R')};
+    struct forget_request request = {.recursive = cli_has_opt(args, 'R')};
     const char *path = args->count > 0 ? args->words[0] : "";
     const char *chroot = cli_chroot(cli);
     struct reports reports;
@@ -134,7 +134,7 @@ static int run_forget(struct cli *cli, const struct cli_args *args)
     whole = text_printf("%s%s", chroot,
                         chroot[0] != '\0' && path[1] == '\0' ? "" : path);
     request.path = whole;
-    status = cli_forget_everywhere(cli, &request, &reports);
+    status = cli_redact_on_all_servers(cli, &request, &reports);
     mem_free(whole);
     if (status != CLI_OK) {
         return status;
@@ -146,21 +146,21 @@ static int run_forget(struct cli *cli, const struct cli_args *args)
         struct json json = cli_json_begin("path", path);
 
         forget_json(&reports, &json);
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else if (any) {
-        put_forgotten(cli, &reports);
+        print_redaction_reports(cli, &reports);
     }
     if (any) {
-        warn_if_unknown(cli, path, request.recursive);
+        warn_if_path_unknown(cli, path, request.recursive);
     }
-    status = cli_reports_status(cli, "log --forget", &reports);
+    status = cli_check_reports(cli, "log --forget", &reports);
     reports_finish(&reports);
     return status;
 }
 
 /* ---- log ----------------------------------------------------------------- */
 
-struct listing {
+struct log_listing {
     struct cli *cli;
     struct cli_history history;
     struct corral_history_options options;
@@ -168,35 +168,35 @@ struct listing {
     /* Maximum number of changes to print, or 0 for no limit. */
     int64_t lines_max;
     int64_t lines;
-    bool cut, gap, hides_who;
+    bool cut, gap, author_hidden;
 };
 
 static int read_log_options(struct cli *cli, const struct cli_args *args,
-                            struct listing *log)
+                            struct log_listing *log)
 {
     struct corral_history_options *options = &log->options;
     struct moment since, at;
 
-    if (cli_moment_option(cli, args, OPTION_SINCE, &since) != CLI_OK ||
-        cli_moment_option(cli, args, CLI_OPTION_AT, &at) != CLI_OK) {
+    if (cli_parse_time_option(cli, args, OPTION_SINCE, &since) != CLI_OK ||
+        cli_parse_time_option(cli, args, CLI_OPTION_AT, &at) != CLI_OK) {
         return CLI_USAGE;
     }
-    if ((cli_has(args, OPTION_SINCE) && since.kind == CORRAL_AT_NOW) ||
+    if ((cli_has_opt(args, OPTION_SINCE) && since.kind == CORRAL_AT_NOW) ||
         at.kind == CORRAL_AT_START) {
         return cli_error(cli, CLI_USAGE,
                          "log: no change lies since now, or before the start");
     }
     options->question = CORRAL_HISTORY_LOG;
-    options->user = cli_value(args, OPTION_USER);
+    options->user = cli_opt_value(args, OPTION_USER);
     options->moment = at.kind;
     options->at = at.at;
     options->since_zxid = since.kind == CORRAL_AT_ZXID ? since.at : 0;
     options->since_time = since.kind == CORRAL_AT_TIME ? since.at : 0;
     options->depth =
-        cli_has(args, 'R') || args->count == 0 ? CORRAL_ALL_DEPTHS : 0;
+        cli_has_opt(args, 'R') || args->count == 0 ? CORRAL_ALL_DEPTHS : 0;
     options->flags =
-        (cli_has(args, 'p') ? CORRAL_HISTORY_VALUES : 0) |
-        (cli_has(args, OPTION_DELETED) ? CORRAL_HISTORY_ONLY_DELETED : 0);
+        (cli_has_opt(args, 'p') ? CORRAL_HISTORY_VALUES : 0) |
+        (cli_has_opt(args, OPTION_DELETED) ? CORRAL_HISTORY_ONLY_DELETED : 0);
     /* Request one extra entry to detect whether the output is truncated. */
     options->limit = log->lines_max > 0 && log->lines_max < INT32_MAX
                          ? (int)log->lines_max + 1
@@ -206,9 +206,9 @@ static int read_log_options(struct cli *cli, const struct cli_args *args,
 
 static struct corral_page read_page(struct corral *client, void *arg)
 {
-    struct listing *log = arg;
+    struct log_listing *log = arg;
     struct corral_page page =
-        cli_page_ask(client, log->history.path, &log->options, &log->page);
+        cli_fetch_history_page(client, log->history.path, &log->options, &log->page);
 
     if (page.code == CORRAL_NO_AUTH && log->options.user != NULL) {
         page.reason =
@@ -218,7 +218,7 @@ static struct corral_page read_page(struct corral *client, void *arg)
     return page;
 }
 
-static void put_entry_json(const struct corral_entry *entry, bool with_data,
+static void print_entry_json(const struct corral_entry *entry, bool with_data,
                            const struct corral_entry *before)
 {
     struct json json = cli_json_begin(NULL, NULL);
@@ -229,10 +229,10 @@ static void put_entry_json(const struct corral_entry *entry, bool with_data,
         json_entry_node(&json, before, true);
         json_close(&json, '}');
     }
-    cli_put_json(&json);
+    cli_print_json(&json);
 }
 
-static void put_entry_patch(const struct cli *cli,
+static void print_entry_patch(const struct cli *cli,
                             const struct corral_entry *entry,
                             const struct corral_entry *before)
 {
@@ -241,22 +241,22 @@ static void put_entry_patch(const struct cli *cli,
 
     if (entry->kind == CORRAL_ENTRY_DELETED ||
         entry->kind == CORRAL_ENTRY_EXPIRED) {
-        cli_put_patch(cli, entry, NULL, CORRAL_DIFFERS_DELETED);
+        cli_print_patch(cli, entry, NULL, CORRAL_DIFFERS_DELETED);
     } else if (before != NULL) {
-        cli_put_patch(cli, before, entry,
+        cli_print_patch(cli, before, entry,
                       entries_differ(before, entry) & aspect);
     } else if (entry->kind != CORRAL_ENTRY_GAP) {
         if (entry->kind != CORRAL_ENTRY_CREATED) {
             (void)puts("    (what it was before is not known)");
         }
-        cli_put_patch(cli, NULL, entry,
+        cli_print_patch(cli, NULL, entry,
                       entry->kind == CORRAL_ENTRY_CREATED
                           ? CORRAL_DIFFERS_CREATED
                           : aspect);
     }
 }
 
-static void put_entry(struct listing *log, const struct corral_entry *entry)
+static void print_log_entry(struct log_listing *log, const struct corral_entry *entry)
 {
     bool patch = (log->options.flags & CORRAL_HISTORY_VALUES) != 0;
     const struct corral_entry *before = NULL;
@@ -270,16 +270,16 @@ static void put_entry(struct listing *log, const struct corral_entry *entry)
             .at = entry->zxid - 1,
             .flags = CORRAL_HISTORY_VALUES};
         struct corral_page page =
-            cli_page_ask(log->history.client, entry->path, &options, &state);
+            cli_fetch_history_page(log->history.client, entry->path, &options, &state);
 
         before = page.entries_count > 0 ? page.entries : NULL;
     }
     if (log->cli->json) {
-        put_entry_json(entry, patch, before);
+        print_entry_json(entry, patch, before);
     } else {
-        cli_put_change(log->cli, entry);
+        cli_print_change(log->cli, entry);
         if (patch) {
-            put_entry_patch(log->cli, entry, before);
+            print_entry_patch(log->cli, entry, before);
         }
     }
     corral_page_free(state);
@@ -288,7 +288,7 @@ static void put_entry(struct listing *log, const struct corral_entry *entry)
 /* Returns true if the server withheld the entry's author from this client.
  * Changes to /zookeeper/config are excluded because servers write that znode
  * without a session. */
-static bool hides_who(const struct corral_entry *entry)
+static bool is_author_hidden(const struct corral_entry *entry)
 {
     return entry->kind != CORRAL_ENTRY_GAP && entry->session == 0 &&
            (entry->flags & CORRAL_ENTRY_BY_SERVER) == 0 &&
@@ -297,7 +297,7 @@ static bool hides_who(const struct corral_entry *entry)
 
 /* Prints log->page, which must hold the first page, and then fetches and prints
  * the remaining pages. Returns the exit status. */
-static int put_pages(struct listing *log)
+static int print_log_pages(struct log_listing *log)
 {
     struct corral_page page = *log->page;
 
@@ -309,24 +309,24 @@ static int put_pages(struct listing *log)
             if (log->cut) {
                 return CLI_OK;
             }
-            put_entry(log, entry);
+            print_log_entry(log, entry);
             log->gap |= entry->kind == CORRAL_ENTRY_GAP;
             log->lines += entry->kind != CORRAL_ENTRY_GAP;
-            log->hides_who |= hides_who(entry);
+            log->author_hidden |= is_author_hidden(entry);
         }
         if (page.next == NULL || ferror(stdout)) {
             return CLI_OK;
         }
         if (cli_interrupted(log->cli)) {
-            return cli_signalled(log->cli, log->cli->signal);
+            return cli_signal_exit_status(log->cli, log->cli->signal);
         }
         log->options.next = page.next;
         page = read_page(log->history.client, log);
     }
-    return cli_history_fail(log->cli, &log->history, &page);
+    return cli_history_report_error(log->cli, &log->history, &page);
 }
 
-static void put_log_notices(const struct listing *log,
+static void print_log_notices(const struct log_listing *log,
                             const struct cli_args *args)
 {
     const struct cli *cli = log->cli;
@@ -336,18 +336,18 @@ static void put_log_notices(const struct listing *log,
         cli_notice(cli, "no such changes in the history%s",
                    log->options.depth == 0 ? " (-R looks below the node, too)"
                                            : "");
-    } else if (log->cut && !cli_has(args, 'n')) {
+    } else if (log->cut && !cli_has_opt(args, 'n')) {
         cli_notice(cli, "there are older changes: -n 0 shows all");
     }
     if (log->gap) {
         cli_notice(cli, "another server may have what lies in a gap: name it "
                         "alone in --servers");
     }
-    if (log->hides_who) {
+    if (log->author_hidden) {
         cli_notice(cli,
                    "administrators see who made the changes: " CLI_AS_OPERATOR);
     }
-    if (log->lines > 0 && cli_has(args, OPTION_DELETED)) {
+    if (log->lines > 0 && cli_has_opt(args, OPTION_DELETED)) {
         cli_notice(cli, "'corral revert --deleted PATH' brings back a node and "
                         "what was deleted with it");
     }
@@ -355,31 +355,31 @@ static void put_log_notices(const struct listing *log,
 
 static int run_log(struct cli *cli, const struct cli_args *args)
 {
-    struct listing log = {
+    struct log_listing log = {
         .cli = cli,
         .history = {.what = "log",
                     .path = args->count > 0 ? args->words[0] : "/",
                     .attempt = read_page,
                     .arg = &log},
-        .lines_max = cli_number(
+        .lines_max = cli_opt_number(
             args, 'n', cli->terminal && !cli->json ? LINES_AT_TERMINAL : 0)};
     int status;
 
-    if (cli_has(args, OPTION_FORGET)) {
-        return run_forget(cli, args);
+    if (cli_has_opt(args, OPTION_FORGET)) {
+        return run_log_forget(cli, args);
     }
     status = read_log_options(cli, args, &log);
     if (status == CLI_OK) {
-        status = cli_history_ask(cli, &log.history);
+        status = cli_history_query(cli, &log.history);
     }
     if (status == CLI_OK) {
-        cli_moment_notice(cli,
+        cli_report_resolved_zxid(cli,
                           &(struct moment){log.options.moment, log.options.at},
                           log.page->zxid, log.page->notes);
-        status = put_pages(&log);
+        status = print_log_pages(&log);
     }
     if (status == CLI_OK && !cli->json) {
-        put_log_notices(&log, args);
+        print_log_notices(&log, args);
     }
     corral_page_free(log.page);
     cli_history_finish(&log.history);
@@ -395,15 +395,15 @@ static const struct cli_option diff_options[] = {
      .help = "the later one (now)"},
     {0}};
 
-struct comparing {
+struct diff_job {
     const char *path;
     struct moment from, to;
     struct corral_diff *diff;
 };
 
-static struct corral_page compare(struct corral *client, void *arg)
+static struct corral_page request_diff(struct corral *client, void *arg)
 {
-    struct comparing *job = arg;
+    struct diff_job *job = arg;
     /* Request exact ACLs so that password hashes are compared. The hashes are
      * not printed. */
     const struct corral_diff_options options = {.from_moment = job->from.kind,
@@ -421,30 +421,30 @@ static struct corral_page compare(struct corral *client, void *arg)
                              : (struct corral_page){.code = code, .reason = ""};
 }
 
-static void put_difference(const struct cli *cli,
+static void print_difference(const struct cli *cli,
                            const struct corral_difference *item)
 {
     int differs = item->differs;
 
-    cli_put(cli, CLI_YELLOW,
+    cli_print(cli, CLI_YELLOW,
             (differs & CORRAL_DIFFERS_CREATED) != 0      ? "created   "
             : (differs & CORRAL_DIFFERS_DELETED) != 0    ? "deleted   "
             : (differs & CORRAL_DIFFERS_REPLACED) != 0   ? "replaced  "
             : (differs & CORRAL_DIFFERS_UNREADABLE) != 0 ? "unknown   "
                                                          : "changed   ");
-    cli_put_name(cli, item->path);
+    cli_print_name(cli, item->path);
     (void)puts((differs & CORRAL_DIFFERS_UNREADABLE) != 0
                    ? "  (you may not read it)"
                    : "");
-    cli_put_patch(cli, item->from, item->to, differs);
+    cli_print_patch(cli, item->from, item->to, differs);
 }
 
-static void put_diff(const struct cli *cli, const struct comparing *job)
+static void print_diff(const struct cli *cli, const struct diff_job *job)
 {
     const struct corral_diff *diff = job->diff;
 
-    cli_moment_notice(cli, &job->from, diff->from_zxid, diff->notes);
-    cli_moment_notice(cli, &job->to, diff->to_zxid, diff->notes);
+    cli_report_resolved_zxid(cli, &job->from, diff->from_zxid, diff->notes);
+    cli_report_resolved_zxid(cli, &job->to, diff->to_zxid, diff->notes);
     if (diff->from_zxid > diff->to_zxid) {
         cli_notice(cli, "--to is before --at: the changes are shown backwards");
     }
@@ -452,11 +452,11 @@ static void put_diff(const struct cli *cli, const struct comparing *job)
         struct json json = cli_json_begin("path", job->path);
 
         json_diff(&json, diff, true);
-        cli_put_json(&json);
+        cli_print_json(&json);
         return;
     }
     for (size_t i = 0; i < diff->count; i++) {
-        put_difference(cli, &diff->items[i]);
+        print_difference(cli, &diff->items[i]);
     }
     if (diff->count == 0) {
         cli_notice(cli, "no differences");
@@ -465,24 +465,24 @@ static void put_diff(const struct cli *cli, const struct comparing *job)
 
 static int run_diff(struct cli *cli, const struct cli_args *args)
 {
-    struct comparing job = {.path = args->words[0]};
+    struct diff_job job = {.path = args->words[0]};
     struct cli_history history = {
-        .what = "diff", .path = job.path, .attempt = compare, .arg = &job};
+        .what = "diff", .path = job.path, .attempt = request_diff, .arg = &job};
     int status =
-        cli_has(args, CLI_OPTION_AT)
-            ? cli_moment_option(cli, args, CLI_OPTION_AT, &job.from)
+        cli_has_opt(args, CLI_OPTION_AT)
+            ? cli_parse_time_option(cli, args, CLI_OPTION_AT, &job.from)
             : cli_error(cli, CLI_USAGE,
                         "diff: --at names the earlier moment (" MOMENT_EXAMPLES
                         ")");
 
     if (status == CLI_OK) {
-        status = cli_moment_option(cli, args, CLI_OPTION_TO, &job.to);
+        status = cli_parse_time_option(cli, args, CLI_OPTION_TO, &job.to);
     }
     if (status == CLI_OK) {
-        status = cli_history_ask(cli, &history);
+        status = cli_history_query(cli, &history);
     }
     if (status == CLI_OK) {
-        put_diff(cli, &job);
+        print_diff(cli, &job);
     }
     corral_diff_free(job.diff);
     cli_history_finish(&history);

@@ -16,10 +16,10 @@
 
 /* ---- points in time ------------------------------------------------------ */
 
-int cli_moment_option(struct cli *cli, const struct cli_args *args, int id,
+int cli_parse_time_option(struct cli *cli, const struct cli_args *args, int id,
                       struct moment *moment)
 {
-    const char *text = cli_value(args, id);
+    const char *text = cli_opt_value(args, id);
     const char *wrong =
         moment_parse(text == NULL ? "now" : text, clock_wall_ms(), moment);
 
@@ -27,7 +27,7 @@ int cli_moment_option(struct cli *cli, const struct cli_args *args, int id,
                          : cli_error_about(cli, CLI_USAGE, wrong, text);
 }
 
-void cli_moment_notice(const struct cli *cli, const struct moment *moment,
+void cli_report_resolved_zxid(const struct cli *cli, const struct moment *moment,
                        int64_t zxid, int notes)
 {
     char time[40];
@@ -53,7 +53,7 @@ void cli_moment_notice(const struct cli *cli, const struct moment *moment,
 
 /* ---- servers ------------------------------------------------------------- */
 
-struct corral_page cli_page_ask(struct corral *client, const char *path,
+struct corral_page cli_fetch_history_page(struct corral *client, const char *path,
                                 const struct corral_history_options *options,
                                 struct corral_page **page)
 {
@@ -67,7 +67,7 @@ struct corral_page cli_page_ask(struct corral *client, const char *path,
                          : (struct corral_page){.code = code, .reason = ""};
 }
 
-static bool others_may_know(int code)
+static bool should_try_other_servers(int code)
 {
     return code == CORRAL_HISTORY_UNKNOWN || code == CORRAL_HISTORY_OFF ||
            code == CORRAL_UNIMPLEMENTED;
@@ -75,7 +75,7 @@ static bool others_may_know(int code)
 
 /* Appends the zxid ranges that a server's history covers, merging adjacent
  * chapters (history segments) into one range. */
-static void put_chapters(struct buf *text, const struct corral_page *page)
+static void append_history_ranges(struct buf *text, const struct corral_page *page)
 {
     const struct corral_chapter *chapters = page->chapters;
     char time[40];
@@ -96,7 +96,7 @@ static void put_chapters(struct buf *text, const struct corral_page *page)
 
 /* Appends the address of a server that could not answer the query, followed by
  * the ranges that its history covers or by its error. */
-static void put_reach(struct buf *text, const struct cli_history *history,
+static void append_server_coverage(struct buf *text, const struct cli_history *history,
                       const struct corral_page *refusal)
 {
     static const struct corral_history_options chapters = {
@@ -107,10 +107,10 @@ static void put_reach(struct buf *text, const struct cli_history *history,
     corral_server(history->client, server, sizeof(server));
     buf_printf(text, "%s%s ", text->len == 0 ? "" : "; ", server);
     if (page.code == CORRAL_HISTORY_UNKNOWN && page.chapters_count == 0) {
-        page = cli_page_ask(history->client, history->path, &chapters, &asked);
+        page = cli_fetch_history_page(history->client, history->path, &chapters, &asked);
     }
     if (page.code == CORRAL_OK || page.code == CORRAL_HISTORY_UNKNOWN) {
-        put_chapters(text, &page);
+        append_history_ranges(text, &page);
     } else {
         buf_printf(text, "says: %s",
                    page.reason[0] != '\0' ? page.reason
@@ -121,7 +121,7 @@ static void put_reach(struct buf *text, const struct cli_history *history,
 
 /* Syncs with the leader and runs the query on the given client. A sync error is
  * ignored, because the query fails with the same error if it matters. */
-static struct corral_page attempt_at(struct cli_history *history,
+static struct corral_page query_server(struct cli_history *history,
                                      struct corral *client)
 {
     history->client = client;
@@ -133,7 +133,7 @@ static struct corral_page attempt_at(struct cli_history *history,
  * does not depend on which server was queried. If there is none, returns a page
  * with the code that best describes all failures. Appends a description of each
  * failure to reach. */
-static struct corral_page ask_others(struct cli *cli,
+static struct corral_page query_other_servers(struct cli *cli,
                                      struct cli_history *history, int code,
                                      struct buf *reach)
 {
@@ -144,7 +144,7 @@ static struct corral_page ask_others(struct cli *cli,
     corral_server(history->client, first, sizeof(first));
     /* The result can be ignored, because the call fails only for invalid
      * connection options, and the client has already connected with them. */
-    (void)cli_servers_ask(cli, &servers);
+    (void)cli_query_server_states(cli, &servers);
     for (size_t i = 0; i < servers.count - servers.newcomers; i++) {
         const struct server *server = &servers.items[i];
         char *hosts;
@@ -162,13 +162,13 @@ static struct corral_page ask_others(struct cli *cli,
             buf_printf(reach, "; %s was not reached", server->address);
             continue;
         }
-        page = attempt_at(history, history->other.client);
-        if (!others_may_know(page.code)) {
+        page = query_server(history, history->other.client);
+        if (!should_try_other_servers(page.code)) {
             cli_notice(cli, "%s lacks this in its history: %s answers", first,
                        server->address);
             break;
         }
-        put_reach(reach, history, &page);
+        append_server_coverage(reach, history, &page);
         code = code == CORRAL_HISTORY_UNKNOWN ? code : page.code;
         page = (struct corral_page){.code = code, .reason = ""};
     }
@@ -180,7 +180,7 @@ static struct corral_page ask_others(struct cli *cli,
     return page;
 }
 
-int cli_history_fail(const struct cli *cli, const struct cli_history *history,
+int cli_history_report_error(const struct cli *cli, const struct cli_history *history,
                      const struct corral_page *page)
 {
     const char *reason = page->reason;
@@ -197,12 +197,12 @@ int cli_history_fail(const struct cli *cli, const struct cli_history *history,
         return cli_fail(cli, page->code, history->what, history->path);
     }
     text = text_printf("%s: %s", history->what, reason);
-    status = cli_fail_as(cli, page->code, text, history->path);
+    status = cli_fail_with_text(cli, page->code, text, history->path);
     mem_free(text);
     return status;
 }
 
-int cli_history_ask(struct cli *cli, struct cli_history *history)
+int cli_history_query(struct cli *cli, struct cli_history *history)
 {
     struct buf reach = {0};
     struct corral_page page;
@@ -213,21 +213,21 @@ int cli_history_ask(struct cli *cli, struct cli_history *history)
     if (client == NULL) {
         return status;
     }
-    page = attempt_at(history, client);
-    if (others_may_know(page.code)) {
-        put_reach(&reach, history, &page);
-        page = ask_others(cli, history, page.code, &reach);
+    page = query_server(history, client);
+    if (should_try_other_servers(page.code)) {
+        append_server_coverage(&reach, history, &page);
+        page = query_other_servers(cli, history, page.code, &reach);
     }
-    if (others_may_know(page.code)) {
+    if (should_try_other_servers(page.code)) {
         text = text_printf("%s: %s: %s", history->what,
                            page.code == CORRAL_HISTORY_UNKNOWN
                                ? "unknown, as no history reaches there"
                                : "there is no history",
                            buf_text(&reach));
-        status = cli_fail_as(cli, page.code, text, NULL);
+        status = cli_fail_with_text(cli, page.code, text, NULL);
         mem_free(text);
     } else {
-        status = cli_history_fail(cli, history, &page);
+        status = cli_history_report_error(cli, history, &page);
     }
     buf_finish(&reach);
     return status;
@@ -240,7 +240,7 @@ void cli_history_finish(struct cli_history *history)
 
 /* ---- --at ---------------------------------------------------------------- */
 
-static struct corral_history_options state_of(const struct cli_past *past)
+static struct corral_history_options state_query_options(const struct cli_read_at *past)
 {
     return (struct corral_history_options){.question = CORRAL_HISTORY_STATE,
                                            .moment = CORRAL_AT_ZXID,
@@ -253,19 +253,19 @@ static struct corral_history_options state_of(const struct cli_past *past)
  * printing the resolved zxid. */
 static struct corral_page read_node(struct corral *client, void *arg)
 {
-    struct cli_past *past = arg;
+    struct cli_read_at *past = arg;
     struct corral_history_options options =
-        entries_ask_moment(past->moment.kind, past->moment.at);
+        entries_zxid_query(past->moment.kind, past->moment.at);
     struct corral_page page =
-        cli_page_ask(client, past->history.path, &options, &past->page);
+        cli_fetch_history_page(client, past->history.path, &options, &past->page);
 
     if (page.code == CORRAL_OK) {
-        past->zxid = entries_zxid_meant(past->moment.kind, &page);
+        past->zxid = entries_zxid_from_page(past->moment.kind, &page);
         past->notes = page.notes;
-        options = state_of(past);
+        options = state_query_options(past);
         do {
             page =
-                cli_page_ask(client, past->history.path, &options, &past->page);
+                cli_fetch_history_page(client, past->history.path, &options, &past->page);
             options.next = page.next;
         } while (page.entries_count == 0 && page.next != NULL);
         past->node = page.entries_count > 0 ? page.entries : NULL;
@@ -274,39 +274,39 @@ static struct corral_page read_node(struct corral *client, void *arg)
     return page;
 }
 
-int cli_past_open(struct cli *cli, const struct cli_args *args,
-                  const char *path, struct cli_past *past)
+int cli_read_at_open(struct cli *cli, const struct cli_args *args,
+                  const char *path, struct cli_read_at *past)
 {
     char text[80];
     int status;
 
-    *past = (struct cli_past){.history = {.what = args->name,
+    *past = (struct cli_read_at){.history = {.what = args->name,
                                           .path = path,
                                           .attempt = read_node,
                                           .arg = past}};
-    if (cli_has(args, 'w')) {
+    if (cli_has_opt(args, 'w')) {
         return cli_error(cli, CLI_USAGE, "%s: -w not with --at", args->name);
     }
-    status = cli_moment_option(cli, args, CLI_OPTION_AT, &past->moment);
+    status = cli_parse_time_option(cli, args, CLI_OPTION_AT, &past->moment);
     if (status == CLI_OK) {
-        status = cli_history_ask(cli, &past->history);
+        status = cli_history_query(cli, &past->history);
     }
     if (status != CLI_OK) {
         return status;
     }
-    cli_moment_notice(cli, &past->moment, past->zxid, past->notes);
+    cli_report_resolved_zxid(cli, &past->moment, past->zxid, past->notes);
     if (past->node != NULL) {
         return CLI_OK;
     }
     (void)snprintf(text, sizeof(text), "%s: no node at 0x%" PRIx64, args->name,
                    (uint64_t)past->zxid);
-    return cli_fail_as(cli, CORRAL_NO_NODE, text, path);
+    return cli_fail_with_text(cli, CORRAL_NO_NODE, text, path);
 }
 
-int cli_past_walk(struct cli *cli, const struct cli_past *past,
-                  const struct cli_past_walk *walk)
+int cli_read_at_walk(struct cli *cli, const struct cli_read_at *past,
+                  const struct cli_read_at_walk *walk)
 {
-    struct corral_history_options options = state_of(past);
+    struct corral_history_options options = state_query_options(past);
     struct corral_page *kept = NULL, page;
     int status;
 
@@ -314,10 +314,10 @@ int cli_past_walk(struct cli *cli, const struct cli_past *past,
     options.flags = walk->flags;
     options.cluster = past->page->cluster;
     do {
-        page = cli_page_ask(past->history.client, past->history.path, &options,
+        page = cli_fetch_history_page(past->history.client, past->history.path, &options,
                             &kept);
         for (size_t i = 0; i < page.entries_count; i++) {
-            if (!cli_path_is_below(page.entries[i].path, past->history.path)) {
+            if (!cli_path_is_within(page.entries[i].path, past->history.path)) {
                 page = (struct corral_page){
                     .code = CORRAL_DATA_INCONSISTENCY,
                     .reason = "the server names a node of another subtree"};
@@ -327,28 +327,28 @@ int cli_past_walk(struct cli *cli, const struct cli_past *past,
         }
         options.next = page.next;
     } while (page.next != NULL && !cli_interrupted(cli));
-    status = page.next != NULL ? cli_signalled(cli, cli->signal)
-                               : cli_history_fail(cli, &past->history, &page);
+    status = page.next != NULL ? cli_signal_exit_status(cli, cli->signal)
+                               : cli_history_report_error(cli, &past->history, &page);
     corral_page_free(kept);
     return status;
 }
 
-void cli_past_json(const struct cli_past *past, struct json *json)
+void cli_read_at_add_json(const struct cli_read_at *past, struct json *json)
 {
     if (past != NULL) {
-        json_moment(json, past->zxid, past->notes);
+        json_point_in_time(json, past->zxid, past->notes);
     }
 }
 
-void cli_past_finish(struct cli_past *past)
+void cli_read_at_finish(struct cli_read_at *past)
 {
     corral_page_free(past->page);
     cli_history_finish(&past->history);
 }
 
-const char *cli_value_missing(const struct corral_entry *entry)
+const char *cli_missing_value_reason(const struct corral_entry *entry)
 {
-    enum corral_why why = entry_why_no_value(entry);
+    enum corral_why why = entry_missing_data_reason(entry);
 
     if ((entry->flags & CORRAL_ENTRY_NOT_RECORDED) != 0) {
         return "the history does not record quota usage; read the current "

@@ -17,11 +17,11 @@
 
 /* Parses the option id as a point in time, which defaults to the present.
  * Returns CLI_OK, or CLI_USAGE after reporting an error. */
-int cli_moment_option(struct cli *cli, const struct cli_args *args, int id,
+int cli_parse_time_option(struct cli *cli, const struct cli_args *args, int id,
                       struct moment *moment);
 /* Prints to stderr the zxid to which a point in time was resolved, unless that
  * is obvious. notes holds the flags from the server's reply. */
-void cli_moment_notice(const struct cli *cli, const struct moment *moment,
+void cli_report_resolved_zxid(const struct cli *cli, const struct moment *moment,
                        int64_t zxid, int notes);
 
 /* A history query that can be retried on other servers. The caller sets what,
@@ -39,21 +39,21 @@ struct cli_history {
 /* Runs the query on the current server and, if its history cannot answer it, on
  * the other servers of the ensemble. Reports any error and returns the exit
  * status. */
-int cli_history_ask(struct cli *cli, struct cli_history *history);
+int cli_history_query(struct cli *cli, struct cli_history *history);
 /* Reports the error in page, if any, such as a failure to fetch a subsequent
  * page. Returns the exit status. */
-int cli_history_fail(const struct cli *cli, const struct cli_history *history,
+int cli_history_report_error(const struct cli *cli, const struct cli_history *history,
                      const struct corral_page *page);
 void cli_history_finish(struct cli_history *history);
 /* Fetches a page with corral_history_wait(), stores it in *page and frees the
  * previous *page. Returns a shallow copy that is valid as long as *page, or an
  * empty page with the error code if the call produced none. */
-struct corral_page cli_page_ask(struct corral *client, const char *path,
+struct corral_page cli_fetch_history_page(struct corral *client, const char *path,
                                 const struct corral_history_options *options,
                                 struct corral_page **page);
 
 /* A znode as it was at the point in time given by --at. */
-struct cli_past {
+struct cli_read_at {
     struct cli_history history;
     struct moment moment;
     int64_t zxid;
@@ -63,27 +63,27 @@ struct cli_past {
     const struct corral_entry *node;
 };
 /* Reads the znode at path as of the --at option. Reports any error and returns
- * the exit status. The caller must call cli_past_finish() even after an
+ * the exit status. The caller must call cli_read_at_finish() even after an
  * error. */
-int cli_past_open(struct cli *cli, const struct cli_args *args,
-                  const char *path, struct cli_past *past);
-/* Parameters of cli_past_walk(), which visits the historical znode and its
+int cli_read_at_open(struct cli *cli, const struct cli_args *args,
+                  const char *path, struct cli_read_at *past);
+/* Parameters of cli_read_at_walk(), which visits the historical znode and its
  * descendants down to depth, parents first, and returns the exit status. flags
  * is a mask of enum corral_history_flag. */
-struct cli_past_walk {
+struct cli_read_at_walk {
     int depth, flags;
     void (*visit)(void *arg, const struct corral_entry *node);
     void *arg;
 };
-int cli_past_walk(struct cli *cli, const struct cli_past *past,
-                  const struct cli_past_walk *walk);
-/* cli_past_json() adds the fields "zxid" and "clock_went_back" to json. It does
+int cli_read_at_walk(struct cli *cli, const struct cli_read_at *past,
+                  const struct cli_read_at_walk *walk);
+/* cli_read_at_add_json() adds the fields "zxid" and "clock_went_back" to json. It does
  * nothing if past is NULL. */
 struct json;
-void cli_past_json(const struct cli_past *past, struct json *json);
-void cli_past_finish(struct cli_past *past);
+void cli_read_at_add_json(const struct cli_read_at *past, struct json *json);
+void cli_read_at_finish(struct cli_read_at *past);
 /* Returns a static string that explains why the entry's value is unavailable,
  * or NULL if the value is available. */
-const char *cli_value_missing(const struct corral_entry *entry);
+const char *cli_missing_value_reason(const struct corral_entry *entry);
 
 #endif

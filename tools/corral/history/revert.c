@@ -32,7 +32,7 @@ static const struct cli_option revert_options[] = {
     PLAN_OPTIONS,
     {0}};
 
-struct planning {
+struct plan_job {
     struct cli *cli;
     const struct cli_args *args;
     struct cli_history history;
@@ -45,7 +45,7 @@ struct planning {
  * rejection. */
 static struct corral_page make_plan(struct corral *client, void *arg)
 {
-    struct planning *job = arg;
+    struct plan_job *job = arg;
     struct corral_page page;
     int code;
 
@@ -66,7 +66,7 @@ static struct corral_page make_plan(struct corral *client, void *arg)
 
 /* ---- the plan as text ---------------------------------------------------- */
 
-static void put_what_comes(const struct corral_entry *then)
+static void print_restored_value_summary(const struct corral_entry *then)
 {
     if (then->data == NULL) {
         (void)fputs("  no data", stdout);
@@ -81,7 +81,7 @@ static void put_what_comes(const struct corral_entry *then)
     }
 }
 
-static void put_step(const struct planning *job, const struct corral_step *step)
+static void print_plan_step(const struct plan_job *job, const struct corral_step *step)
 {
     static const enum cli_color colors[] = {CLI_GREEN, CLI_YELLOW, CLI_RED,
                                             CLI_YELLOW, CLI_BLUE};
@@ -90,20 +90,20 @@ static void put_step(const struct planning *job, const struct corral_step *step)
 
     (void)snprintf(action, sizeof(action), "%-9s",
                    corral_action_text(step->action));
-    cli_put(cli, colors[step->action], action);
-    cli_put_name(cli, step->path);
+    cli_print(cli, colors[step->action], action);
+    cli_print_name(cli, step->path);
     if (step->action == CORRAL_STEP_CREATE || step->action == CORRAL_STEP_SET) {
-        put_what_comes(step->then);
+        print_restored_value_summary(step->then);
     }
     if (step->why != CORRAL_WHY_NONE) {
         (void)printf("  (%s)", corral_why_text(step->why));
     }
     (void)putchar('\n');
     if (step->action == CORRAL_STEP_SET_ACL) {
-        cli_put_patch(cli, step->now, step->then,
+        cli_print_patch(cli, step->now, step->then,
                       entries_differ(step->now, step->then) & ENTRIES_ANY_ACL);
-    } else if (step->action != CORRAL_STEP_STAYS && cli_has(job->args, 'p')) {
-        cli_put_patch(cli, step->now, step->then,
+    } else if (step->action != CORRAL_STEP_STAYS && cli_has_opt(job->args, 'p')) {
+        cli_print_patch(cli, step->now, step->then,
                       entries_differ(step->now, step->then) & ~ENTRIES_ANY_ACL);
     }
 }
@@ -119,7 +119,7 @@ static size_t count_steps(const struct corral_plan *plan,
     return count;
 }
 
-static size_t count_staying(const struct corral_plan *plan, enum corral_why why)
+static size_t count_unchanged_steps(const struct corral_plan *plan, enum corral_why why)
 {
     size_t count = 0;
 
@@ -132,7 +132,7 @@ static size_t count_staying(const struct corral_plan *plan, enum corral_why why)
 
 /* Prints how many znodes are left unchanged for each reason. This summary is
  * for long plans whose first lines have scrolled off the screen. */
-static void put_staying(const struct corral_plan *plan)
+static void print_unchanged_summary(const struct corral_plan *plan)
 {
     static const enum corral_why whys[] = {
 #define X(name, word, text) name,
@@ -141,7 +141,7 @@ static void put_staying(const struct corral_plan *plan)
     };
 
     for (size_t i = 0; i < sizeof(whys) / sizeof(*whys); i++) {
-        size_t count = count_staying(plan, whys[i]);
+        size_t count = count_unchanged_steps(plan, whys[i]);
 
         if (count > 0) {
             (void)printf("%zu to leave: %s\n", count, corral_why_text(whys[i]));
@@ -149,7 +149,7 @@ static void put_staying(const struct corral_plan *plan)
     }
 }
 
-static void put_plan(const struct planning *job)
+static void print_plan(const struct plan_job *job)
 {
     const struct corral_plan *plan = job->plan;
     size_t acls = count_steps(plan, CORRAL_STEP_SET_ACL);
@@ -157,18 +157,18 @@ static void put_plan(const struct planning *job)
     if (job->cli->json) {
         struct json json = cli_json_begin("path", job->history.path);
 
-        json_plan(&json, plan, cli_has(job->args, 'p'));
-        cli_put_json(&json);
+        json_plan(&json, plan, cli_has_opt(job->args, 'p'));
+        cli_print_json(&json);
         return;
     }
     for (size_t i = 0; i < plan->steps_count; i++) {
-        put_step(job, &plan->steps[i]);
+        print_plan_step(job, &plan->steps[i]);
     }
     if (plan->cause != NULL && plan->changes > 0) {
         (void)puts(job->options.kind == CORRAL_PLAN_UNDO
                        ? "This takes back the transaction of:"
                        : "The deletion began with:");
-        cli_put_change(job->cli, plan->cause);
+        cli_print_change(job->cli, plan->cause);
     }
     if (plan->changes > 0) {
         (void)printf("Back to 0x%" PRIx64 " in one transaction: %zu to create, "
@@ -180,7 +180,7 @@ static void put_plan(const struct planning *job)
                      count_steps(plan, CORRAL_STEP_STAYS));
     }
     if (plan->steps_count > STEPS_ON_A_SCREEN) {
-        put_staying(plan);
+        print_unchanged_summary(plan);
     }
     if (acls > 0) {
         (void)printf(
@@ -194,7 +194,7 @@ static void put_plan(const struct planning *job)
 
 /* Returns the deepest common ancestor of the znodes that the plan restores. The
  * caller must free the result. */
-static char *top_of(const struct corral_plan *plan)
+static char *find_common_ancestor(const struct corral_plan *plan)
 {
     struct slice top = {0};
 
@@ -214,11 +214,11 @@ static char *top_of(const struct corral_plan *plan)
     return text_copy(top);
 }
 
-static void suggest_copy(const struct planning *job)
+static void suggest_export_import(const struct plan_job *job)
 {
     const struct corral_plan *plan = job->plan;
     bool sets = count_steps(plan, CORRAL_STEP_SET) > 0;
-    char *top = top_of(plan);
+    char *top = find_common_ancestor(plan);
     struct buf quoted = {0};
 
     cli_word_quote(&quoted, top);
@@ -236,7 +236,7 @@ static void suggest_copy(const struct planning *job)
 /* Suggests "revert --deleted" if the undone transaction deleted a znode whose
  * children were deleted earlier. The last transaction of a deleteall contains
  * only the emptied root of the subtree. */
-static void suggest_deleted(const struct planning *job)
+static void suggest_revert_deleted(const struct plan_job *job)
 {
     const struct corral_plan *plan = job->plan;
     const struct corral_entry *cause = plan->cause;
@@ -255,24 +255,24 @@ static void suggest_deleted(const struct planning *job)
     }
 }
 
-static void suggest(const struct planning *job)
+static void print_suggestions(const struct plan_job *job)
 {
     const struct corral_plan *plan = job->plan;
 
-    suggest_deleted(job);
+    suggest_revert_deleted(job);
     /* Warn that the plan may be incomplete, because the search for a deletion
      * skips znodes that this client cannot read. */
     if ((job->options.kind == CORRAL_PLAN_UNDELETE && plan->cause != NULL &&
          plan->cause->session == 0 &&
          (plan->cause->flags & CORRAL_ENTRY_BY_SERVER) == 0) ||
-        count_staying(plan, CORRAL_WHY_UNREADABLE) > 0 ||
-        count_staying(plan, CORRAL_WHY_ACL_MASKED) > 0) {
+        count_unchanged_steps(plan, CORRAL_WHY_UNREADABLE) > 0 ||
+        count_unchanged_steps(plan, CORRAL_WHY_ACL_MASKED) > 0) {
         cli_notice(job->cli, "what is hidden from you does not come back; the "
                              "superuser sees all: " CLI_AS_OPERATOR);
     }
     for (size_t i = 0; i < plan->steps_count && plan->code == CORRAL_OK; i++) {
         if (plan->steps[i].why == CORRAL_WHY_COUNTER) {
-            suggest_copy(job);
+            suggest_export_import(job);
             return;
         }
     }
@@ -280,7 +280,7 @@ static void suggest(const struct planning *job)
 
 /* ---- applying the plan --------------------------------------------------- */
 
-static int fail_plan(const struct planning *job)
+static int report_plan_failure(const struct plan_job *job)
 {
     const struct corral_plan *plan = job->plan;
     const char *what = job->history.what;
@@ -295,7 +295,7 @@ static int fail_plan(const struct planning *job)
                            ? "nothing was changed: "
                            : "",
                        plan->reason);
-    (void)cli_fail_as(job->cli, plan->code, text, NULL);
+    (void)cli_fail_with_text(job->cli, plan->code, text, NULL);
     mem_free(text);
     for (size_t i = 0; i < plan->steps_count && plan->applied != 0; i++) {
         if (plan->steps[i].code != CORRAL_OK) {
@@ -307,12 +307,12 @@ static int fail_plan(const struct planning *job)
      * for the shell. */
     if (strstr(plan->reason, "PATH | corral import") != NULL &&
         !job->cli->json) {
-        suggest_copy(job);
+        suggest_export_import(job);
     }
     return status;
 }
 
-static int end_without_changes(const struct planning *job)
+static int report_no_changes(const struct plan_job *job)
 {
     const struct corral_plan *plan = job->plan;
     int code = CORRAL_INVALID_STATE;
@@ -341,7 +341,7 @@ static int end_without_changes(const struct planning *job)
                      job->history.what);
 }
 
-static int apply(struct planning *job)
+static int apply_plan(struct plan_job *job)
 {
     struct cli *cli = job->cli;
     int code = corral_plan_apply_wait(job->history.client, job->plan);
@@ -350,56 +350,56 @@ static int apply(struct planning *job)
         return cli_fail(cli, code, job->history.what, job->history.path);
     }
     if (cli->json) {
-        put_plan(job);
+        print_plan(job);
     } else if (job->plan->applied != 0) {
         (void)printf("Done in 0x%" PRIx64 ".\n", (uint64_t)job->plan->applied);
     }
-    return code == CORRAL_OK ? CLI_OK : fail_plan(job);
+    return code == CORRAL_OK ? CLI_OK : report_plan_failure(job);
 }
 
-static int show_and_apply(struct planning *job)
+static int show_and_apply(struct plan_job *job)
 {
     const struct corral_plan *plan = job->plan;
     struct cli *cli = job->cli;
-    bool dry = cli_has(job->args, OPTION_DRY_RUN);
-    bool at_once = cli_has(job->args, 'y') && !dry && plan->code == CORRAL_OK &&
+    bool dry = cli_has_opt(job->args, OPTION_DRY_RUN);
+    bool at_once = cli_has_opt(job->args, 'y') && !dry && plan->code == CORRAL_OK &&
                    plan->changes > 0;
     int status;
 
     if (job->options.kind != CORRAL_PLAN_UNDO) {
-        cli_moment_notice(
+        cli_report_resolved_zxid(
             cli, &(struct moment){job->options.moment, job->options.at},
             plan->zxid, plan->notes);
     }
     /* With --json and --yes, the plan is printed later, together with its
      * outcome. */
     if (!cli->json || !at_once) {
-        put_plan(job);
+        print_plan(job);
     }
     if (!cli->json) {
-        suggest(job);
+        print_suggestions(job);
     }
     if (plan->code != CORRAL_OK) {
-        return fail_plan(job);
+        return report_plan_failure(job);
     }
     if (plan->changes == 0) {
-        return end_without_changes(job);
+        return report_no_changes(job);
     }
     status = at_once || dry ? CLI_OK : cli_confirm(cli, job->history.what);
-    return status != CLI_OK || dry ? status : apply(job);
+    return status != CLI_OK || dry ? status : apply_plan(job);
 }
 
 static int run_plan(struct cli *cli, const struct cli_args *args,
                     const char *path, const struct corral_plan_options *options)
 {
-    struct planning job = {.cli = cli,
+    struct plan_job job = {.cli = cli,
                            .args = args,
                            .history = {.what = args->name,
                                        .path = path,
                                        .attempt = make_plan,
                                        .arg = &job},
                            .options = *options};
-    int status = cli_history_ask(cli, &job.history);
+    int status = cli_history_query(cli, &job.history);
 
     if (status == CLI_OK) {
         status = show_and_apply(&job);
@@ -431,15 +431,15 @@ static int run_undo(struct cli *cli, const struct cli_args *args)
 
 static int run_revert(struct cli *cli, const struct cli_args *args)
 {
-    bool deleted = cli_has(args, OPTION_DELETED);
+    bool deleted = cli_has_opt(args, OPTION_DELETED);
     struct moment moment;
-    int status = cli_moment_option(cli, args, CLI_OPTION_AT, &moment);
+    int status = cli_parse_time_option(cli, args, CLI_OPTION_AT, &moment);
 
     if (status != CLI_OK) {
         return status;
     }
     if (moment.kind == CORRAL_AT_NOW &&
-        (!deleted || cli_has(args, CLI_OPTION_AT))) {
+        (!deleted || cli_has_opt(args, CLI_OPTION_AT))) {
         return cli_error(cli, CLI_USAGE,
                          "revert: --at names an earlier moment, or --deleted "
                          "finds the one before the last deletion");
@@ -450,7 +450,7 @@ static int run_revert(struct cli *cli, const struct cli_args *args)
             .kind = deleted ? CORRAL_PLAN_UNDELETE : CORRAL_PLAN_REVERT,
             .moment = moment.kind,
             .at = moment.at,
-            .depth = deleted || cli_has(args, 'R') ? CORRAL_ALL_DEPTHS : 0});
+            .depth = deleted || cli_has_opt(args, 'R') ? CORRAL_ALL_DEPTHS : 0});
 }
 
 const struct cli_command cli_revert_commands[] = {

@@ -14,9 +14,9 @@
 #define POLL_MS 20
 /* how long Corral servers may take to execute a command */
 #define DONE_MS 60000
-#define OTHERS_MS 1000
+#define STRAGGLER_WAIT_MS 1000
 
-void move_say(const struct move *move, enum cli_color color, const char *format,
+void migration_print(const struct migration *migration, enum cli_color color, const char *format,
               ...)
 {
     char line[1024];
@@ -26,125 +26,125 @@ void move_say(const struct move *move, enum cli_color color, const char *format,
     (void)vsnprintf(line, sizeof(line), format, args);
     va_end(args);
     /* With --json, standard output is reserved for the result. */
-    if (move->cli->json) {
-        cli_notice(move->cli, "%s", line);
+    if (migration->cli->json) {
+        cli_notice(migration->cli, "%s", line);
         return;
     }
-    cli_line(move->cli, color, line);
+    cli_println(migration->cli, color, line);
     (void)fflush(stdout);
 }
 
 /* ---- Server states ---- */
 
-bool move_has_joined(const struct move_server *server, uint64_t wanted)
+bool migration_has_joined(const struct migration_server *server, uint64_t wanted)
 {
     (void)wanted;
     return server->answered && strcmp(server->stage, "moved") == 0;
 }
 
-bool move_follows(const struct move_server *server, uint64_t wanted)
+bool migration_is_following(const struct migration_server *server, uint64_t wanted)
 {
     (void)wanted;
-    return server->answered && !move_has_joined(server, 0) &&
+    return server->answered && !migration_has_joined(server, 0) &&
            strcmp(server->stage, "other") != 0 &&
            strcmp(server->stage, "none") != 0;
 }
 
-bool move_is_in_attempt(const struct move_server *server, uint64_t attempt)
+bool migration_is_in_attempt(const struct migration_server *server, uint64_t attempt)
 {
-    return move_follows(server, 0) && server->attempt == attempt;
+    return migration_is_following(server, 0) && server->attempt == attempt;
 }
 
-size_t move_count(const struct move *move, bool ordered, move_is_fn *is,
+size_t migration_count_voters(const struct migration *migration, bool accepted_only, server_predicate_fn *predicate,
                   uint64_t wanted)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < move->servers_count; i++) {
-        const struct move_server *server = &move->servers[i];
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        const struct migration_server *server = &migration->servers[i];
 
-        count += !server->observer && (!ordered || server->ordered) &&
-                 (is == NULL || (server->answered && is(server, wanted)));
+        count += !server->observer && (!accepted_only || server->accepted) &&
+                 (predicate == NULL || (server->answered && predicate(server, wanted)));
     }
     return count;
 }
 
-bool move_is_quorum(const struct move *move, size_t count)
+bool migration_is_quorum(const struct migration *migration, size_t count)
 {
     int64_t voters = 0;
 
-    for (size_t i = 0; i < move->servers_count; i++) {
-        if (move->servers[i].answered) {
-            voters = move->servers[i].voters;
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        if (migration->servers[i].answered) {
+            voters = migration->servers[i].voters;
         }
     }
     return voters > 0 && (int64_t)count * 2 > voters;
 }
 
-bool move_wait_for_quorum(struct move *move, move_is_fn *is, uint64_t wanted)
+bool migration_wait_for_quorum(struct migration *migration, server_predicate_fn *predicate, uint64_t wanted)
 {
-    int64_t began_ms = move_wait(0), quorum_ms = 0;
+    int64_t began_ms = migration_sleep(0), quorum_ms = 0;
 
     for (;;) {
         int64_t now_ms;
         size_t count;
 
-        move_ask(move);
-        now_ms = move_wait(0);
-        count = move_count(move, true, is, wanted);
-        if (move_is_quorum(move, count)) {
+        migration_poll_servers(migration);
+        now_ms = migration_sleep(0);
+        count = migration_count_voters(migration, true, predicate, wanted);
+        if (migration_is_quorum(migration, count)) {
             quorum_ms = quorum_ms == 0 ? now_ms : quorum_ms;
-            if (count == move_count(move, true, NULL, 0) ||
-                now_ms - quorum_ms > OTHERS_MS) {
+            if (count == migration_count_voters(migration, true, NULL, 0) ||
+                now_ms - quorum_ms > STRAGGLER_WAIT_MS) {
                 return true;
             }
         } else if (now_ms - began_ms > DONE_MS) {
             return false;
         }
-        (void)move_wait(POLL_MS);
+        (void)migration_sleep(POLL_MS);
     }
 }
 
 /* ---- The ensemble that replaces ZooKeeper ---- */
 
-static size_t count_cluster(const struct move *move, const char *cluster)
+static size_t count_voters_in_cluster(const struct migration *migration, const char *cluster)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < move->servers_count; i++) {
-        const struct move_server *server = &move->servers[i];
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        const struct migration_server *server = &migration->servers[i];
 
-        count += move_has_joined(server, 0) && !server->observer &&
+        count += migration_has_joined(server, 0) && !server->observer &&
                  strcmp(server->cluster, cluster) == 0;
     }
     return count;
 }
 
-const struct move_server *move_find_joined(const struct move *move)
+const struct migration_server *migration_find_joined(const struct migration *migration)
 {
-    const struct move_server *best = NULL;
+    const struct migration_server *best = NULL;
 
-    for (size_t i = 0; i < move->servers_count; i++) {
-        const struct move_server *server = &move->servers[i];
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        const struct migration_server *server = &migration->servers[i];
 
-        if (move_has_joined(server, 0) &&
+        if (migration_has_joined(server, 0) &&
             (best == NULL || (server->serving && !best->serving) ||
              (server->serving == best->serving &&
-              count_cluster(move, server->cluster) >
-                  count_cluster(move, best->cluster)))) {
+              count_voters_in_cluster(migration, server->cluster) >
+                  count_voters_in_cluster(migration, best->cluster)))) {
             best = server;
         }
     }
     return best;
 }
 
-bool move_has_taken_over(const struct move *move)
+bool migration_has_taken_over(const struct migration *migration)
 {
-    const struct move_server *joined = move_find_joined(move);
+    const struct migration_server *joined = migration_find_joined(migration);
 
     return joined != NULL &&
            (joined->serving ||
-            move_is_quorum(move, count_cluster(move, joined->cluster)));
+            migration_is_quorum(migration, count_voters_in_cluster(migration, joined->cluster)));
 }
 
 /* ---- Starting a new attempt ---- */
@@ -152,23 +152,23 @@ bool move_has_taken_over(const struct move *move)
 /* Tells servers to enter the given attempt. If joined is false, sends "abort"
  * to the servers that follow ZooKeeper. If it is true, sends "leave" to the
  * servers that have joined a Corral ensemble. */
-static void order_attempt(struct move *move, uint32_t attempt, bool joined)
+static void send_new_attempt(struct migration *migration, uint32_t attempt, bool joined)
 {
-    char order[64];
+    char command[64];
 
-    for (size_t i = 0; i < move->servers_count; i++) {
-        struct move_server *server = &move->servers[i];
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        struct migration_server *server = &migration->servers[i];
 
-        if (joined ? !move_has_joined(server, 0) : !move_follows(server, 0)) {
-            server->ordered = joined && move_is_in_attempt(server, attempt);
+        if (joined ? !migration_has_joined(server, 0) : !migration_is_following(server, 0)) {
+            server->accepted = joined && migration_is_in_attempt(server, attempt);
             continue;
         }
-        (void)snprintf(order, sizeof(order),
+        (void)snprintf(command, sizeof(command),
                        joined ? "leave %" PRIx32 " %s" : "abort %" PRIx32,
                        attempt, server->cluster);
-        server->ordered = move_order(move, server, slice_from_text(order));
-        if (!server->ordered) {
-            move_say(move, CLI_RED, "  %s: %s", server->address, server->why);
+        server->accepted = migration_send_command(migration, server, slice_from_text(command));
+        if (!server->accepted) {
+            migration_print(migration, CLI_RED, "  %s: %s", server->address, server->why);
         }
     }
 }
@@ -176,48 +176,48 @@ static void order_attempt(struct move *move, uint32_t attempt, bool joined)
 /* Returns true if all servers run release 0.2.0, which does not support the
  * "abort" command, and all voters still follow ZooKeeper. In that case, no new
  * attempt is needed. */
-static bool are_older(const struct move *move)
+static bool all_lack_abort_support(const struct migration *migration)
 {
-    for (size_t i = 0; i < move->servers_count; i++) {
-        if (strcmp(move->servers[i].why, "no such order") != 0) {
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        if (strcmp(migration->servers[i].why, "no such order") != 0) {
             return false;
         }
     }
-    return (int64_t)move_count(move, false, move_follows, 0) ==
-           move->servers[0].voters;
+    return (int64_t)migration_count_voters(migration, false, migration_is_following, 0) ==
+           migration->servers[0].voters;
 }
 
-bool move_begin_attempt(struct move *move)
+bool migration_begin_attempt(struct migration *migration)
 {
     uint32_t attempt;
 
-    move_ask(move);
-    if (move_has_taken_over(move) ||
-        !move_is_quorum(move, move_count(move, false, move_follows, 0))) {
+    migration_poll_servers(migration);
+    if (migration_has_taken_over(migration) ||
+        !migration_is_quorum(migration, migration_count_voters(migration, false, migration_is_following, 0))) {
         return false;
     }
     CHECK(getrandom(&attempt, sizeof(attempt), 0) == sizeof(attempt));
     attempt |= 1; /* Avoid 0, which identifies the first attempt. */
-    move->attempt = attempt;
-    order_attempt(move, attempt, false);
-    if (are_older(move)) {
+    migration->attempt = attempt;
+    send_new_attempt(migration, attempt, false);
+    if (all_lack_abort_support(migration)) {
         return true;
     }
-    if (!move_is_quorum(move, move_count(move, true, NULL, 0)) ||
-        !move_wait_for_quorum(move, move_is_in_attempt, attempt)) {
+    if (!migration_is_quorum(migration, migration_count_voters(migration, true, NULL, 0)) ||
+        !migration_wait_for_quorum(migration, migration_is_in_attempt, attempt)) {
         return false;
     }
     /* No ensemble of an earlier attempt can reach a majority now, so its
      * servers can safely leave it. */
-    if (move_find_joined(move) != NULL) {
-        order_attempt(move, attempt, true);
-        (void)move_wait_for_quorum(move, move_is_in_attempt, attempt);
+    if (migration_find_joined(migration) != NULL) {
+        send_new_attempt(migration, attempt, true);
+        (void)migration_wait_for_quorum(migration, migration_is_in_attempt, attempt);
     }
-    for (size_t i = 0; i < move->servers_count; i++) {
-        const struct move_server *server = &move->servers[i];
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        const struct migration_server *server = &migration->servers[i];
 
-        if (!server->answered || !move_is_in_attempt(server, attempt)) {
-            move_say(move, CLI_YELLOW,
+        if (!server->answered || !migration_is_in_attempt(server, attempt)) {
+            migration_print(migration, CLI_YELLOW,
                      "%s could not be told (%s). It serves nobody without the "
                      "others: run this command again when it is back.",
                      server->address,

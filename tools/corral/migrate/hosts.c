@@ -28,7 +28,7 @@
 /* ---- Running scripts ---- */
 
 /* Appends text to out, with the placeholders {host} and {id} replaced. */
-static void fill_in(const char *text, const struct move_host *host,
+static void expand_placeholders(const char *text, const struct zookeeper_host *host,
                     struct buf *out)
 {
     while (*text != '\0') {
@@ -45,7 +45,7 @@ static void fill_in(const char *text, const struct move_host *host,
 }
 
 /* Appends text to out as a single-quoted shell word. */
-static void quote(struct slice text, struct buf *out)
+static void append_shell_quoted(struct slice text, struct buf *out)
 {
     buf_append_text(out, "'");
     for (size_t i = 0; i < text.len; i++) {
@@ -60,7 +60,7 @@ static void quote(struct slice text, struct buf *out)
 
 /* Starts command with /bin/sh, using in as its standard input and out as its
  * standard output. Returns 0 or an errno value. */
-static int spawn(char *command, int in, int out, pid_t *pid)
+static int spawn_shell(char *command, int in, int out, pid_t *pid)
 {
     char shell[] = "sh", option[] = "-c";
     char *const argv[] = {shell, option, command, NULL};
@@ -73,7 +73,7 @@ static int spawn(char *command, int in, int out, pid_t *pid)
     CHECK(sigaddset(&signals, SIGPIPE) == 0);
     CHECK(posix_spawnattr_init(&attributes) == 0);
     CHECK(posix_spawnattr_setsigdefault(&attributes, &signals) == 0);
-    /* Reset the signal mask, because the threads of thread_each() block
+    /* Reset the signal mask, because the threads of thread_run_parallel() block
      * signals. */
     CHECK(sigemptyset(&none) == 0);
     CHECK(posix_spawnattr_setsigmask(&attributes, &none) == 0);
@@ -119,7 +119,7 @@ static void write_script(int fd, struct slice script)
 
 /* Runs command with script as its input, and collects its output. On failure,
  * returns false and sets host->why. */
-static bool run_shell(struct move_host *host, char *command,
+static bool run_shell(struct zookeeper_host *host, char *command,
                       struct slice script, struct buf *output)
 {
     int in[2], out[2], status = 0, err;
@@ -127,7 +127,7 @@ static bool run_shell(struct move_host *host, char *command,
 
     CHECK(pipe2(in, O_CLOEXEC) == 0);
     CHECK(pipe2(out, O_CLOEXEC) == 0);
-    err = spawn(command, in[0], out[1], &pid);
+    err = spawn_shell(command, in[0], out[1], &pid);
     (void)close(in[0]);
     (void)close(out[1]);
     if (err == 0) {
@@ -163,17 +163,17 @@ static const char is_away[] = "is_away() {\n"
 /* Appends shell code that sets $D to dataDir and $L to dataLogDir. With --run,
  * they are read from the server's zoo.cfg. Otherwise, both refer to the local
  * copy. */
-static void put_directories(const struct move *move,
-                            const struct move_host *host, struct buf *script)
+static void append_directory_variables(const struct migration *migration,
+                            const struct zookeeper_host *host, struct buf *script)
 {
     struct buf path = {0};
 
-    fill_in(move->run != NULL ? move->config : move->copies, host, &path);
-    buf_append_text(script, move->run != NULL ? "C=" : "D=");
-    quote(buf_bytes(&path), script);
+    expand_placeholders(migration->run != NULL ? migration->config : migration->copies, host, &path);
+    buf_append_text(script, migration->run != NULL ? "C=" : "D=");
+    append_shell_quoted(buf_bytes(&path), script);
     buf_append_text(script, "\n");
     buf_finish(&path);
-    if (move->run == NULL) {
+    if (migration->run == NULL) {
         buf_append_text(script, "L=$D\n[ -d \"$D\" ] || exit 3\n");
         return;
     }
@@ -191,16 +191,16 @@ static void put_directories(const struct move *move,
 
 /* Runs the script in body for a host, and frees body. output may be NULL to
  * discard the output. Returns true on success. */
-static bool run_script(const struct move *move, struct move_host *host,
+static bool run_script(const struct migration *migration, struct zookeeper_host *host,
                        struct buf *body, struct buf *output)
 {
     struct buf command = {0}, script = {0}, unread = {0};
     bool done;
 
-    put_directories(move, host, &script);
+    append_directory_variables(migration, host, &script);
     buf_append_text(&script, is_away);
     buf_append(&script, buf_bytes(body));
-    fill_in(move->run != NULL ? move->run : "sh", host, &command);
+    expand_placeholders(migration->run != NULL ? migration->run : "sh", host, &command);
     done = run_shell(host, buf_text(&command), buf_bytes(&script),
                      output == NULL ? &unread : output);
     buf_finish(&command);
@@ -212,29 +212,29 @@ static bool run_script(const struct move *move, struct move_host *host,
 
 /* ---- Operations on ZooKeeper hosts ---- */
 
-static void check_host(struct move *move, size_t index)
+static void check_host(struct migration *migration, size_t index)
 {
-    struct move_host *host = &move->hosts[index];
+    struct zookeeper_host *host = &migration->hosts[index];
     struct buf script = {0}, output = {0};
 
-    if (move->run != NULL) {
+    if (migration->run != NULL) {
         buf_append_text(&script,
                         "[ -w \"$D\" ] || "
                         "{ echo \"cannot write to $D\" >&2; exit 4; }\n");
     }
     buf_append_text(&script, "[ -d \"$L/version-2\" ] || exit 4\n"
                              "if is_away; then echo away; fi\n");
-    host->reached = run_script(move, host, &script, &output);
-    host->away = host->reached && output.len > 0;
+    host->reached = run_script(migration, host, &script, &output);
+    host->disabled = host->reached && output.len > 0;
     buf_finish(&output);
 }
 
-void move_look(struct move *move)
+void migration_check_hosts(struct migration *migration)
 {
-    move_at_once(move, move->hosts_count, check_host);
+    migration_run_parallel(migration, migration->hosts_count, check_host);
 }
 
-bool move_is_down(const struct move_host *host, int timeout_ms)
+bool migration_host_is_down(const struct zookeeper_host *host, int timeout_ms)
 {
     struct host_name name = {.name = (char *)(uintptr_t)host->name,
                              .port = host->election_port};
@@ -255,33 +255,33 @@ bool move_is_down(const struct move_host *host, int timeout_ms)
  * with redirected input and output, so that it cannot consume or terminate the
  * rest of the script, and so that daemons that it starts do not keep the output
  * pipe open. */
-static void put_command(const char *command, const struct move_host *host,
+static void append_operator_command(const char *command, const struct zookeeper_host *host,
                         struct buf *script)
 {
     buf_append_text(script, "(\n");
-    fill_in(command, host, script);
+    expand_placeholders(command, host, script);
     buf_append_text(script, "\n) </dev/null >/dev/null\n");
 }
 
 /* Stops one ZooKeeper server, disables its myid file, and waits until its
  * election port is closed. */
-static void stop(struct move *move, size_t index)
+static void stop_zookeeper_server(struct migration *migration, size_t index)
 {
-    struct move_host *host = &move->hosts[index];
+    struct zookeeper_host *host = &migration->hosts[index];
     struct buf script = {0};
 
     buf_printf(&script, "echo %" PRIx32 " >\"$D/myid.attempt\" || exit 5\n",
-               move->attempt);
-    if (!host->away || !move_is_down(host, CONNECT_MS)) {
-        put_command(move->stop, host, &script);
+               migration->attempt);
+    if (!host->disabled || !migration_host_is_down(host, CONNECT_MS)) {
+        append_operator_command(migration->stop, host, &script);
     }
     buf_append_text(&script,
                     "is_away || mv \"$D/myid\" \"$D/myid.corral\" || exit 5\n"
                     "echo 'moved to Corral' >\"$D/myid\" || exit 5\n");
-    host->reached = run_script(move, host, &script, NULL);
-    host->away = host->reached;
+    host->reached = run_script(migration, host, &script, NULL);
+    host->disabled = host->reached;
     for (int i = 0; host->reached && !host->stopped && i < DOWN_TRIES; i++) {
-        host->stopped = move_is_down(host, CONNECT_MS);
+        host->stopped = migration_host_is_down(host, CONNECT_MS);
         if (!host->stopped) {
             (void)usleep(20000); /* The server may still be shutting down. */
         }
@@ -292,15 +292,15 @@ static void stop(struct move *move, size_t index)
     }
 }
 
-void move_stop(struct move *move)
+void migration_stop_zookeeper(struct migration *migration)
 {
-    move_at_once(move, move->hosts_count, stop);
+    migration_run_parallel(migration, migration->hosts_count, stop_zookeeper_server);
 }
 
 /* Restores the myid file of one ZooKeeper server and starts the server. */
-static void back(struct move *move, size_t index)
+static void restart_zookeeper_server(struct migration *migration, size_t index)
 {
-    struct move_host *host = &move->hosts[index];
+    struct zookeeper_host *host = &migration->hosts[index];
     struct buf script = {0};
 
     /* Do not restart the server if it was stopped in the new attempt, because a
@@ -316,28 +316,28 @@ static void back(struct move *move, size_t index)
         "rm -f \"$D/myid.attempt\"\n"
         "[ ! -e \"$D/myid.corral\" ] || mv \"$D/myid.corral\" \"$D/myid\"\n"
         "if is_away; then exit 5; fi\n",
-        move->attempt);
-    put_command(move->start, host, &script);
-    host->reached = run_script(move, host, &script, NULL);
-    host->away = host->away && !host->reached;
+        migration->attempt);
+    append_operator_command(migration->start, host, &script);
+    host->reached = run_script(migration, host, &script, NULL);
+    host->disabled = host->disabled && !host->reached;
 }
 
-void move_back(struct move *move)
+void migration_restart_zookeeper(struct migration *migration)
 {
-    move_at_once(move, move->hosts_count, back);
+    migration_run_parallel(migration, migration->hosts_count, restart_zookeeper_server);
 }
 
-static void read_logs(struct move *move, size_t index)
+static void read_host_logs(struct migration *migration, size_t index)
 {
-    struct move_host *host = &move->hosts[index];
+    struct zookeeper_host *host = &migration->hosts[index];
     struct buf script = {0}, output = {0};
     int err = 0;
 
     while (err == 0 && (host->reached || host->stopped)) {
         buf_clear(&output);
-        move_log_script(&host->log, &script);
-        host->reached = run_script(move, host, &script, &output);
-        err = host->reached ? move_log_take(&host->log, move->known,
+        migration_log_build_script(&host->log, &script);
+        host->reached = run_script(migration, host, &script, &output);
+        err = host->reached ? migration_log_parse_output(&host->log, migration->known,
                                             buf_bytes(&output), host->why)
                             : ERR_IO;
     }
@@ -345,7 +345,7 @@ static void read_logs(struct move *move, size_t index)
     buf_finish(&output);
 }
 
-void move_read_logs(struct move *move)
+void migration_read_logs(struct migration *migration)
 {
-    move_at_once(move, move->hosts_count, read_logs);
+    migration_run_parallel(migration, migration->hosts_count, read_host_logs);
 }

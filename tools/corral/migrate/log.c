@@ -15,17 +15,17 @@
 #include "tools/corral/migrate/migrate.h"
 
 #define HEADER_SIZE 16 /* the size of a log file's header */
-#define PIECE_FIRST ((size_t)256 * 1024)
-#define PIECE_MAX ((size_t)64 * 1024 * 1024)
+#define CHUNK_FIRST ((size_t)256 * 1024)
+#define CHUNK_MAX ((size_t)64 * 1024 * 1024)
 #define INFLATED_MAX ((size_t)256 * 1024 * 1024)
 /* The offset of the zxid in a TxnHeader, after the session ID and the cxid. */
 #define ZXID_AT 12
 
-void move_log_script(struct move_log *log, struct buf *script)
+void migration_log_build_script(struct zookeeper_log *log, struct buf *script)
 {
     /* Start with a small chunk, because the data may be followed by up to 64 MB
      * of preallocated zeros. */
-    log->piece = log->piece == 0 ? PIECE_FIRST : log->piece;
+    log->chunk_size = log->chunk_size == 0 ? CHUNK_FIRST : log->chunk_size;
     if (log->file[0] != '\0') {
         buf_printf(script,
                    "s=$(wc -c <\"$L/version-2/%s\") || exit 4\n"
@@ -43,7 +43,7 @@ void move_log_script(struct move_log *log, struct buf *script)
         buf_printf(script,
                    "tail -c +%" PRIu64 " \"$L/version-2/%s\" | head -c %zu | "
                    "gzip -1 -c | base64\n",
-                   log->offset + 1, log->file, log->piece);
+                   log->offset + 1, log->file, log->chunk_size);
     }
     buf_printf(script, "printf 'end\\n'\n");
 }
@@ -54,7 +54,7 @@ void move_log_script(struct move_log *log, struct buf *script)
 
 /* Returns true if name is "log." followed by a hexadecimal zxid. No other name
  * may be inserted into a shell script. */
-static bool is_log(const char *name)
+static bool is_log_file_name(const char *name)
 {
     size_t digits;
 
@@ -73,7 +73,7 @@ static zxid_t first_zxid(const char *file)
 /* Considers one file name from an unsorted listing, and updates start and next.
  * start is the last log that begins at or before the first needed zxid, or the
  * oldest log if there is none. next is the log that follows the current one. */
-static void choose(const struct move_log *log, zxid_t known, const char *name,
+static void update_log_candidates(const struct zookeeper_log *log, zxid_t known, const char *name,
                    char start[NAME_SIZE], char next[NAME_SIZE])
 {
     zxid_t first = first_zxid(name);
@@ -113,7 +113,7 @@ static int inflate_all(struct slice packed, struct buf *bytes)
 
 /* Records the transaction's zxid, and saves the transaction if it is newer than
  * known. */
-static void keep(struct move_log *log, zxid_t known, struct slice txn)
+static void record_transaction(struct zookeeper_log *log, zxid_t known, struct slice txn)
 {
     zxid_t zxid = txn.len < ZXID_AT + 8 ? 0 : bytes_load64(txn.ptr + ZXID_AT);
 
@@ -129,7 +129,7 @@ static void keep(struct move_log *log, zxid_t known, struct slice txn)
 /* Parses the transactions in one chunk and advances the file offset. Sets *more
  * if the data may continue after this chunk. Transactions that a running server
  * appends in the meantime are left for a later read. */
-static int read_piece(struct move_log *log, zxid_t known, struct slice bytes,
+static int parse_log_chunk(struct zookeeper_log *log, zxid_t known, struct slice bytes,
                       bool *more, char why[256])
 {
     static const uint8_t header[HEADER_SIZE] = {'Z', 'K', 'L', 'G', 0, 0, 0, 2};
@@ -147,13 +147,13 @@ static int read_piece(struct move_log *log, zxid_t known, struct slice bytes,
     apache_log_feed(reader, bytes);
     apache_log_feed_end(reader);
     while ((err = apache_log_next(reader, &record, &error)) == 0) {
-        keep(log, known, record.bytes);
+        record_transaction(log, known, record.bytes);
     }
     if (err == ERR_NOT_FOUND) {
-        torn = apache_log_ended(reader, &end) == APACHE_LOG_TORN;
+        torn = apache_log_end_status(reader, &end) == APACHE_LOG_TORN;
         end = end > before ? end - before : 0;
-        *more = bytes.len == log->piece && (torn || end == bytes.len) &&
-                (end > 0 || log->piece < PIECE_MAX);
+        *more = bytes.len == log->chunk_size && (torn || end == bytes.len) &&
+                (end > 0 || log->chunk_size < CHUNK_MAX);
         log->offset += end;
         err = 0;
     } else {
@@ -166,13 +166,13 @@ static int read_piece(struct move_log *log, zxid_t known, struct slice bytes,
 /* Returns true if the chunk is as long as the file size requires. A disk error
  * would otherwise look like the end of the file, and ZooKeeper may truncate its
  * log when it joins a new leader. */
-static bool is_whole(const struct move_log *log, size_t got)
+static bool is_chunk_complete(const struct zookeeper_log *log, size_t got)
 {
     return log->offset <= log->size &&
-           (got >= log->piece || got >= log->size - log->offset);
+           (got >= log->chunk_size || got >= log->size - log->offset);
 }
 
-static int take_data(struct move_log *log, zxid_t known, struct slice text,
+static int decode_log_chunk(struct zookeeper_log *log, zxid_t known, struct slice text,
                      bool *more, char why[256])
 {
     struct buf packed = {0}, bytes = {0};
@@ -180,8 +180,8 @@ static int take_data(struct move_log *log, zxid_t known, struct slice text,
 
     if (base64_decode(&packed, text) &&
         inflate_all(buf_bytes(&packed), &bytes) == 0 &&
-        is_whole(log, bytes.len)) {
-        err = read_piece(log, known, buf_bytes(&bytes), more, why);
+        is_chunk_complete(log, bytes.len)) {
+        err = parse_log_chunk(log, known, buf_bytes(&bytes), more, why);
     } else {
         (void)snprintf(why, 256, "its log did not come whole");
     }
@@ -205,7 +205,7 @@ static bool next_line(struct slice *text, struct slice *line)
     return true;
 }
 
-int move_log_take(struct move_log *log, zxid_t known, struct slice printed,
+int migration_log_parse_output(struct zookeeper_log *log, zxid_t known, struct slice printed,
                   char why[256])
 {
     char start[NAME_SIZE] = "", next[NAME_SIZE] = "", word[64];
@@ -220,8 +220,8 @@ int move_log_take(struct move_log *log, zxid_t known, struct slice printed,
             log->epoch = (uint32_t)strtoul(word + 6, NULL, 10);
         } else if (strncmp(word, "size ", 5) == 0) {
             log->size = strtoull(word + 5, NULL, 10);
-        } else if (strncmp(word, "log ", 4) == 0 && is_log(word + 4)) {
-            choose(log, known, word + 4, start, next);
+        } else if (strncmp(word, "log ", 4) == 0 && is_log_file_name(word + 4)) {
+            update_log_candidates(log, known, word + 4, start, next);
         }
     }
     if (printed.len < 4 ||
@@ -231,13 +231,13 @@ int move_log_take(struct move_log *log, zxid_t known, struct slice printed,
     }
     printed.len -= 4;
     if (log->file[0] != '\0') {
-        err = take_data(log, known, printed, &more, why);
+        err = decode_log_chunk(log, known, printed, &more, why);
     }
     if (err != 0 || more) {
-        log->piece = log->piece * 4 < PIECE_MAX ? log->piece * 4 : PIECE_MAX;
+        log->chunk_size = log->chunk_size * 4 < CHUNK_MAX ? log->chunk_size * 4 : CHUNK_MAX;
         return err;
     }
-    log->piece = 0;
+    log->chunk_size = 0;
     if (log->file[0] == '\0' ? start[0] == '\0' : next[0] == '\0') {
         return ERR_NOT_FOUND;
     }

@@ -18,7 +18,7 @@
 #include "client-lib/auth/secure.h"
 #include "tools/corral/output.h"
 
-#define ORDER_MAX ((size_t)1024 * 1024)
+#define COMMAND_SIZE_MAX ((size_t)1024 * 1024)
 #define POLL_MS 20
 #define READY_EVERY_MS 200
 /* how long Corral servers may take to execute a command */
@@ -30,45 +30,45 @@
 
 /* REACHED: the last script succeeded. AWAY: ZooKeeper is stopped and
  * disabled. */
-enum of_host { REACHED, AWAY };
+enum host_condition { REACHED, DISABLED };
 
-static bool is_host(const struct move_host *host, enum of_host what)
+static bool host_meets_condition(const struct zookeeper_host *host, enum host_condition what)
 {
-    return what == REACHED ? host->reached : host->away && host->stopped;
+    return what == REACHED ? host->reached : host->disabled && host->stopped;
 }
 
-static size_t count_hosts(const struct move *move, enum of_host what)
+static size_t count_hosts(const struct migration *migration, enum host_condition what)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < move->hosts_count; i++) {
-        count += !move->hosts[i].observer && is_host(&move->hosts[i], what);
+    for (size_t i = 0; i < migration->hosts_count; i++) {
+        count += !migration->hosts[i].observer && host_meets_condition(&migration->hosts[i], what);
     }
     return count;
 }
 
-static size_t count_voters(const struct move *move)
+static size_t count_voters(const struct migration *migration)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < move->hosts_count; i++) {
-        count += move->hosts[i].observer ? 0 : 1;
+    for (size_t i = 0; i < migration->hosts_count; i++) {
+        count += migration->hosts[i].observer ? 0 : 1;
     }
     return count;
 }
 
-static bool is_majority(const struct move *move, enum of_host what)
+static bool is_host_majority(const struct migration *migration, enum host_condition what)
 {
-    return count_hosts(move, what) * 2 > count_voters(move);
+    return count_hosts(migration, what) * 2 > count_voters(migration);
 }
 
-static void print_failed(const struct move *move, enum of_host what)
+static void print_failed_hosts(const struct migration *migration, enum host_condition what)
 {
-    for (size_t i = 0; i < move->hosts_count; i++) {
-        const struct move_host *host = &move->hosts[i];
+    for (size_t i = 0; i < migration->hosts_count; i++) {
+        const struct zookeeper_host *host = &migration->hosts[i];
 
-        if (!is_host(host, what)) {
-            move_say(move, CLI_RED, "  server %" PRId64 " on %s: %s", host->id,
+        if (!host_meets_condition(host, what)) {
+            migration_print(migration, CLI_RED, "  server %" PRId64 " on %s: %s", host->id,
                      host->name,
                      host->why[0] != '\0' ? host->why : "out of reach");
         }
@@ -77,21 +77,21 @@ static void print_failed(const struct move *move, enum of_host what)
 
 /* Rolls back after a failure. Starts a new attempt before ZooKeeper is
  * restarted, so that the two ensembles can never both serve clients. */
-static int give_up(struct move *move, const char *why)
+static int roll_back(struct migration *migration, const char *why)
 {
-    if (!move_begin_attempt(move)) {
-        return cli_error(move->cli, CLI_FAILED,
+    if (!migration_begin_attempt(migration)) {
+        return cli_error(migration->cli, CLI_FAILED,
                          "%s, and no majority of Corral's servers says that it "
                          "will not take over: ZooKeeper's servers stay as they "
                          "are. Next: start Corral's, then 'corral migrate "
                          "finish' or 'corral migrate abort'",
                          why);
     }
-    if (move->run != NULL) {
-        move_back(move);
-        print_failed(move, REACHED);
-        return cli_error(move->cli, CLI_FAILED,
-                         is_majority(move, REACHED)
+    if (migration->run != NULL) {
+        migration_restart_zookeeper(migration);
+        print_failed_hosts(migration, REACHED);
+        return cli_error(migration->cli, CLI_FAILED,
+                         is_host_majority(migration, REACHED)
                              ? "%s; ZooKeeper's servers were started again, "
                                "and Corral's go on following"
                              : "%s; no majority of ZooKeeper's servers could "
@@ -99,52 +99,52 @@ static int give_up(struct move *move, const char *why)
                                "tries it once more",
                          why);
     }
-    return cli_error(move->cli, CLI_FAILED,
+    return cli_error(migration->cli, CLI_FAILED,
                      "%s. To go back: rename myid.corral to myid, start "
                      "ZooKeeper's servers; Corral's go on following",
                      why);
 }
 
-static int stop_by_shell(struct move *move)
+static int stop_zookeeper_remotely(struct migration *migration)
 {
     int64_t began_ms;
 
-    move_look(move);
-    if (!is_majority(move, REACHED)) {
-        print_failed(move, REACHED);
-        return cli_error(move->cli, CLI_FAILED,
+    migration_check_hosts(migration);
+    if (!is_host_majority(migration, REACHED)) {
+        print_failed_hosts(migration, REACHED);
+        return cli_error(migration->cli, CLI_FAILED,
                          "--run reaches no majority of ZooKeeper's servers; "
                          "nothing was changed");
     }
-    move_say(move, CLI_PLAIN, "Reading ZooKeeper's logs while it runs ...");
-    move_read_logs(move);
-    if (!is_majority(move, REACHED)) {
-        print_failed(move, REACHED);
-        return cli_error(move->cli, CLI_FAILED,
+    migration_print(migration, CLI_PLAIN, "Reading ZooKeeper's logs while it runs ...");
+    migration_read_logs(migration);
+    if (!is_host_majority(migration, REACHED)) {
+        print_failed_hosts(migration, REACHED);
+        return cli_error(migration->cli, CLI_FAILED,
                          "no majority of ZooKeeper's logs can be read; nothing "
                          "was changed");
     }
-    move_say(move, CLI_PLAIN, "Stopping ZooKeeper's servers ...");
-    began_ms = move_wait(0);
-    move_stop(move);
-    if (!is_majority(move, AWAY)) {
-        print_failed(move, AWAY);
-        return give_up(move, "no majority of ZooKeeper's servers has stopped");
+    migration_print(migration, CLI_PLAIN, "Stopping ZooKeeper's servers ...");
+    began_ms = migration_sleep(0);
+    migration_stop_zookeeper(migration);
+    if (!is_host_majority(migration, DISABLED)) {
+        print_failed_hosts(migration, DISABLED);
+        return roll_back(migration, "no majority of ZooKeeper's servers has stopped");
     }
-    move_say(
-        move, CLI_PLAIN,
+    migration_print(
+        migration, CLI_PLAIN,
         "%zu of %zu are stopped and cannot start again: their myid is now in "
         "myid.corral (%" PRId64 " ms).",
-        count_hosts(move, AWAY), count_voters(move), move_wait(0) - began_ms);
+        count_hosts(migration, DISABLED), count_voters(migration), migration_sleep(0) - began_ms);
     return CLI_OK;
 }
 
 /* Waits for the operator to press Enter. Returns false at the end of input. */
-static bool wait_for_enter(const struct move *move)
+static bool wait_for_enter(const struct migration *migration)
 {
     int c;
 
-    move_say(move, CLI_YELLOW, "Then press Enter. (Ctrl-C: give up.)");
+    migration_print(migration, CLI_YELLOW, "Then press Enter. (Ctrl-C: give up.)");
     do {
         c = getchar();
     } while (c != '\n' && c != EOF);
@@ -153,45 +153,45 @@ static bool wait_for_enter(const struct move *move)
 
 /* Returns true if the operator has stopped, disabled and copied a majority of
  * the ZooKeeper servers. */
-static bool check_by_hand(struct move *move)
+static bool verify_manual_stop(struct migration *migration)
 {
-    move_look(move);
-    for (size_t i = 0; i < move->hosts_count; i++) {
-        struct move_host *host = &move->hosts[i];
+    migration_check_hosts(migration);
+    for (size_t i = 0; i < migration->hosts_count; i++) {
+        struct zookeeper_host *host = &migration->hosts[i];
 
-        host->stopped = move_is_down(host, DOWN_MS);
+        host->stopped = migration_host_is_down(host, DOWN_MS);
         (void)snprintf(host->why, sizeof(host->why), "%s",
                        !host->stopped   ? "it is not known to be stopped"
                        : !host->reached ? "there is no copy of its data"
                                         : "its copy has a myid: rename that "
                                           "on its machine first");
-        host->away = host->away && host->stopped;
+        host->disabled = host->disabled && host->stopped;
     }
-    print_failed(move, AWAY);
-    return is_majority(move, AWAY);
+    print_failed_hosts(migration, DISABLED);
+    return is_host_majority(migration, DISABLED);
 }
 
-static int stop_by_hand(struct move *move)
+static int stop_zookeeper_manually(struct migration *migration)
 {
-    move_say(move, CLI_PLAIN, "1. Stop ZooKeeper's servers:");
-    for (size_t i = 0; i < move->hosts_count; i++) {
-        move_say(move, CLI_PLAIN, "     server %" PRId64 " on %s",
-                 move->hosts[i].id, move->hosts[i].name);
+    migration_print(migration, CLI_PLAIN, "1. Stop ZooKeeper's servers:");
+    for (size_t i = 0; i < migration->hosts_count; i++) {
+        migration_print(migration, CLI_PLAIN, "     server %" PRId64 " on %s",
+                 migration->hosts[i].id, migration->hosts[i].name);
     }
-    move_say(
-        move, CLI_PLAIN,
+    migration_print(
+        migration, CLI_PLAIN,
         "2. On each rename dataDir/myid to myid.corral: then it cannot start "
         "again.");
-    move_say(
-        move, CLI_PLAIN,
+    migration_print(
+        migration, CLI_PLAIN,
         "3. Copy its dataDir, and what is in its dataLogDir if it has one, to "
         "%s here; {id} is the server's number.",
-        move->copies);
+        migration->copies);
     do {
-        if (!wait_for_enter(move)) {
-            return give_up(move, "nobody confirms it");
+        if (!wait_for_enter(migration)) {
+            return roll_back(migration, "nobody confirms it");
         }
-    } while (!check_by_hand(move));
+    } while (!verify_manual_stop(migration));
     return CLI_OK;
 }
 
@@ -199,20 +199,20 @@ static int stop_by_hand(struct move *move)
 
 /* Returns true if the server has all transactions up to zxid. After a snapshot
  * at the start of an epoch, its zxid has the counter 0 and is in no log. */
-static bool has_all(const struct move_server *server, uint64_t zxid)
+static bool has_all_transactions(const struct migration_server *server, uint64_t zxid)
 {
     return strcmp(server->stage, "complete") == 0 &&
            (server->zxid == zxid ||
             (server->zxid > zxid && zxid_counter(server->zxid) == 0));
 }
 
-static bool serves(const struct move_server *server, uint64_t zxid)
+static bool is_serving(const struct migration_server *server, uint64_t zxid)
 {
     (void)zxid;
     return strcmp(server->stage, "moved") == 0 && server->serving;
 }
 
-static bool has_leader(const struct move_server *server, uint64_t zxid)
+static bool has_leader(const struct migration_server *server, uint64_t zxid)
 {
     (void)zxid;
     return server->leader != 0;
@@ -220,30 +220,30 @@ static bool has_leader(const struct move_server *server, uint64_t zxid)
 
 /* Waits until no Corral server sees a ZooKeeper leader. An unreachable leader
  * steps down after syncLimit without followers. Returns false on a timeout. */
-static bool wait_without_leader(struct move *move)
+static bool wait_until_no_leader(struct migration *migration)
 {
-    int64_t until_ms = move_wait(0) + DONE_MS;
+    int64_t until_ms = migration_sleep(0) + DONE_MS;
 
     for (;;) {
-        move_ask(move);
-        if (move_count(move, false, has_leader, 0) == 0) {
+        migration_poll_servers(migration);
+        if (migration_count_voters(migration, false, has_leader, 0) == 0) {
             return true;
         }
-        if (move_wait(POLL_MS) > until_ms) {
+        if (migration_sleep(POLL_MS) > until_ms) {
             return false;
         }
     }
 }
 
 /* Returns the log of the server that ZooKeeper would elect as its leader. */
-static const struct move_log *find_best(const struct move *move)
+static const struct zookeeper_log *find_most_recent_log(const struct migration *migration)
 {
-    const struct move_log *best = NULL;
+    const struct zookeeper_log *best = NULL;
 
-    for (size_t i = 0; i < move->hosts_count; i++) {
-        const struct move_log *log = &move->hosts[i].log;
+    for (size_t i = 0; i < migration->hosts_count; i++) {
+        const struct zookeeper_log *log = &migration->hosts[i].log;
 
-        if (move->hosts[i].reached && !move->hosts[i].observer &&
+        if (migration->hosts[i].reached && !migration->hosts[i].observer &&
             (best == NULL || log->epoch > best->epoch ||
              (log->epoch == best->epoch && log->last > best->last))) {
             best = log;
@@ -253,24 +253,24 @@ static const struct move_log *find_best(const struct move *move)
 }
 
 /* Sends the remaining transactions to a server, in commands of limited size. */
-static bool send_rest(struct move *move, struct move_server *server,
-                      const struct move_log *log, uint32_t epoch)
+static bool send_remaining_txns(struct migration *migration, struct migration_server *server,
+                      const struct zookeeper_log *log, uint32_t epoch)
 {
     struct slice left = buf_bytes(&log->txns);
     bool done = true;
 
     do {
-        struct buf order = {0};
+        struct buf command = {0};
 
-        buf_printf(&order, "append %" PRIu32 "\n", epoch);
-        while (left.len > 0 && order.len < ORDER_MAX) {
+        buf_printf(&command, "append %" PRIu32 "\n", epoch);
+        while (left.len > 0 && command.len < COMMAND_SIZE_MAX) {
             size_t size = 4 + (size_t)bytes_load32(left.ptr);
 
-            buf_append(&order, slice_make(left.ptr, size));
+            buf_append(&command, slice_make(left.ptr, size));
             left = slice_after(left, size);
         }
-        done = move_order(move, server, buf_bytes(&order));
-        buf_finish(&order);
+        done = migration_send_command(migration, server, buf_bytes(&command));
+        buf_finish(&command);
     } while (done && left.len > 0);
     return done;
 }
@@ -284,56 +284,56 @@ struct ensemble {
 /* Tells the servers that still follow ZooKeeper to join the ensemble. If the
  * last argument is true, a majority has already joined, so late servers and
  * servers in other attempts may join too. */
-static void order_join(struct move *move, const struct ensemble *ensemble,
-                       bool anew, bool most)
+static void send_join_command(struct migration *migration, const struct ensemble *ensemble,
+                       bool is_new, bool majority_joined)
 {
-    char order[128];
+    char command[128];
 
-    for (size_t i = 0; i < move->servers_count; i++) {
-        struct move_server *server = &move->servers[i];
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        struct migration_server *server = &migration->servers[i];
 
-        server->ordered = move_has_joined(server, 0);
-        if (!move_follows(server, 0)) {
+        server->accepted = migration_has_joined(server, 0);
+        if (!migration_is_following(server, 0)) {
             continue;
         }
         /* For a new ensemble, require that the server's zxid is unchanged since
          * the last poll. An existing ensemble accepts any state. */
-        (void)snprintf(order, sizeof(order),
+        (void)snprintf(command, sizeof(command),
                        "join %" PRIx64 " %s %" PRIx32 "%s",
-                       anew ? server->zxid : 0, ensemble->cluster,
-                       ensemble->attempt, most ? " most" : "");
-        server->ordered = move_order(move, server, slice_from_text(order));
+                       is_new ? server->zxid : 0, ensemble->cluster,
+                       ensemble->attempt, majority_joined ? " most" : "");
+        server->accepted = migration_send_command(migration, server, slice_from_text(command));
     }
 }
 
-static int take_over(struct move *move, const struct ensemble *ensemble,
-                     bool anew)
+static int switch_over_to_corral(struct migration *migration, const struct ensemble *ensemble,
+                     bool is_new)
 {
-    order_join(move, ensemble, anew, false);
-    if (!move_wait_for_quorum(move, serves, 0)) {
-        for (size_t i = 0; i < move->servers_count; i++) {
-            const struct move_server *server = &move->servers[i];
+    send_join_command(migration, ensemble, is_new, false);
+    if (!migration_wait_for_quorum(migration, is_serving, 0)) {
+        for (size_t i = 0; i < migration->servers_count; i++) {
+            const struct migration_server *server = &migration->servers[i];
 
             if (server->why[0] != '\0') {
-                move_say(move, CLI_RED, "  %s: %s", server->address,
+                migration_print(migration, CLI_RED, "  %s: %s", server->address,
                          server->why);
             }
         }
-        return cli_error(move->cli, CLI_FAILED,
+        return cli_error(migration->cli, CLI_FAILED,
                          "they do not serve yet: 'corral migrate status', and "
                          "their logs, say more; 'corral migrate finish' goes "
                          "on from here");
     }
-    if (move_count(move, false, move_follows, 0) > 0) {
-        order_join(move, ensemble, false, true);
-        (void)move_wait_for_quorum(move, serves, 0);
+    if (migration_count_voters(migration, false, migration_is_following, 0) > 0) {
+        send_join_command(migration, ensemble, false, true);
+        (void)migration_wait_for_quorum(migration, is_serving, 0);
     }
     return CLI_OK;
 }
 
 /* Derives the cluster ID deterministically, so that two operators who finish
  * the same migration concurrently do not create two separate ensembles. */
-static void make_cluster(const struct move *move, zxid_t last,
+static void derive_cluster_id(const struct migration *migration, zxid_t last,
                          struct ensemble *ensemble)
 {
     struct buf text = {0};
@@ -344,9 +344,9 @@ static void make_cluster(const struct move *move, zxid_t last,
     if (ensemble->attempt != 0) { /* Omit attempt 0, as older releases do. */
         buf_printf(&text, " attempt %" PRIx32, ensemble->attempt);
     }
-    for (size_t i = 0; i < move->hosts_count; i++) {
-        buf_printf(&text, " %s:%u", move->hosts[i].name,
-                   (unsigned)move->hosts[i].quorum_port);
+    for (size_t i = 0; i < migration->hosts_count; i++) {
+        buf_printf(&text, " %s:%u", migration->hosts[i].name,
+                   (unsigned)migration->hosts[i].quorum_port);
     }
     CHECK(EVP_Digest(text.data, text.len, hash, &len, EVP_sha256(), NULL) == 1);
     for (size_t i = 0; i < 16; i++) {
@@ -357,73 +357,73 @@ static void make_cluster(const struct move *move, zxid_t last,
 
 /* Transfers the last transactions from the stopped ZooKeeper servers, and
  * switches over to Corral. */
-static int complete(struct move *move)
+static int complete_migration(struct migration *migration)
 {
-    const struct move_log *best;
-    struct ensemble ensemble = {.attempt = move->attempt};
+    const struct zookeeper_log *best;
+    struct ensemble ensemble = {.attempt = migration->attempt};
     uint32_t epoch;
 
-    move_read_logs(move);
-    best = find_best(move);
-    if (!is_majority(move, REACHED) || best == NULL) {
-        print_failed(move, REACHED);
-        return give_up(move, "no majority of ZooKeeper's logs can be read");
+    migration_read_logs(migration);
+    best = find_most_recent_log(migration);
+    if (!is_host_majority(migration, REACHED) || best == NULL) {
+        print_failed_hosts(migration, REACHED);
+        return roll_back(migration, "no majority of ZooKeeper's logs can be read");
     }
-    if (!wait_without_leader(move)) {
-        return give_up(move,
+    if (!wait_until_no_leader(migration)) {
+        return roll_back(migration,
                        "a server of ZooKeeper's out of reach still leads");
     }
     epoch = best->epoch > zxid_epoch(best->last) ? best->epoch
                                                  : zxid_epoch(best->last);
-    for (size_t i = 0; i < move->servers_count; i++) {
-        struct move_server *server = &move->servers[i];
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        struct migration_server *server = &migration->servers[i];
 
-        server->ordered =
-            server->answered && send_rest(move, server, best, epoch);
-        if (!server->ordered) {
-            move_say(move, CLI_RED, "  %s: %s", server->address, server->why);
+        server->accepted =
+            server->answered && send_remaining_txns(migration, server, best, epoch);
+        if (!server->accepted) {
+            migration_print(migration, CLI_RED, "  %s: %s", server->address, server->why);
         }
     }
-    if (!move_wait_for_quorum(move, has_all, best->last)) {
-        return give_up(move, "no quorum of Corral's servers has all of "
+    if (!migration_wait_for_quorum(migration, has_all_transactions, best->last)) {
+        return roll_back(migration, "no quorum of Corral's servers has all of "
                              "ZooKeeper's transactions");
     }
-    move_say(move, CLI_PLAIN,
+    migration_print(migration, CLI_PLAIN,
              "Corral's servers have all transactions up to 0x%" PRIx64
              ". They take over ...",
              best->last);
-    make_cluster(move, best->last, &ensemble);
-    return take_over(move, &ensemble, true);
+    derive_cluster_id(migration, best->last, &ensemble);
+    return switch_over_to_corral(migration, &ensemble, true);
 }
 
 /* ---- Commands ---- */
 
 /* Reports a successful migration, and lists the servers that need attention. */
-static int print_moved(const struct move *move, int status)
+static int print_migration_result(const struct migration *migration, int status)
 {
     if (status != CLI_OK) {
         return status;
     }
-    move_say(move, CLI_GREEN,
+    migration_print(migration, CLI_GREEN,
              "Done: clients are served by Corral. Next: take the lines "
              "migrateFrom out of zoo.cfg, and keep ZooKeeper's servers "
              "stopped.");
-    for (size_t i = 0; i < move->servers_count; i++) {
-        const struct move_server *server = &move->servers[i];
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        const struct migration_server *server = &migration->servers[i];
 
-        if (!move_has_joined(server, 0)) {
-            move_say(move, CLI_YELLOW,
+        if (!migration_has_joined(server, 0)) {
+            migration_print(migration, CLI_YELLOW,
                      "%s has not joined (%s): leave its lines migrateFrom, and "
                      "run 'corral migrate finish' again when it is back.",
                      server->address,
                      server->why[0] != '\0' ? server->why : server->stage);
         }
     }
-    for (size_t i = 0; i < move->hosts_count; i++) {
-        const struct move_host *host = &move->hosts[i];
+    for (size_t i = 0; i < migration->hosts_count; i++) {
+        const struct zookeeper_host *host = &migration->hosts[i];
 
-        if (!host->away || !host->stopped) {
-            move_say(move, CLI_YELLOW,
+        if (!host->disabled || !host->stopped) {
+            migration_print(migration, CLI_YELLOW,
                      "Out of reach was ZooKeeper's server %" PRId64
                      " on %s. Alone it commits nothing, but may show old data: "
                      "stop it, and rename its dataDir/myid to myid.corral.",
@@ -435,56 +435,56 @@ static int print_moved(const struct move *move, int status)
 
 /* Makes servers leave any minority ensemble that a concurrent command created.
  * They follow ZooKeeper again until the next "finish". */
-static void leave_others(struct move *move, const struct ensemble *ensemble)
+static void leave_minority_ensembles(struct migration *migration, const struct ensemble *ensemble)
 {
-    char order[64];
+    char command[64];
 
-    for (size_t i = 0; i < move->servers_count; i++) {
-        struct move_server *server = &move->servers[i];
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        struct migration_server *server = &migration->servers[i];
 
-        if (move_has_joined(server, 0) &&
+        if (migration_has_joined(server, 0) &&
             strcmp(server->cluster, ensemble->cluster) != 0) {
-            (void)snprintf(order, sizeof(order), "leave %" PRIx32 " %s",
+            (void)snprintf(command, sizeof(command), "leave %" PRIx32 " %s",
                            ensemble->attempt, server->cluster);
-            (void)move_order(move, server, slice_from_text(order));
+            (void)migration_send_command(migration, server, slice_from_text(command));
         }
     }
 }
 
 /* Completes an earlier "finish" that did not reach all servers. */
-static int resume_move(struct move *move, const struct move_server *joined)
+static int resume_migration(struct migration *migration, const struct migration_server *joined)
 {
     struct ensemble ensemble = {.attempt = joined->attempt};
 
     (void)snprintf(ensemble.cluster, sizeof(ensemble.cluster), "%s",
                    joined->cluster);
-    move_say(move, CLI_PLAIN,
+    migration_print(migration, CLI_PLAIN,
              "Some have taken over already; the others join them.");
-    move->attempt = joined->attempt;
-    if (move->run != NULL) {
-        move_look(move);
-        move_stop(move);
+    migration->attempt = joined->attempt;
+    if (migration->run != NULL) {
+        migration_check_hosts(migration);
+        migration_stop_zookeeper(migration);
     }
-    for (size_t i = 0; i < move->hosts_count && move->run == NULL; i++) {
-        struct move_host *host = &move->hosts[i];
+    for (size_t i = 0; i < migration->hosts_count && migration->run == NULL; i++) {
+        struct zookeeper_host *host = &migration->hosts[i];
 
-        host->stopped = host->away = move_is_down(host, DOWN_MS);
+        host->stopped = host->disabled = migration_host_is_down(host, DOWN_MS);
     }
-    if (move_has_taken_over(move)) {
-        leave_others(move, &ensemble);
+    if (migration_has_taken_over(migration)) {
+        leave_minority_ensembles(migration, &ensemble);
     }
-    return take_over(move, &ensemble, false);
+    return switch_over_to_corral(migration, &ensemble, false);
 }
 
 /* Sets move->attempt to the attempt in which a quorum of servers follows
  * ZooKeeper. Returns false if there is no such attempt, which happens after a
  * partial "abort". */
-static bool find_attempt(struct move *move)
+static bool find_quorum_attempt(struct migration *migration)
 {
-    for (size_t i = 0; i < move->servers_count; i++) {
-        move->attempt = move->servers[i].attempt;
-        if (move_is_quorum(move, move_count(move, false, move_is_in_attempt,
-                                            move->attempt))) {
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        migration->attempt = migration->servers[i].attempt;
+        if (migration_is_quorum(migration, migration_count_voters(migration, false, migration_is_in_attempt,
+                                            migration->attempt))) {
             return true;
         }
     }
@@ -493,14 +493,14 @@ static bool find_attempt(struct move *move)
 
 /* Returns true if a partial switchover can continue, because no server reports
  * another attempt, another ensemble or a ZooKeeper leader. */
-static bool may_go_on(const struct move *move, const struct move_server *joined)
+static bool can_resume_switchover(const struct migration *migration, const struct migration_server *joined)
 {
-    for (size_t i = 0; i < move->servers_count; i++) {
-        const struct move_server *server = &move->servers[i];
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        const struct migration_server *server = &migration->servers[i];
 
         if (server->answered &&
             (server->attempt != joined->attempt || server->leader != 0 ||
-             (move_has_joined(server, 0) &&
+             (migration_has_joined(server, 0) &&
               strcmp(server->cluster, joined->cluster) != 0))) {
             return false;
         }
@@ -510,25 +510,25 @@ static bool may_go_on(const struct move *move, const struct move_server *joined)
 
 /* Returns true if an earlier "finish" stopped ZooKeeper and was then
  * interrupted. Without --run, the state of ZooKeeper is checked later. */
-static bool was_interrupted(struct move *move)
+static bool was_interrupted(struct migration *migration)
 {
-    size_t away = 0, whole = 0;
+    size_t away = 0, synced = 0;
 
-    for (size_t i = 0; i < move->servers_count; i++) {
-        whole += move->servers[i].answered && move->servers[i].epoch > 0;
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        synced += migration->servers[i].answered && migration->servers[i].epoch > 0;
     }
-    if (move->run != NULL) {
-        move_look(move);
-        for (size_t i = 0; i < move->hosts_count; i++) {
-            away += move->hosts[i].away && !move->hosts[i].observer;
+    if (migration->run != NULL) {
+        migration_check_hosts(migration);
+        for (size_t i = 0; i < migration->hosts_count; i++) {
+            away += migration->hosts[i].disabled && !migration->hosts[i].observer;
         }
     }
-    return move_is_quorum(move, whole) &&
-           (move->run == NULL || away * 2 > count_voters(move));
+    return migration_is_quorum(migration, synced) &&
+           (migration->run == NULL || away * 2 > count_voters(migration));
 }
 
 /* Returns true if the server is ready to take over from ZooKeeper. */
-static bool is_ready(const struct move_server *server, uint64_t wanted)
+static bool is_ready(const struct migration_server *server, uint64_t wanted)
 {
     (void)wanted;
     return strcmp(server->stage, "following") == 0 ||
@@ -536,102 +536,102 @@ static bool is_ready(const struct move_server *server, uint64_t wanted)
 }
 
 /* Abandons a partially completed command by starting a new attempt. */
-static int begin_anew(struct move *move)
+static int restart_attempt(struct migration *migration)
 {
-    int64_t until_ms = move_wait(0) + DONE_MS, now_ms;
+    int64_t until_ms = migration_sleep(0) + DONE_MS, now_ms;
 
-    move_say(move, CLI_PLAIN,
+    migration_print(migration, CLI_PLAIN,
              "An earlier 'finish' or 'abort' did not reach all of Corral's "
              "servers: they begin again ...");
-    if (!move_begin_attempt(move)) {
-        (void)move_show(move);
-        return cli_error(move->cli, CLI_FAILED,
+    if (!migration_begin_attempt(migration)) {
+        (void)migration_print_status(migration);
+        return cli_error(migration->cli, CLI_FAILED,
                          "no majority of Corral's servers can be told so: "
                          "start the others, and run this again; ZooKeeper's "
                          "servers are as they were");
     }
     do { /* Wait until a quorum follows again, unless ZooKeeper is stopped. */
-        now_ms = move_wait(READY_EVERY_MS);
-        move_ask(move);
-    } while (!move_is_quorum(move, move_count(move, false, is_ready, 0)) &&
-             !was_interrupted(move) && now_ms < until_ms);
+        now_ms = migration_sleep(READY_EVERY_MS);
+        migration_poll_servers(migration);
+    } while (!migration_is_quorum(migration, migration_count_voters(migration, false, is_ready, 0)) &&
+             !was_interrupted(migration) && now_ms < until_ms);
     return CLI_OK;
 }
 
-static int finish(struct move *move)
+static int finish_migration(struct migration *migration)
 {
-    const struct move_server *joined = move_find_joined(move);
+    const struct migration_server *joined = migration_find_joined(migration);
     int status = CLI_OK;
 
-    if (move_has_taken_over(move) ||
-        (joined != NULL && may_go_on(move, joined))) {
-        return print_moved(move, resume_move(move, joined));
+    if (migration_has_taken_over(migration) ||
+        (joined != NULL && can_resume_switchover(migration, joined))) {
+        return print_migration_result(migration, resume_migration(migration, joined));
     }
     if (joined != NULL ||
-        (move_is_quorum(move, move_count(move, false, move_follows, 0)) &&
-         !find_attempt(move))) {
-        status = begin_anew(move);
+        (migration_is_quorum(migration, migration_count_voters(migration, false, migration_is_following, 0)) &&
+         !find_quorum_attempt(migration))) {
+        status = restart_attempt(migration);
     }
     if (status != CLI_OK) {
         return status;
     }
-    if (!find_attempt(move) ||
-        (!move_is_quorum(move, move_count(move, false, is_ready, 0)) &&
-         !was_interrupted(move))) {
-        (void)move_show(move);
-        return cli_error(move->cli, CLI_FAILED, "nothing was changed");
+    if (!find_quorum_attempt(migration) ||
+        (!migration_is_quorum(migration, migration_count_voters(migration, false, is_ready, 0)) &&
+         !was_interrupted(migration))) {
+        (void)migration_print_status(migration);
+        return cli_error(migration->cli, CLI_FAILED, "nothing was changed");
     }
-    move->known = UINT64_MAX;
-    for (size_t i = 0; i < move->servers_count; i++) {
-        const struct move_server *server = &move->servers[i];
+    migration->known = UINT64_MAX;
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        const struct migration_server *server = &migration->servers[i];
 
         if (server->answered && server->differs) {
-            return cli_error(move->cli, CLI_FAILED,
+            return cli_error(migration->cli, CLI_FAILED,
                              "%s has another tree than ZooKeeper: its log says "
                              "more; nothing was changed",
                              server->address);
         }
         if (server->answered && server->zxid != 0 &&
-            server->zxid < move->known) {
-            move->known = server->zxid;
+            server->zxid < migration->known) {
+            migration->known = server->zxid;
         }
     }
-    status = move->run != NULL ? stop_by_shell(move) : stop_by_hand(move);
-    return print_moved(move, status == CLI_OK ? complete(move) : status);
+    status = migration->run != NULL ? stop_zookeeper_remotely(migration) : stop_zookeeper_manually(migration);
+    return print_migration_result(migration, status == CLI_OK ? complete_migration(migration) : status);
 }
 
-static int abort_move(struct move *move)
+static int abort_migration(struct migration *migration)
 {
-    if (move_has_taken_over(move)) {
+    if (migration_has_taken_over(migration)) {
         return cli_error(
-            move->cli, CLI_FAILED,
+            migration->cli, CLI_FAILED,
             "they have taken over, and clients have written since: "
             "docs/migrate.md has the way back to ZooKeeper");
     }
-    if (!move_begin_attempt(move)) {
-        (void)move_show(move);
+    if (!migration_begin_attempt(migration)) {
+        (void)migration_print_status(migration);
         return cli_error(
-            move->cli, CLI_FAILED,
+            migration->cli, CLI_FAILED,
             "no majority of Corral's servers says that it has "
             "not taken over; nothing was changed. Start them, and run this "
             "again. If they are gone: keep them stopped, rename myid.corral to "
             "myid on ZooKeeper's servers, and start these");
     }
-    if (move->run == NULL) {
-        move_say(move, CLI_PLAIN,
+    if (migration->run == NULL) {
+        migration_print(migration, CLI_PLAIN,
                  "On each of ZooKeeper's servers rename dataDir/myid.corral to "
                  "myid, and start it. Corral's servers follow again, or can be "
                  "stopped.");
         return CLI_OK;
     }
-    move_back(move);
-    if (count_hosts(move, REACHED) < count_voters(move)) {
-        print_failed(move, REACHED);
-        return cli_error(move->cli, CLI_FAILED,
+    migration_restart_zookeeper(migration);
+    if (count_hosts(migration, REACHED) < count_voters(migration)) {
+        print_failed_hosts(migration, REACHED);
+        return cli_error(migration->cli, CLI_FAILED,
                          "not all of ZooKeeper's servers were started: run "
                          "this again");
     }
-    move_say(move, CLI_GREEN,
+    migration_print(migration, CLI_GREEN,
              "ZooKeeper's servers have their myid again and were started. "
              "Corral's follow them, or can be stopped.");
     return CLI_OK;
@@ -671,22 +671,22 @@ static const struct cli_option abort_options[] = {
     {OPTION_COPIES, "copies", .value = "DIR"},
     {0}};
 
-static const char *value_or(const struct cli_args *args, int id,
+static const char *option_or_default(const struct cli_args *args, int id,
                             const char *usual)
 {
-    const char *value = cli_value(args, id);
+    const char *value = cli_opt_value(args, id);
 
     return value != NULL ? value : usual;
 }
 
-static void name_servers(struct move *move)
+static void init_server_list(struct migration *migration)
 {
     const struct host_name *names =
-        hosts_names(move->parsed, &move->servers_count);
+        hosts_names(migration->parsed, &migration->servers_count);
 
-    move->servers = MEM_ARRAY(struct move_server, move->servers_count + 1);
-    for (size_t i = 0; i < move->servers_count; i++) {
-        struct move_server *server = &move->servers[i];
+    migration->servers = MEM_ARRAY(struct migration_server, migration->servers_count + 1);
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        struct migration_server *server = &migration->servers[i];
 
         server->name = &names[i];
         (void)snprintf(server->address, sizeof(server->address),
@@ -695,31 +695,31 @@ static void name_servers(struct move *move)
     }
 }
 
-static void finish_move(struct move *move)
+static void free_migration(struct migration *migration)
 {
-    for (size_t i = 0; i < move->hosts_count; i++) {
-        buf_finish(&move->hosts[i].log.txns);
+    for (size_t i = 0; i < migration->hosts_count; i++) {
+        buf_finish(&migration->hosts[i].log.txns);
     }
-    mem_free(move->hosts);
-    mem_free(move->servers);
-    hosts_destroy(move->parsed);
-    secure_release(move->secure);
+    mem_free(migration->hosts);
+    mem_free(migration->servers);
+    hosts_destroy(migration->parsed);
+    secure_release(migration->secure);
 }
 
-static int run(struct cli *cli, const struct cli_args *args)
+static int run_migrate_command(struct cli *cli, const struct cli_args *args)
 {
-    int (*fn)(struct move * move) =
-        strcmp(args->name, "migrate status") == 0   ? move_show
-        : strcmp(args->name, "migrate finish") == 0 ? finish
-                                                    : abort_move;
-    struct corral_options how = access_options(&cli->access);
-    struct move move = {
+    int (*fn)(struct migration * migration) =
+        strcmp(args->name, "migrate status") == 0   ? migration_print_status
+        : strcmp(args->name, "migrate finish") == 0 ? finish_migration
+                                                    : abort_migration;
+    struct corral_options how = security_client_options(&cli->access);
+    struct migration migration = {
         .cli = cli,
-        .run = cli_value(args, OPTION_RUN),
-        .stop = value_or(args, OPTION_STOP, "systemctl stop zookeeper"),
-        .start = value_or(args, OPTION_START, "systemctl start zookeeper"),
-        .config = value_or(args, OPTION_CONFIG, "/etc/zookeeper/conf/zoo.cfg"),
-        .copies = value_or(args, OPTION_COPIES, "./zookeeper-{id}"),
+        .run = cli_opt_value(args, OPTION_RUN),
+        .stop = option_or_default(args, OPTION_STOP, "systemctl stop zookeeper"),
+        .start = option_or_default(args, OPTION_START, "systemctl start zookeeper"),
+        .config = option_or_default(args, OPTION_CONFIG, "/etc/zookeeper/conf/zoo.cfg"),
+        .copies = option_or_default(args, OPTION_COPIES, "./zookeeper-{id}"),
     };
     uint8_t hash[32];
     const char *why;
@@ -730,27 +730,27 @@ static int run(struct cli *cli, const struct cli_args *args)
             cli, CLI_FAILED,
             "OpenSSL has no SHA256 on this machine: see its openssl.cnf");
     }
-    if (hosts_create(args->words[0], true, 0, &move.parsed, &why) != 0) {
+    if (hosts_create(args->words[0], true, 0, &migration.parsed, &why) != 0) {
         return cli_error_about(cli, CLI_USAGE, why, args->words[0]);
     }
-    if (secure_create(&how, &move.secure) != CORRAL_OK) {
-        hosts_destroy(move.parsed);
+    if (secure_create(&how, &migration.secure) != CORRAL_OK) {
+        hosts_destroy(migration.parsed);
         return cli_error(cli, CLI_USAGE, "%s", corral_reason());
     }
-    name_servers(&move);
+    init_server_list(&migration);
     /* A shell may exit before reading its script. */
     (void)signal(SIGPIPE, SIG_IGN);
-    move_ask(&move);
-    if (move.hosts == NULL) {
-        (void)move_show(&move);
+    migration_poll_servers(&migration);
+    if (migration.hosts == NULL) {
+        (void)migration_print_status(&migration);
         status = cli_error(cli, CLI_UNREACHABLE,
                            "no server answers: name the addresses of their web "
                            "pages (admin.serverPort)");
-    } else if (move.hosts_count == 0) {
+    } else if (migration.hosts_count == 0) {
         status = cli_error(cli, CLI_FAILED,
                            "their zoo.cfg has no lines migrateFrom.server.N");
-    } else if (fn != move_show && move_find_hidden(&move) != NULL) {
-        const struct move_host *host = move_find_hidden(&move);
+    } else if (fn != migration_print_status && migration_find_local_host(&migration) != NULL) {
+        const struct zookeeper_host *host = migration_find_local_host(&migration);
 
         status = cli_error(cli, CLI_FAILED,
                            "ZooKeeper's server %" PRId64 " is %s in "
@@ -758,9 +758,9 @@ static int run(struct cli *cli, const struct cli_args *args)
                            "its machine there, on one of ours at least",
                            host->id, host->name, host->id);
     } else {
-        status = fn(&move);
+        status = fn(&migration);
     }
-    finish_move(&move);
+    free_migration(&migration);
     return status;
 }
 
@@ -768,19 +768,19 @@ const struct cli_command cli_migrate_commands[] = {
     {"migrate status", "SERVERS",
      "Prints how far our servers follow a ZooKeeper ensemble "
      "(docs/migrate.md).",
-     NULL, 1, 1, run, .example = "migrate status " WEB_PAGES},
+     NULL, 1, 1, run_migrate_command, .example = "migrate status " WEB_PAGES},
     {"migrate finish",
      "SERVERS [--run 'ssh {host} sh'] [--stop COMMAND] [--start COMMAND]\n"
      "       [--zoo-cfg FILE] | [--copies DIR]; SERVERS: their web pages' "
      "host:port,...",
      "Stops ZooKeeper and lets our servers take its place.", finish_options, 1,
-     1, run,
+     1, run_migrate_command,
      .example = "migrate finish " WEB_PAGES " --run 'ssh root@{host} sh'"},
     {"migrate abort",
      "SERVERS [--run 'ssh {host} sh'] [--start COMMAND] "
      "[--zoo-cfg FILE]",
      "Gives the service back to ZooKeeper, as long as Corral has no clients.",
-     abort_options, 1, 1, run,
+     abort_options, 1, 1, run_migrate_command,
      .example = "migrate abort " WEB_PAGES " --run 'ssh root@{host} sh'",
      .notes =
          "      --stop, --copies as for migrate finish, without effect here\n"},

@@ -17,13 +17,13 @@
 struct secure;
 
 /* The state of a Corral server, as reported by /commands/migrate. */
-struct move_server {
+struct migration_server {
     const struct host_name *name;
     char address[300];
     char why[256]; /* the error of the last request; empty on success */
     bool answered, serving, differs, observer;
-    bool ordered;        /* The server accepted the last command. */
-    struct cJSON *state; /* the parsed reply, valid only during move_ask() */
+    bool accepted;        /* The server accepted the last command. */
+    struct cJSON *state; /* the parsed reply, valid only during migration_poll_servers() */
     char stage[16];
     char cluster[33];
     /* the ZooKeeper server that this server follows, or the reason why it
@@ -36,19 +36,19 @@ struct move_server {
 };
 
 /* The progress of reading one ZooKeeper server's transaction log. */
-struct move_log {
+struct zookeeper_log {
     uint32_t epoch; /* the server's currentEpoch */
     char file[32];  /* the name of the log file being read; initially empty */
     uint64_t offset, size; /* the read position and the size of that file */
     /* the number of bytes to read next, or 0 for the initial chunk size */
-    size_t piece;
+    size_t chunk_size;
     zxid_t last;
     /* the transactions after move->known, each preceded by its length */
     struct buf txns;
 };
 
 /* The machine on which a ZooKeeper server runs. */
-struct move_host {
+struct zookeeper_host {
     int64_t id;
     char name[256];
     uint16_t quorum_port, election_port;
@@ -56,18 +56,18 @@ struct move_host {
     bool reached; /* The last script succeeded on this host. */
     /* Whether ZooKeeper is stopped, and whether its myid file is disabled so
      * that it cannot restart. */
-    bool stopped, away;
+    bool stopped, disabled;
     char why[256];
-    struct move_log log;
+    struct zookeeper_log log;
 };
 
-struct move {
+struct migration {
     struct cli *cli;
     struct secure *secure;
     struct hosts *parsed;
-    struct move_server *servers;
+    struct migration_server *servers;
     size_t servers_count;
-    struct move_host *hosts;
+    struct zookeeper_host *hosts;
     size_t hosts_count;
     const char *run, *stop, *start, *config, *copies;
     /* this command's migration attempt (see server/migrate/cluster.h) */
@@ -79,91 +79,91 @@ struct move {
 
 /* Prints a progress message. With --json, the message goes to standard
  * error. */
-void move_say(const struct move *move, enum cli_color color, const char *format,
+void migration_print(const struct migration *migration, enum cli_color color, const char *format,
               ...) __attribute__((format(printf, 3, 4)));
 
-typedef bool move_is_fn(const struct move_server *server, uint64_t wanted);
+typedef bool server_predicate_fn(const struct migration_server *server, uint64_t wanted);
 /* The following predicates test whether a Corral server still follows
  * ZooKeeper, or has joined the ensemble that replaces it. They ignore
  * wanted. */
-bool move_follows(const struct move_server *server, uint64_t wanted);
-bool move_has_joined(const struct move_server *server, uint64_t wanted);
+bool migration_is_following(const struct migration_server *server, uint64_t wanted);
+bool migration_has_joined(const struct migration_server *server, uint64_t wanted);
 /* Returns true if the server follows ZooKeeper in the given attempt. */
-bool move_is_in_attempt(const struct move_server *server, uint64_t attempt);
+bool migration_is_in_attempt(const struct migration_server *server, uint64_t attempt);
 /* Counts the Corral voters that satisfy the predicate, or all voters if the
  * predicate is NULL. If the second argument is true, counts only voters that
  * accepted the last command. */
-size_t move_count(const struct move *move, bool ordered, move_is_fn *is,
+size_t migration_count_voters(const struct migration *migration, bool accepted_only, server_predicate_fn *predicate,
                   uint64_t wanted);
 /* Returns true if count is a majority of the Corral voters, whose number the
  * servers report. */
-bool move_is_quorum(const struct move *move, size_t count);
+bool migration_is_quorum(const struct migration *migration, size_t count);
 /* Waits until a quorum of Corral servers satisfies the predicate, and then
  * briefly for the remaining servers that accepted the last command. Returns
  * false on a timeout. */
-bool move_wait_for_quorum(struct move *move, move_is_fn *is, uint64_t wanted);
+bool migration_wait_for_quorum(struct migration *migration, server_predicate_fn *predicate, uint64_t wanted);
 
 /* Returns a server of the Corral ensemble that is serving or that the most
  * servers have joined. Returns NULL if no server has joined an ensemble. */
-const struct move_server *move_find_joined(const struct move *move);
+const struct migration_server *migration_find_joined(const struct migration *migration);
 /* Returns true if a majority has joined the new ensemble, after which the
  * migration cannot be aborted. */
-bool move_has_taken_over(const struct move *move);
+bool migration_has_taken_over(const struct migration *migration);
 /* Starts a new attempt, so that no ensemble of an earlier attempt can reach a
  * majority, and makes its servers follow ZooKeeper again. Returns false if no
  * majority of Corral servers is reachable or an ensemble has already taken
  * over. */
-bool move_begin_attempt(struct move *move);
+bool migration_begin_attempt(struct migration *migration);
 
 /* ---- status.c ---- */
 
 /* Prints the state of each server and the next step. Returns the exit
  * status. */
-int move_show(struct move *move);
+int migration_print_status(struct migration *migration);
 
 /* ---- servers.c ---- */
 
-/* A task that move_at_once() runs for each index below count, each on its own
+/* A task that migration_run_parallel() runs for each index below count, each on its own
  * thread. */
-typedef void move_errand_fn(struct move *move, size_t index);
-void move_at_once(struct move *move, size_t count, move_errand_fn *fn);
+typedef void migration_task_fn(struct migration *migration, size_t index);
+void migration_run_parallel(struct migration *migration, size_t count, migration_task_fn *fn);
 /* Refreshes the state of all Corral servers, and the list of ZooKeeper hosts
  * that they report. */
-void move_ask(struct move *move);
+void migration_poll_servers(struct migration *migration);
 /* Returns a host that is known only by a local address such as 0.0.0.0 although
  * other hosts are remote, or NULL if there is none. Commands for such a host
  * would run on the wrong machine. */
-const struct move_host *move_find_hidden(const struct move *move);
+const struct zookeeper_host *migration_find_local_host(const struct migration *migration);
 /* Sends a migration command to a Corral server (see server/migrate/order.c). On
  * failure, returns false and sets server->why. */
-bool move_order(struct move *move, struct move_server *server,
-                struct slice order);
+bool migration_send_command(struct migration *migration, struct migration_server *server,
+                struct slice command);
 /* Sleeps for ms milliseconds, and returns the monotonic time. */
-int64_t move_wait(int ms);
+int64_t migration_sleep(int ms);
 
 /* ---- hosts.c ---- */
 
 /* The following functions run on all hosts concurrently, and record the result
- * in each struct move_host. */
-void move_look(struct move *move); /* Checks access to the data directories. */
+ * in each struct zookeeper_host. */
+void migration_check_hosts(struct migration *migration); /* Checks access to the data directories. */
 /* Stops ZooKeeper and disables its myid file. */
-void move_stop(struct move *move);
-void move_back(struct move *move); /* Restores myid and starts ZooKeeper. */
+void migration_stop_zookeeper(struct migration *migration);
+void migration_restart_zookeeper(struct migration *migration); /* Restores myid and starts ZooKeeper. */
 /* Reads new transactions from the hosts that were reached or stopped. */
-void move_read_logs(struct move *move);
+void migration_read_logs(struct migration *migration);
 /* Returns true if the host refuses connections to ZooKeeper's election port,
  * which shows that the server is stopped. */
-bool move_is_down(const struct move_host *host, int timeout_ms);
+bool migration_host_is_down(const struct zookeeper_host *host, int timeout_ms);
 
 /* ---- log.c ---- */
 
 /* Appends a shell script that prints the next chunk of the log. The script
  * expects $D to be dataDir and $L to be dataLogDir. */
-void move_log_script(struct move_log *log, struct buf *script);
-/* Parses the output of the script from move_log_script(). Returns 0 if there is
+void migration_log_build_script(struct zookeeper_log *log, struct buf *script);
+/* Parses the output of the script from migration_log_build_script(). Returns 0 if there is
  * more to read, and ERR_NOT_FOUND at the end of the last log. On invalid
  * output, returns ERR_MALFORMED and sets why. */
-int move_log_take(struct move_log *log, zxid_t known, struct slice printed,
+int migration_log_parse_output(struct zookeeper_log *log, zxid_t known, struct slice printed,
                   char why[256]);
 
 #endif

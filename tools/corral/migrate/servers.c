@@ -22,46 +22,46 @@
 
 /* ---- Parallel execution ---- */
 
-struct errand {
-    struct move *move;
+struct parallel_task {
+    struct migration *migration;
     size_t index;
-    move_errand_fn *fn;
+    migration_task_fn *fn;
 };
 
-static void *run_errand(void *arg)
+static void *run_task(void *arg)
 {
-    const struct errand *errand = arg;
+    const struct parallel_task *task = arg;
 
-    errand->fn(errand->move, errand->index);
+    task->fn(task->migration, task->index);
     return NULL;
 }
 
-void move_at_once(struct move *move, size_t count, move_errand_fn *fn)
+void migration_run_parallel(struct migration *migration, size_t count, migration_task_fn *fn)
 {
-    struct errand *errands = MEM_ARRAY(struct errand, count + 1);
+    struct parallel_task *tasks = MEM_ARRAY(struct parallel_task, count + 1);
 
     for (size_t i = 0; i < count; i++) {
-        errands[i] = (struct errand){.move = move, .index = i, .fn = fn};
+        tasks[i] = (struct parallel_task){.migration = migration, .index = i, .fn = fn};
     }
-    thread_each(run_errand, errands, count, sizeof(*errands));
-    mem_free(errands);
+    thread_run_parallel(run_task, tasks, count, sizeof(*tasks));
+    mem_free(tasks);
 }
 
 /* ---- HTTP ---- */
 
 /* Sends an HTTP request, and returns the NUL-terminated response body, which
  * points into answer. On failure, returns NULL and sets server->why. */
-static char *ask(const struct move *move, struct move_server *server,
+static char *send_http_request(const struct migration *migration, struct migration_server *server,
                  const struct buf *request, struct buf *answer)
 {
-    int timeout_ms = move->cli->timeout_ms < ANSWER_MS_MAX
-                         ? move->cli->timeout_ms
+    int timeout_ms = migration->cli->timeout_ms < ANSWER_MS_MAX
+                         ? migration->cli->timeout_ms
                          : ANSWER_MS_MAX;
     const char *why;
     char *body;
 
     server->why[0] = '\0';
-    if (word_exchange(server->name, move->secure, buf_bytes(request),
+    if (four_letter_send_raw(server->name, migration->secure, buf_bytes(request),
                       timeout_ms, answer, &why) != 0) {
         (void)snprintf(server->why, sizeof(server->why), "%s", why);
         return NULL;
@@ -88,7 +88,7 @@ static void begin_request(const char *what, struct buf *request)
 
 /* Writes the Authorization header from --auth. Without --auth, uses the ip
  * scheme, which is sufficient if the root znode has an open ACL. */
-static void put_credentials(const struct cli *cli, struct buf *request)
+static void append_auth_header(const struct cli *cli, struct buf *request)
 {
     if (cli->auths_count > 0) {
         buf_printf(request, "Authorization: %s %s\r\n", cli->auths[0].scheme,
@@ -100,7 +100,7 @@ static void put_credentials(const struct cli *cli, struct buf *request)
 
 /* ---- Status queries ---- */
 
-static void take_text(const cJSON *object, const char *key, char *to,
+static void copy_json_text(const cJSON *object, const char *key, char *to,
                       size_t size)
 {
     const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(object, key));
@@ -108,14 +108,14 @@ static void take_text(const cJSON *object, const char *key, char *to,
     (void)snprintf(to, size, "%s", text != NULL ? text : "");
 }
 
-static int64_t take_number(const cJSON *object, const char *key)
+static int64_t get_json_number(const cJSON *object, const char *key)
 {
     const cJSON *item = cJSON_GetObjectItem(object, key);
 
     return cJSON_IsNumber(item) ? (int64_t)item->valuedouble : 0;
 }
 
-static zxid_t take_zxid(const cJSON *object, const char *key)
+static zxid_t get_json_zxid(const cJSON *object, const char *key)
 {
     const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(object, key));
 
@@ -126,27 +126,27 @@ static zxid_t take_zxid(const cJSON *object, const char *key)
  * validated because it is substituted into the --run and --stop commands. A
  * routable name replaces a local address, because each Corral server may know
  * the ZooKeeper server on its own machine only by a local address. */
-static void take_host(struct move *move, const cJSON *item, bool first)
+static void merge_zookeeper_host(struct migration *migration, const cJSON *item, bool first)
 {
-    int64_t id = take_number(item, "id");
-    struct move_host *host = move->hosts;
+    int64_t id = get_json_number(item, "id");
+    struct zookeeper_host *host = migration->hosts;
     char name[sizeof(host->name)];
 
-    take_text(item, "host", name, sizeof(name));
-    if (name[0] == '-' || !server_line_is_host(slice_from_text(name))) {
+    copy_json_text(item, "host", name, sizeof(name));
+    if (name[0] == '-' || !server_line_host_is_valid(slice_from_text(name))) {
         (void)snprintf(name, sizeof(name), "%s", "invalid");
     }
-    while (host < move->hosts + move->hosts_count && host->id != id) {
+    while (host < migration->hosts + migration->hosts_count && host->id != id) {
         host++;
     }
-    if (host == move->hosts + move->hosts_count) {
-        if (!first || move->hosts_count == MEMBERS_MAX) {
+    if (host == migration->hosts + migration->hosts_count) {
+        if (!first || migration->hosts_count == MEMBERS_MAX) {
             return;
         }
-        move->hosts_count++;
+        migration->hosts_count++;
         host->id = id;
-        host->quorum_port = (uint16_t)take_number(item, "quorum_port");
-        host->election_port = (uint16_t)take_number(item, "election_port");
+        host->quorum_port = (uint16_t)get_json_number(item, "quorum_port");
+        host->election_port = (uint16_t)get_json_number(item, "election_port");
         host->observer = cJSON_IsTrue(cJSON_GetObjectItem(item, "observer"));
     } else if (!address_host_is_local(host->name) ||
                address_host_is_local(name)) {
@@ -155,49 +155,49 @@ static void take_host(struct move *move, const cJSON *item, bool first)
     memcpy(host->name, name, sizeof(name));
 }
 
-static void take_hosts(struct move *move, const cJSON *list)
+static void merge_zookeeper_hosts(struct migration *migration, const cJSON *list)
 {
-    bool first = move->hosts_count == 0;
+    bool first = migration->hosts_count == 0;
     const cJSON *item;
 
-    if (move->hosts == NULL) {
-        move->hosts = MEM_ARRAY(struct move_host, MEMBERS_MAX);
+    if (migration->hosts == NULL) {
+        migration->hosts = MEM_ARRAY(struct zookeeper_host, MEMBERS_MAX);
     }
     cJSON_ArrayForEach(item, list)
     {
-        take_host(move, item, first);
+        merge_zookeeper_host(migration, item, first);
     }
 }
 
-const struct move_host *move_find_hidden(const struct move *move)
+const struct zookeeper_host *migration_find_local_host(const struct migration *migration)
 {
-    const struct move_host *hidden = NULL;
+    const struct zookeeper_host *hidden = NULL;
     bool others = false;
 
-    for (size_t i = 0; i < move->hosts_count; i++) {
-        if (!address_host_is_local(move->hosts[i].name)) {
+    for (size_t i = 0; i < migration->hosts_count; i++) {
+        if (!address_host_is_local(migration->hosts[i].name)) {
             others = true;
         } else if (hidden == NULL) {
-            hidden = &move->hosts[i];
+            hidden = &migration->hosts[i];
         }
     }
     return others ? hidden : NULL;
 }
 
-static void take_state(struct move_server *server, const cJSON *state)
+static void parse_server_state(struct migration_server *server, const cJSON *state)
 {
-    take_text(state, "stage", server->stage, sizeof(server->stage));
-    take_text(state, "cluster", server->cluster, sizeof(server->cluster));
-    take_text(state, "address", server->source, sizeof(server->source));
-    take_text(state, "reason", server->reason, sizeof(server->reason));
-    server->id = take_number(state, "id");
-    server->voters = take_number(state, "voters");
-    server->epoch = take_number(state, "epoch");
-    server->leader = take_number(state, "leader");
-    server->attempt = (uint32_t)take_number(state, "attempt");
+    copy_json_text(state, "stage", server->stage, sizeof(server->stage));
+    copy_json_text(state, "cluster", server->cluster, sizeof(server->cluster));
+    copy_json_text(state, "address", server->source, sizeof(server->source));
+    copy_json_text(state, "reason", server->reason, sizeof(server->reason));
+    server->id = get_json_number(state, "id");
+    server->voters = get_json_number(state, "voters");
+    server->epoch = get_json_number(state, "epoch");
+    server->leader = get_json_number(state, "leader");
+    server->attempt = (uint32_t)get_json_number(state, "attempt");
     server->observer = cJSON_IsTrue(cJSON_GetObjectItem(state, "observer"));
-    server->zxid = take_zxid(state, "zxid");
-    server->zxid_checked = take_zxid(state, "zxid_checked");
+    server->zxid = get_json_zxid(state, "zxid");
+    server->zxid_checked = get_json_zxid(state, "zxid_checked");
     server->serving = cJSON_IsTrue(cJSON_GetObjectItem(state, "serving"));
     server->differs = cJSON_IsTrue(cJSON_GetObjectItem(state, "differs"));
     server->answered = server->stage[0] != '\0';
@@ -212,43 +212,43 @@ static void take_state(struct move_server *server, const cJSON *state)
     }
 }
 
-static void ask_server(struct move *move, size_t index)
+static void poll_server(struct migration *migration, size_t index)
 {
-    struct move_server *server = &move->servers[index];
+    struct migration_server *server = &migration->servers[index];
     struct buf request = {0}, answer = {0};
     char *body;
 
     begin_request("GET /commands/migrate", &request);
     /* Credentials are needed if admin.commandsRequireAuth is set. */
-    put_credentials(move->cli, &request);
+    append_auth_header(migration->cli, &request);
     buf_append_text(&request, "\r\n");
-    body = ask(move, server, &request, &answer);
+    body = send_http_request(migration, server, &request, &answer);
     /* The request may contain a password. */
     explicit_bzero(request.data, request.len);
     server->answered = false;
     if (body != NULL) {
         server->state = cJSON_Parse(body);
-        take_state(server, server->state);
+        parse_server_state(server, server->state);
     }
     buf_finish(&request);
     buf_finish(&answer);
 }
 
-void move_ask(struct move *move)
+void migration_poll_servers(struct migration *migration)
 {
-    move_at_once(move, move->servers_count, ask_server);
-    for (size_t i = 0; i < move->servers_count; i++) {
-        struct move_server *server = &move->servers[i];
+    migration_run_parallel(migration, migration->servers_count, poll_server);
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        struct migration_server *server = &migration->servers[i];
 
         if (server->answered) {
-            take_hosts(move, cJSON_GetObjectItem(server->state, "zookeeper"));
+            merge_zookeeper_hosts(migration, cJSON_GetObjectItem(server->state, "zookeeper"));
         }
         cJSON_Delete(server->state);
         server->state = NULL;
     }
 }
 
-int64_t move_wait(int ms)
+int64_t migration_sleep(int ms)
 {
     (void)usleep((useconds_t)ms * 1000);
     return clock_monotonic_ms();
@@ -256,21 +256,21 @@ int64_t move_wait(int ms)
 
 /* ---- Commands ---- */
 
-bool move_order(struct move *move, struct move_server *server,
-                struct slice order)
+bool migration_send_command(struct migration *migration, struct migration_server *server,
+                struct slice command)
 {
     struct buf request = {0}, answer = {0};
     cJSON *state = NULL;
     char *body;
 
     begin_request("POST /commands/migrate_order", &request);
-    put_credentials(move->cli, &request);
-    buf_printf(&request, "Content-Length: %zu\r\n\r\n", order.len);
-    buf_append(&request, order);
-    body = ask(move, server, &request, &answer);
+    append_auth_header(migration->cli, &request);
+    buf_printf(&request, "Content-Length: %zu\r\n\r\n", command.len);
+    buf_append(&request, command);
+    body = send_http_request(migration, server, &request, &answer);
     if (body != NULL) {
         state = cJSON_Parse(body);
-        take_text(state, "error", server->why, sizeof(server->why));
+        copy_json_text(state, "error", server->why, sizeof(server->why));
         if (state == NULL) {
             (void)snprintf(server->why, sizeof(server->why),
                            "its answer does not parse");

@@ -6,8 +6,8 @@
 #include "tools/corral/migrate/migrate.h"
 #include "tools/corral/output.h"
 
-static void put_server(const struct move *move,
-                       const struct move_server *server)
+static void print_server_row(const struct migration *migration,
+                       const struct migration_server *server)
 {
     char zxid[32] = "-", checked[32] = "-", line[1024];
     bool bad = !server->answered || server->differs ||
@@ -31,16 +31,16 @@ static void put_server(const struct move *move,
         : server->source[0] ? "from "
                             : "",
         server->answered && server->reason[0] == '\0' ? server->source : "");
-    cli_line(move->cli, bad ? CLI_RED : CLI_PLAIN, line);
+    cli_println(migration->cli, bad ? CLI_RED : CLI_PLAIN, line);
 }
 
-static void put_json(const struct move *move)
+static void print_status_json(const struct migration *migration)
 {
     struct json json = cli_json_begin(NULL, NULL);
 
     json_open(&json, "servers", '[');
-    for (size_t i = 0; i < move->servers_count; i++) {
-        const struct move_server *server = &move->servers[i];
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        const struct migration_server *server = &migration->servers[i];
 
         json_open(&json, NULL, '{');
         json_text(&json, "server", server->address);
@@ -53,49 +53,49 @@ static void put_json(const struct move *move)
         json_close(&json, '}');
     }
     json_close(&json, ']');
-    cli_put_json(&json);
+    cli_print_json(&json);
 }
 
-static void put_table(const struct move *move)
+static void print_status_table(const struct migration *migration)
 {
-    move_say(move, CLI_DIM, "%-24s %-10s %-14s %-14s %s", "SERVER", "STAGE",
+    migration_print(migration, CLI_DIM, "%-24s %-10s %-14s %-14s %s", "SERVER", "STAGE",
              "ZXID", "CHECKED", "ZOOKEEPER");
-    for (size_t i = 0; i < move->servers_count; i++) {
-        put_server(move, &move->servers[i]);
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        print_server_row(migration, &migration->servers[i]);
     }
 }
 
-static size_t count_stage(const struct move *move, const char *stage)
+static size_t count_servers_in_stage(const struct migration *migration, const char *stage)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < move->servers_count; i++) {
-        const struct move_server *server = &move->servers[i];
+    for (size_t i = 0; i < migration->servers_count; i++) {
+        const struct migration_server *server = &migration->servers[i];
 
         count += server->answered && strcmp(server->stage, stage) == 0 ? 1 : 0;
     }
     return count;
 }
 
-static bool is_following(const struct move_server *server, uint64_t wanted)
+static bool is_following(const struct migration_server *server, uint64_t wanted)
 {
     (void)wanted;
     return strcmp(server->stage, "following") == 0;
 }
 
-int move_show(struct move *move)
+int migration_print_status(struct migration *migration)
 {
-    const struct move_server *joined = move_find_joined(move);
+    const struct migration_server *joined = migration_find_joined(migration);
 
-    if (move->cli->json) {
-        put_json(move);
+    if (migration->cli->json) {
+        print_status_json(migration);
     } else {
-        put_table(move);
+        print_status_table(migration);
     }
-    if (move_has_taken_over(move)) {
-        move_say(
-            move, CLI_PLAIN, "%s",
-            count_stage(move, "moved") == move->servers_count
+    if (migration_has_taken_over(migration)) {
+        migration_print(
+            migration, CLI_PLAIN, "%s",
+            count_servers_in_stage(migration, "moved") == migration->servers_count
                 ? "They have taken ZooKeeper's place. Next: take the lines "
                   "migrateFrom out of their zoo.cfg."
                 : "Some have taken ZooKeeper's place. Next: 'corral migrate "
@@ -103,24 +103,24 @@ int move_show(struct move *move)
         return CLI_OK;
     }
     if (joined != NULL) {
-        move_say(
-            move, CLI_PLAIN,
+        migration_print(
+            migration, CLI_PLAIN,
             "%s was told to take over, but no majority is known to have done "
             "so. Next: 'corral migrate finish' goes on, or 'corral migrate "
             "abort' leaves the service to ZooKeeper.",
             joined->address);
         return CLI_FAILED;
     }
-    if (move_is_quorum(move, move_count(move, false, is_following, 0))) {
-        move_say(
-            move, CLI_PLAIN,
+    if (migration_is_quorum(migration, migration_count_voters(migration, false, is_following, 0))) {
+        migration_print(
+            migration, CLI_PLAIN,
             "They follow ZooKeeper's ensemble, which has all clients. Next: "
             "'corral migrate finish'. To go back: stop them; ZooKeeper notices "
             "nothing.");
         return CLI_OK;
     }
-    move_say(
-        move, CLI_PLAIN,
+    migration_print(
+        migration, CLI_PLAIN,
         "Not enough of them follow ZooKeeper's ensemble yet: their logs say "
         "more.");
     return CLI_FAILED;

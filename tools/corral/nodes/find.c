@@ -15,7 +15,7 @@
 #include "tools/corral/text.h"
 
 enum {
-    SHOWN = 20, /* Default number of rows that du prints. */
+    DEFAULT_ROWS = 20, /* Default number of rows that du prints. */
     OPTION_NODES = CLI_OPTION_LAST,
     OPTION_CONDITION /* Base id to which an enum find_condition_id is added. */
 };
@@ -58,7 +58,7 @@ static const struct cli_option du_options[] = {
     {0}};
 
 /* Builds the request from the conditions on the command line, and connects. */
-static int prepare(struct cli_search *search, const struct cli_args *args)
+static int prepare_search(struct cli_search *search, const struct cli_args *args)
 {
     int status;
 
@@ -67,7 +67,7 @@ static int prepare(struct cli_search *search, const struct cli_args *args)
         int id = OPTION_CONDITION + (int)i;
         const char *problem =
             find_condition_set(&find_conditions[i], &search->request,
-                               cli_value(args, id), cli_number(args, id, 0));
+                               cli_opt_value(args, id), cli_opt_number(args, id, 0));
 
         if (problem != NULL) {
             return cli_error(search->cli, CLI_USAGE, "--%s %s",
@@ -82,7 +82,7 @@ static int prepare(struct cli_search *search, const struct cli_args *args)
 
 enum style { STYLE_PATHS, STYLE_LONG, STYLE_NULL };
 
-static void put_long(const struct cli_found *found)
+static void print_long_columns(const struct cli_found *found)
 {
     const struct corral_stat *stat = found->stat;
     char size[16], changed[40], owner[24] = "-";
@@ -98,13 +98,13 @@ static void put_long(const struct cli_found *found)
         (void)snprintf(owner, sizeof(owner), "0x%" PRIx64,
                        (uint64_t)stat->ephemeral_owner);
     }
-    cli_end_data();
+    cli_ensure_newline();
     (void)printf("%7s %8" PRId32 " %-10s %-19sZ %-18s ", size,
                  stat->children_count, found_kind_text(found->kind), changed,
                  owner);
 }
 
-static void put_found(struct cli_search *search, const struct cli_found *found)
+static void print_match(struct cli_search *search, const struct cli_found *found)
 {
     const struct cli *cli = search->cli;
     const enum style *style = search->arg;
@@ -113,7 +113,7 @@ static void put_found(struct cli_search *search, const struct cli_found *found)
         struct json json = cli_json_begin("path", found->path);
 
         found_json(&json, found->kind, found->stat);
-        cli_put_json(&json);
+        cli_print_json(&json);
         return;
     }
     if (*style == STYLE_NULL) {
@@ -121,23 +121,23 @@ static void put_found(struct cli_search *search, const struct cli_found *found)
         return;
     }
     if (*style == STYLE_LONG) {
-        put_long(found);
+        print_long_columns(found);
     }
-    cli_line(cli, CLI_PLAIN, found->path);
+    cli_println(cli, CLI_PLAIN, found->path);
 }
 
 static int run_find(struct cli *cli, const struct cli_args *args)
 {
-    enum style style = cli_has(args, '0')   ? STYLE_NULL
-                       : cli_has(args, 'l') ? STYLE_LONG
+    enum style style = cli_has_opt(args, '0')   ? STYLE_NULL
+                       : cli_has_opt(args, 'l') ? STYLE_LONG
                                             : STYLE_PATHS;
     struct cli_search search = {.cli = cli,
                                 .what = "find",
                                 .path = args->count > 0 ? args->words[0] : "/",
-                                .take = put_found,
+                                .take = print_match,
                                 .arg = &style,
-                                .limit = cli_number(args, 'n', -1)};
-    int status = prepare(&search, args);
+                                .limit = cli_opt_number(args, 'n', -1)};
+    int status = prepare_search(&search, args);
 
     if (status != CLI_OK) {
         return status;
@@ -148,7 +148,7 @@ static int run_find(struct cli *cli, const struct cli_args *args)
     }
     status = cli_search_run(&search);
     if (status == CLI_OK) {
-        cli_search_note_unreadable(&search);
+        cli_search_warn_unreadable(&search);
         if (search.taken == 0) {
             cli_notice(cli, "find: none of %" PRId64 " nodes", search.visited);
         }
@@ -159,7 +159,7 @@ static int run_find(struct cli *cli, const struct cli_args *args)
 /* ---- du ------------------------------------------------------------------ */
 
 /* The space usage of a subtree, or of a single znode with --nodes. */
-struct sum {
+struct du_row {
     struct map_link link;
     struct found_sums size;
     int32_t children;
@@ -168,42 +168,42 @@ struct sum {
 
 struct du {
     struct map by_path;
-    struct sum **items; /* All rows; sorted by size before printing. */
+    struct du_row **items; /* All rows; sorted by size before printing. */
     size_t count, capacity;
     int64_t depth;
     int64_t shown; /* Number of rows to print, or 0 for all. */
 };
 
-static int64_t memory_of(const struct sum *sum)
+static int64_t row_memory_usage(const struct du_row *sum)
 {
-    return found_memory(&sum->size);
+    return found_estimate_memory(&sum->size);
 }
 
-static int compare_sums(const void *a, const void *b)
+static int compare_rows_by_memory(const void *a, const void *b)
 {
-    const struct sum *x = *(const struct sum *const *)a;
-    const struct sum *y = *(const struct sum *const *)b;
+    const struct du_row *x = *(const struct du_row *const *)a;
+    const struct du_row *y = *(const struct du_row *const *)b;
 
-    if (memory_of(x) != memory_of(y)) {
-        return memory_of(x) < memory_of(y) ? 1 : -1;
+    if (row_memory_usage(x) != row_memory_usage(y)) {
+        return row_memory_usage(x) < row_memory_usage(y) ? 1 : -1;
     }
     return path_text_compare(x->path, y->path);
 }
 
-static struct sum *add_sum(struct du *du, struct slice path)
+static struct du_row *add_du_row(struct du *du, struct slice path)
 {
-    struct sum *sum = mem_zalloc(sizeof(*sum) + path.len + 1);
+    struct du_row *sum = mem_zalloc(sizeof(*sum) + path.len + 1);
 
     memcpy(sum->path, path.ptr, path.len);
     du->items =
-        mem_grow(du->items, &du->capacity, du->count + 1, sizeof(struct sum *));
+        mem_grow(du->items, &du->capacity, du->count + 1, sizeof(struct du_row *));
     du->items[du->count++] = sum;
     return sum;
 }
 
 /* Adds the size of a search result to each subtree that contains it, down to
  * the requested depth. */
-static void take_sums(struct cli_search *search, const struct cli_found *found)
+static void add_to_subtree_totals(struct cli_search *search, const struct cli_found *found)
 {
     struct du *du = search->arg;
     size_t end = strcmp(search->path, "/") == 0 ? 0 : strlen(search->path);
@@ -212,10 +212,10 @@ static void take_sums(struct cli_search *search, const struct cli_found *found)
         struct slice path =
             end == 0 ? SLICE_LITERAL("/") : slice_make(found->path, end);
         struct map_link *link = map_find_bytes(&du->by_path, path);
-        struct sum *sum = MAP_ENTRY(link, struct sum, link);
+        struct du_row *sum = MAP_ENTRY(link, struct du_row, link);
 
         if (link == NULL) {
-            sum = add_sum(du, path);
+            sum = add_du_row(du, path);
             map_add_bytes(&du->by_path, &sum->link,
                           slice_make(sum->path, path.len));
         }
@@ -230,11 +230,11 @@ static void take_sums(struct cli_search *search, const struct cli_found *found)
 /* Keeps the largest znodes. When twice the requested number has accumulated,
  * discards the smaller half and asks the server only for znodes at least as
  * large as those kept. */
-static void take_largest(struct cli_search *search,
+static void keep_largest_nodes(struct cli_search *search,
                          const struct cli_found *found)
 {
     struct du *du = search->arg;
-    struct sum *sum = add_sum(du, slice_from_text(found->path));
+    struct du_row *sum = add_du_row(du, slice_from_text(found->path));
 
     sum->size.nodes = 1;
     sum->size.bytes = found->size.bytes;
@@ -242,14 +242,14 @@ static void take_largest(struct cli_search *search,
     if (du->shown == 0 || du->count < 2 * (size_t)du->shown) {
         return;
     }
-    qsort(du->items, du->count, sizeof(struct sum *), compare_sums);
+    qsort(du->items, du->count, sizeof(struct du_row *), compare_rows_by_memory);
     while (du->count > (size_t)du->shown) {
         mem_free(du->items[--du->count]);
     }
     search->request.size_min = du->items[du->count - 1]->size.bytes;
 }
 
-static void put_sum(const struct cli *cli, const struct sum *sum, bool nodes)
+static void print_du_row(const struct cli *cli, const struct du_row *sum, bool nodes)
 {
     char memory[16], data[16];
 
@@ -262,20 +262,20 @@ static void put_sum(const struct cli *cli, const struct sum *sum, bool nodes)
         } else {
             found_json_sums(&json, &sum->size);
         }
-        cli_put_json(&json);
+        cli_print_json(&json);
         return;
     }
     cli_size_format(sum->size.bytes, data);
-    cli_size_format(memory_of(sum), memory);
+    cli_size_format(row_memory_usage(sum), memory);
     if (nodes) {
         (void)printf("%7s %10" PRId32 "  ", data, sum->children);
     } else {
         (void)printf("%7s %10" PRId64 " %7s  ", memory, sum->size.nodes, data);
     }
-    cli_line(cli, CLI_PLAIN, sum->path);
+    cli_println(cli, CLI_PLAIN, sum->path);
 }
 
-static void put_sums(const struct cli *cli, const struct cli_search *search,
+static void print_du_table(const struct cli *cli, const struct cli_search *search,
                      bool nodes)
 {
     const struct du *du = search->arg;
@@ -284,13 +284,13 @@ static void put_sums(const struct cli *cli, const struct cli_search *search,
     struct buf word = {0};
 
     if (!cli->json) {
-        cli_end_data();
+        cli_ensure_newline();
         (void)printf(nodes ? "%7s %10s  %s\n" : "%7s %10s %7s  %s\n",
                      nodes ? "DATA" : "MEMORY", nodes ? "CHILDREN" : "NODES",
                      nodes ? "PATH" : "DATA", "PATH");
     }
     for (size_t i = 0; i < count; i++) {
-        put_sum(cli, du->items[i], nodes);
+        print_du_row(cli, du->items[i], nodes);
     }
     if (cli->json || nodes) {
         return;
@@ -310,16 +310,16 @@ static void put_sums(const struct cli *cli, const struct cli_search *search,
 
 static int run_du(struct cli *cli, const struct cli_args *args)
 {
-    bool nodes = cli_has(args, OPTION_NODES);
-    struct du du = {.depth = cli_number(args, 'd', 1),
-                    .shown = cli_number(args, 'n', cli->json ? 0 : SHOWN)};
+    bool nodes = cli_has_opt(args, OPTION_NODES);
+    struct du du = {.depth = cli_opt_number(args, 'd', 1),
+                    .shown = cli_opt_number(args, 'n', cli->json ? 0 : DEFAULT_ROWS)};
     struct cli_search search = {.cli = cli,
                                 .what = "du",
                                 .path = args->count > 0 ? args->words[0] : "/",
-                                .take = nodes ? take_largest : take_sums,
+                                .take = nodes ? keep_largest_nodes : add_to_subtree_totals,
                                 .arg = &du,
                                 .limit = -1};
-    int status = prepare(&search, args);
+    int status = prepare_search(&search, args);
 
     if (status != CLI_OK) {
         return status;
@@ -331,11 +331,11 @@ static int run_du(struct cli *cli, const struct cli_args *args)
     /* Print the totals even if some znodes were unreadable, but not after any
      * other error, which leaves them incomplete. */
     if (du.count > 0 && (status == CLI_OK || status == CLI_NO_AUTH)) {
-        qsort(du.items, du.count, sizeof(struct sum *), compare_sums);
-        put_sums(cli, &search, nodes);
+        qsort(du.items, du.count, sizeof(struct du_row *), compare_rows_by_memory);
+        print_du_table(cli, &search, nodes);
     }
     if (status == CLI_OK) {
-        cli_search_note_unreadable(&search);
+        cli_search_warn_unreadable(&search);
     }
     for (size_t i = 0; i < du.count; i++) {
         mem_free(du.items[i]);

@@ -46,7 +46,7 @@ static const struct multi_verb *find_verb(const char *name)
     return NULL;
 }
 
-static int read_op(struct cli *cli, const struct multi_verb *verb,
+static int parse_op(struct cli *cli, const struct multi_verb *verb,
                    struct multi_line *line, struct corral_op *op)
 {
     struct cli_args args;
@@ -57,13 +57,13 @@ static int read_op(struct cli *cli, const struct multi_verb *verb,
         return CLI_USAGE;
     }
     if (verb->type == CORRAL_OP_CREATE) {
-        op->create = cli_create_kind(&args);
+        op->create = cli_create_options_from_args(&args);
     }
     if (verb->type == CORRAL_OP_CREATE && args.count > 2) {
         op->create.acl = &line->acl.list;
         status = cli_read_acl(cli, args.words[2], &line->acl);
     }
-    if (verb->type == CORRAL_OP_SET && args.count < 2 && !cli_has(&args, 'f')) {
+    if (verb->type == CORRAL_OP_SET && args.count < 2 && !cli_has_opt(&args, 'f')) {
         status = cli_error(cli, CLI_USAGE, "set: data are wanted");
     }
     if (status == CLI_OK) {
@@ -74,11 +74,11 @@ static int read_op(struct cli *cli, const struct multi_verb *verb,
     op->path = args.words[0];
     op->data = line->data.data;
     op->len = line->data.len;
-    op->version = (int32_t)cli_number(&args, 'v', -1);
+    op->version = (int32_t)cli_opt_number(&args, 'v', -1);
     return status;
 }
 
-static int read_line(struct cli *cli, const char *text, struct multi *multi)
+static int parse_line(struct cli *cli, const char *text, struct multi *multi)
 {
     struct multi_line *line = MEM_NEW(struct multi_line);
     struct corral_op op = {0};
@@ -103,7 +103,7 @@ static int read_line(struct cli *cli, const char *text, struct multi *multi)
                                "not create, set, delete, check, get or ls",
                                line->words.items[0]);
     }
-    status = read_op(cli, verb, line, &op);
+    status = parse_op(cli, verb, line, &op);
     if (status == CLI_OK) {
         bool reads = op.type == CORRAL_OP_GET || op.type == CORRAL_OP_CHILDREN;
 
@@ -145,7 +145,7 @@ int multi_read(struct cli *cli, char *text, struct multi *multi)
         int status;
 
         number++;
-        status = read_line(cli, line, multi);
+        status = parse_line(cli, line, multi);
         if (status != CLI_OK) {
             multi_finish(multi);
             return cli_error(cli, CLI_USAGE, "multi: line %d: nothing was done",
@@ -157,7 +157,7 @@ int multi_read(struct cli *cli, char *text, struct multi *multi)
 
 /* ---- execution ----------------------------------------------------------- */
 
-static void put_part(struct cli *cli, const struct corral_op *op,
+static void print_op_result(struct cli *cli, const struct corral_op *op,
                      const struct corral_result *part)
 {
     static const char *const names[] = {"create", "delete", "set",
@@ -175,35 +175,35 @@ static void put_part(struct cli *cli, const struct corral_op *op,
         if (op->type == CORRAL_OP_CHILDREN && part->code == CORRAL_OK) {
             json_open(&json, "children", '[');
             for (size_t i = 0; i < part->names_count; i++) {
-                cli_json_name(&json, NULL, part->names[i]);
+                cli_json_add_name(&json, NULL, part->names[i]);
             }
             json_close(&json, ']');
         }
         if (part->stat != NULL) {
             json_stat(&json, part->stat);
         }
-        cli_put_json(&json);
+        cli_print_json(&json);
         return;
     }
-    cli_put(cli, CLI_PLAIN, names[op->type]);
+    cli_print(cli, CLI_PLAIN, names[op->type]);
     (void)putchar(' ');
-    cli_put_name(cli, path);
+    cli_print_name(cli, path);
     if (part->code != CORRAL_OK) {
         (void)fputs(": ", stdout);
-        cli_put(cli, CLI_RED, corral_code_text(part->code));
+        cli_print(cli, CLI_RED, corral_code_text(part->code));
     } else if (op->type == CORRAL_OP_GET) {
         (void)putchar(' ');
-        cli_put_bytes(slice_make(part->data, part->data_len));
+        cli_print_bytes(slice_make(part->data, part->data_len));
     }
     for (size_t i = 0; i < part->names_count; i++) {
         (void)putchar(' ');
-        cli_put_name(cli, part->names[i]);
+        cli_print_name(cli, part->names[i]);
     }
     (void)putchar('\n');
 }
 
 /* Reports which operation failed. */
-static int put_failure(struct cli *cli, const struct multi *multi,
+static int report_failed_op(struct cli *cli, const struct multi *multi,
                        const struct corral_result *result, int code)
 {
     size_t count = result == NULL ? 0 : result->parts_count;
@@ -227,7 +227,7 @@ static int put_failure(struct cli *cli, const struct multi *multi,
     return cli_fail(cli, code, "multi", NULL);
 }
 
-static int do_multi(struct cli *cli, const struct multi *multi)
+static int execute_multi(struct cli *cli, const struct multi *multi)
 {
     const struct corral_result *answer;
     int status, code;
@@ -236,13 +236,13 @@ static int do_multi(struct cli *cli, const struct multi *multi)
     if (client == NULL) {
         return status;
     }
-    code = corral_multi_wait(client, multi->ops, multi->count, cli_answer(cli));
+    code = corral_multi_wait(client, multi->ops, multi->count, cli_result_slot(cli));
     answer = cli->answer;
     if (code != CORRAL_OK) {
-        return put_failure(cli, multi, answer, code);
+        return report_failed_op(cli, multi, answer, code);
     }
     for (size_t i = 0; i < answer->parts_count && i < multi->count; i++) {
-        put_part(cli, &multi->ops[i], &answer->parts[i]);
+        print_op_result(cli, &multi->ops[i], &answer->parts[i]);
         if (multi->reads && status == CLI_OK) {
             status = cli_exit_status(answer->parts[i].code);
         }
@@ -270,7 +270,7 @@ static int run_multi(struct cli *cli, const struct cli_args *args)
         return status;
     }
     if (multi.count > 0) {
-        status = do_multi(cli, &multi);
+        status = execute_multi(cli, &multi);
     } else {
         cli_notice(cli, "multi: nothing to do");
     }

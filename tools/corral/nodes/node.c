@@ -24,16 +24,16 @@ static const struct cli_option create_options[] = {
     CLI_DATA_OPTIONS,
     {0}};
 
-struct corral_create_options cli_create_kind(const struct cli_args *args)
+struct corral_create_options cli_create_options_from_args(const struct cli_args *args)
 {
-    struct corral_create_options options = {.ttl_ms = cli_number(args, 't', 0)};
-    bool sequential = cli_has(args, 's');
+    struct corral_create_options options = {.ttl_ms = cli_opt_number(args, 't', 0)};
+    bool sequential = cli_has_opt(args, 's');
 
     options.kind =
-        cli_has(args, 'c') ? CORRAL_CONTAINER
-        : cli_has(args, 'e')
+        cli_has_opt(args, 'c') ? CORRAL_CONTAINER
+        : cli_has_opt(args, 'e')
             ? (sequential ? CORRAL_EPHEMERAL_SEQUENTIAL : CORRAL_EPHEMERAL)
-        : cli_has(args, 't') ? (sequential ? CORRAL_TTL_SEQUENTIAL : CORRAL_TTL)
+        : cli_has_opt(args, 't') ? (sequential ? CORRAL_TTL_SEQUENTIAL : CORRAL_TTL)
         : sequential         ? CORRAL_PERSISTENT_SEQUENTIAL
                              : CORRAL_PERSISTENT;
     return options;
@@ -57,7 +57,7 @@ int cli_make_parents(struct cli *cli, struct corral *client, const char *path,
 
 /* Prints the path and stat as a JSON object. In text mode, prints only the
  * stat, and only if wanted is true. */
-static void put_stat_result(const struct cli *cli, const char *path,
+static void print_stat_result(const struct cli *cli, const char *path,
                             const struct corral_stat *stat, bool wanted)
 {
     if (cli->json) {
@@ -66,9 +66,9 @@ static void put_stat_result(const struct cli *cli, const char *path,
         if (stat != NULL) {
             json_stat(&json, stat);
         }
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else if (wanted && stat != NULL) {
-        cli_put_stat(cli, stat);
+        cli_print_stat(cli, stat);
     }
 }
 
@@ -80,25 +80,25 @@ static int create_node(struct cli *cli, const struct cli_args *args,
     int status, code;
     struct corral *client = cli_client(cli, &status);
 
-    if (client != NULL && cli_has(args, 'p')) {
+    if (client != NULL && cli_has_opt(args, 'p')) {
         status = cli_make_parents(cli, client, path, "create");
     }
     if (status != CLI_OK) {
         return status;
     }
     code = corral_create_wait(client, path, data->data, data->len, options,
-                              cli_answer(cli));
+                              cli_result_slot(cli));
     if (code != CORRAL_OK) {
         return cli_fail(cli, code,
-                        code == CORRAL_NO_NODE && !cli_has(args, 'p')
+                        code == CORRAL_NO_NODE && !cli_has_opt(args, 'p')
                             ? "create: parent (-p makes it)"
                             : "create",
                         path);
     }
     if (cli->json) {
-        put_stat_result(cli, cli->answer->path, cli->answer->stat, false);
+        print_stat_result(cli, cli->answer->path, cli->answer->stat, false);
     } else {
-        cli_line(cli, CLI_PLAIN, cli->answer->path);
+        cli_println(cli, CLI_PLAIN, cli->answer->path);
     }
     return CLI_OK;
 }
@@ -107,12 +107,12 @@ static int run_create(struct cli *cli, const struct cli_args *args)
 {
     /* With --file there is no data argument, so the ACL directly follows the
      * path. */
-    bool from_file = cli_has(args, 'f');
+    bool from_file = cli_has_opt(args, 'f');
     const char *word = !from_file && args->count > 1 ? args->words[1] : NULL;
     const char *acl_text = args->count > (from_file ? 1 : 2)
                                ? args->words[from_file ? 1 : 2]
                                : NULL;
-    struct corral_create_options options = cli_create_kind(args);
+    struct corral_create_options options = cli_create_options_from_args(args);
     struct cli_acl acl = {0};
     struct cli_data data;
     int status;
@@ -145,17 +145,17 @@ static const struct cli_option get_options[] = {
     {.id = 'b'}, /* zkCli's spelling of --base64. */
     {0}};
 
-static void put_data_as(const struct cli *cli, const struct cli_args *args,
+static void print_encoded_data(const struct cli *cli, const struct cli_args *args,
                         struct slice data)
 {
-    bool hex = cli_has(args, CLI_OPTION_HEX) || cli_has(args, 'x');
+    bool hex = cli_has_opt(args, CLI_OPTION_HEX) || cli_has_opt(args, 'x');
     struct buf out;
 
-    if (!hex && !cli_has(args, CLI_OPTION_BASE64) && !cli_has(args, 'b')) {
-        cli_put_data(cli, data);
+    if (!hex && !cli_has_opt(args, CLI_OPTION_BASE64) && !cli_has_opt(args, 'b')) {
+        cli_print_data(cli, data);
         return;
     }
-    cli_end_data();
+    cli_ensure_newline();
     buf_init(&out);
     if (hex) {
         cli_hex_dump(&out, data);
@@ -169,58 +169,58 @@ static void put_data_as(const struct cli *cli, const struct cli_args *args,
 
 /* Prints the result of the get command. past is NULL unless the znode was read
  * from the history. */
-static void put_got(const struct cli *cli, const struct cli_args *args,
+static void print_get_result(const struct cli *cli, const struct cli_args *args,
                     struct slice data, const struct corral_stat *stat,
-                    const struct cli_past *past)
+                    const struct cli_read_at *past)
 {
     if (cli->json) {
         struct json json = cli_json_begin("path", args->words[0]);
 
         json_bytes(&json, "data", data);
         json_stat(&json, stat);
-        cli_past_json(past, &json);
-        cli_put_json(&json);
+        cli_read_at_add_json(past, &json);
+        cli_print_json(&json);
     } else {
-        put_data_as(cli, args, data);
-        if (cli_has(args, 's')) {
-            cli_put_stat(cli, stat);
+        print_encoded_data(cli, args, data);
+        if (cli_has_opt(args, 's')) {
+            cli_print_stat(cli, stat);
         }
     }
 }
 
-static int get_past(struct cli *cli, const struct cli_args *args)
+static int get_from_history(struct cli *cli, const struct cli_args *args)
 {
-    struct cli_past past;
-    int status = cli_past_open(cli, args, args->words[0], &past);
+    struct cli_read_at past;
+    int status = cli_read_at_open(cli, args, args->words[0], &past);
 
-    if (past.node != NULL && cli_value_missing(past.node) != NULL) {
+    if (past.node != NULL && cli_missing_value_reason(past.node) != NULL) {
         status = cli_error(cli, CLI_UNKNOWN, "get: %.512s: %s", args->words[0],
-                           cli_value_missing(past.node));
+                           cli_missing_value_reason(past.node));
     } else if (past.node != NULL) {
-        put_got(cli, args, slice_make(past.node->data, past.node->data_len),
+        print_get_result(cli, args, slice_make(past.node->data, past.node->data_len),
                 &past.node->stat, &past);
     }
-    cli_past_finish(&past);
+    cli_read_at_finish(&past);
     return status;
 }
 
 static int run_get(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
-    struct corral_watch watch = cli_watch(cli);
+    struct corral_watch watch = cli_make_watch(cli);
     int code;
 
-    if (cli_has(args, CLI_OPTION_AT)) {
-        return get_past(cli, args);
+    if (cli_has_opt(args, CLI_OPTION_AT)) {
+        return get_from_history(cli, args);
     }
     code = corral_get_wait(cli->client, path,
-                           cli_has(args, 'w') ? &watch : NULL, cli_answer(cli));
+                           cli_has_opt(args, 'w') ? &watch : NULL, cli_result_slot(cli));
     if (code != CORRAL_OK) {
         return cli_fail(cli, code, "get", path);
     }
-    put_got(cli, args, slice_make(cli->answer->data, cli->answer->data_len),
+    print_get_result(cli, args, slice_make(cli->answer->data, cli->answer->data_len),
             cli->answer->stat, NULL);
-    return cli_has(args, 'w') ? cli_watch_wait(cli) : CLI_OK;
+    return cli_has_opt(args, 'w') ? cli_watch_wait(cli) : CLI_OK;
 }
 
 /* ---- set, delete --------------------------------------------------------- */
@@ -237,12 +237,12 @@ static const struct cli_option version_options[] = {CLI_VERSION_OPTION("node"),
 static int run_set(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
-    int32_t version = (int32_t)cli_number(args, 'v', -1);
+    int32_t version = (int32_t)cli_opt_number(args, 'v', -1);
     struct cli_data data;
     struct corral *client = NULL;
     int status;
 
-    if (args->count < 2 && !cli_has(args, 'f')) {
+    if (args->count < 2 && !cli_has_opt(args, 'f')) {
         return cli_error(cli, CLI_USAGE,
                          "set: data are wanted, or --file ('' is empty)");
     }
@@ -254,11 +254,11 @@ static int run_set(struct cli *cli, const struct cli_args *args)
     if (client != NULL) {
         status = cli_fail(cli,
                           corral_set_wait(client, path, data.data, data.len,
-                                          version, cli_answer(cli)),
+                                          version, cli_result_slot(cli)),
                           "set", path);
     }
     if (status == CLI_OK) {
-        put_stat_result(cli, path, cli->answer->stat, cli_has(args, 's'));
+        print_stat_result(cli, path, cli->answer->stat, cli_has_opt(args, 's'));
     }
     mem_free(data.memory);
     return status;
@@ -267,12 +267,12 @@ static int run_set(struct cli *cli, const struct cli_args *args)
 static int run_delete(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
-    int32_t version = (int32_t)cli_number(args, 'v', -1);
+    int32_t version = (int32_t)cli_opt_number(args, 'v', -1);
     int status = cli_fail(cli, corral_delete_wait(cli->client, path, version),
                           "delete", path);
 
     if (status == CLI_OK) {
-        put_stat_result(cli, path, NULL, false);
+        print_stat_result(cli, path, NULL, false);
     }
     return status;
 }
@@ -287,9 +287,9 @@ static int run_exists_or_stat(struct cli *cli, const struct cli_args *args)
 {
     bool only_whether = strcmp(args->name, "exists") == 0;
     const char *path = args->words[0];
-    struct corral_watch watch = cli_watch(cli);
+    struct corral_watch watch = cli_make_watch(cli);
     int code = corral_exists_wait(
-        cli->client, path, cli_has(args, 'w') ? &watch : NULL, cli_answer(cli));
+        cli->client, path, cli_has_opt(args, 'w') ? &watch : NULL, cli_result_slot(cli));
     bool there = code == CORRAL_OK;
 
     if (!there && (code != CORRAL_NO_NODE || !only_whether)) {
@@ -299,13 +299,13 @@ static int run_exists_or_stat(struct cli *cli, const struct cli_args *args)
         struct json json = cli_json_begin("path", path);
 
         json_bool(&json, "exists", there);
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else if (only_whether) {
-        cli_line(cli, CLI_PLAIN, there ? "yes" : "no");
+        cli_println(cli, CLI_PLAIN, there ? "yes" : "no");
     } else {
-        put_stat_result(cli, path, cli->answer->stat, true);
+        print_stat_result(cli, path, cli->answer->stat, true);
     }
-    if (cli_has(args, 'w')) {
+    if (cli_has_opt(args, 'w')) {
         return cli_watch_wait(cli);
     }
     return there ? CLI_OK : CLI_NO_NODE;
@@ -313,23 +313,23 @@ static int run_exists_or_stat(struct cli *cli, const struct cli_args *args)
 
 static int run_stat(struct cli *cli, const struct cli_args *args)
 {
-    struct cli_past past;
+    struct cli_read_at past;
     int status;
 
-    if (!cli_has(args, CLI_OPTION_AT)) {
+    if (!cli_has_opt(args, CLI_OPTION_AT)) {
         return run_exists_or_stat(cli, args);
     }
-    status = cli_past_open(cli, args, args->words[0], &past);
+    status = cli_read_at_open(cli, args, args->words[0], &past);
     if (past.node != NULL && cli->json) {
         struct json json = cli_json_begin("path", args->words[0]);
 
         json_stat(&json, &past.node->stat);
-        cli_past_json(&past, &json);
-        cli_put_json(&json);
+        cli_read_at_add_json(&past, &json);
+        cli_print_json(&json);
     } else if (past.node != NULL) {
-        cli_put_stat(cli, &past.node->stat);
+        cli_print_stat(cli, &past.node->stat);
     }
-    cli_past_finish(&past);
+    cli_read_at_finish(&past);
     return status;
 }
 
@@ -345,7 +345,7 @@ static const struct cli_option setacl_options[] = {
 static int run_getacl(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
-    int code = corral_get_acl_wait(cli->client, path, cli_answer(cli));
+    int code = corral_get_acl_wait(cli->client, path, cli_result_slot(cli));
     const struct corral_result *answer = cli->answer;
 
     if (code != CORRAL_OK) {
@@ -356,21 +356,21 @@ static int run_getacl(struct cli *cli, const struct cli_args *args)
 
         json_acl(&json, "acl", answer->acl, answer->acl_count, true);
         json_stat(&json, answer->stat);
-        cli_put_json(&json);
+        cli_print_json(&json);
         return CLI_OK;
     }
     for (size_t i = 0; i < answer->acl_count; i++) {
         char perms[6];
 
         acl_perms_format(answer->acl[i].perms, perms);
-        cli_put(cli, CLI_PLAIN, answer->acl[i].scheme);
+        cli_print(cli, CLI_PLAIN, answer->acl[i].scheme);
         (void)putchar(':');
-        cli_put(cli, CLI_PLAIN, answer->acl[i].id);
+        cli_print(cli, CLI_PLAIN, answer->acl[i].id);
         (void)putchar(':');
-        cli_line(cli, CLI_PLAIN, perms);
+        cli_println(cli, CLI_PLAIN, perms);
     }
-    if (cli_has(args, 's')) {
-        cli_put_stat(cli, answer->stat);
+    if (cli_has_opt(args, 's')) {
+        cli_print_stat(cli, answer->stat);
     }
     return CLI_OK;
 }
@@ -385,26 +385,26 @@ static int set_acl(struct cli *cli, const struct cli_args *args,
     if (client == NULL) {
         return status;
     }
-    if (cli_has(args, 'R')) {
-        return cli_change_below(cli, client, path,
+    if (cli_has_opt(args, 'R')) {
+        return cli_change_subtree(cli, client, path,
                                 &(struct cli_change){"setacl", "changed", acl});
     }
     status = cli_fail(
-        cli, corral_set_acl_wait(client, path, acl, version, cli_answer(cli)),
+        cli, corral_set_acl_wait(client, path, acl, version, cli_result_slot(cli)),
         "setacl", path);
     if (status == CLI_OK) {
-        put_stat_result(cli, path, cli->answer->stat, cli_has(args, 's'));
+        print_stat_result(cli, path, cli->answer->stat, cli_has_opt(args, 's'));
     }
     return status;
 }
 
 static int run_setacl(struct cli *cli, const struct cli_args *args)
 {
-    int32_t version = (int32_t)cli_number(args, 'v', -1);
+    int32_t version = (int32_t)cli_opt_number(args, 'v', -1);
     struct cli_acl acl;
     int status;
 
-    if (version >= 0 && cli_has(args, 'R')) {
+    if (version >= 0 && cli_has_opt(args, 'R')) {
         return cli_error(cli, CLI_USAGE, "setacl: -v not with -R");
     }
     status = cli_read_acl(cli, args->words[1], &acl);

@@ -8,14 +8,14 @@
 #include "client-lib/find_nodes.h"
 #include "tools/corral/pipeline.h"
 
-static bool is_full(const struct cli_search *search)
+static bool limit_reached(const struct cli_search *search)
 {
     return search->limit >= 0 && search->taken >= search->limit;
 }
 
-static void take(struct cli_search *search, const struct cli_found *found)
+static void emit_match(struct cli_search *search, const struct cli_found *found)
 {
-    if (!is_full(search)) {
+    if (!limit_reached(search)) {
         search->taken++;
         search->take(search, found);
     }
@@ -23,7 +23,7 @@ static void take(struct cli_search *search, const struct cli_found *found)
 
 /* Tests a visited znode against the search conditions. Used when the server
  * cannot search. */
-static void take_walked(void *arg, const struct walk_node *node)
+static void match_walked_node(void *arg, const struct walk_node *node)
 {
     struct cli_search *search = arg;
     const struct corral_stat *stat = node->content->stat;
@@ -32,21 +32,21 @@ static void take_walked(void *arg, const struct walk_node *node)
     if (found_matches(
             &search->request, node->path, stat,
             slice_make(node->content->data, node->content->data_len))) {
-        take(search, &(struct cli_found){.path = node->path,
-                                         .kind = (int32_t)found_kind_of(stat),
+        emit_match(search, &(struct cli_found){.path = node->path,
+                                         .kind = (int32_t)found_kind_from_stat(stat),
                                          .stat = stat,
                                          .size = found_sums_of_node(
                                              node->path, stat->data_length)});
     }
 }
 
-static int walk_over(struct cli_search *search)
+static int search_by_walking(struct cli_search *search)
 {
     const struct cli_walk walk = {
         .path = search->path,
         .what = search->what,
         .reads = search->request.text.len > 0 ? WALK_DATA : WALK_STAT,
-        .visit = take_walked,
+        .visit = match_walked_node,
         .arg = search};
 
     if ((search->request.kinds & (ZK_FIND_CONTAINER | ZK_FIND_TTL)) != 0) {
@@ -62,7 +62,7 @@ static int walk_over(struct cli_search *search)
     return cli_walk(search->cli, search->cli->client, &walk);
 }
 
-static void take_page(struct cli_search *search,
+static void process_result_page(struct cli_search *search,
                       const struct corral_result *page)
 {
     struct found_page state = found_page(page);
@@ -73,7 +73,7 @@ static void take_page(struct cli_search *search,
     for (size_t i = 0; i < page->parts_count; i++) {
         const struct corral_result *part = &page->parts[i];
 
-        take(search,
+        emit_match(search,
              &(struct cli_found){part->path, found_node(part).kind, part->stat,
                                  found_sums_of_part(&search->request, part)});
     }
@@ -96,16 +96,16 @@ int cli_search_run(struct cli_search *search)
                                     &page);
         }
         if (code == CORRAL_OK) {
-            take_page(search, page);
+            process_result_page(search, page);
         }
         corral_result_free(page);
         page = NULL;
         if (cli_interrupted(cli)) {
-            status = cli_signalled(cli, cli->signal);
+            status = cli_signal_exit_status(cli, cli->signal);
         }
         cli_progress_set(&progress, "nodes", (uint64_t)search->visited, 0);
     } while (code == CORRAL_OK && status == CLI_OK &&
-             search->request.walk != 0 && !is_full(search));
+             search->request.walk != 0 && !limit_reached(search));
     cli_progress_end(&progress);
     if (code == CORRAL_UNIMPLEMENTED) {
         /* Apache ZooKeeper also closes the connection after an unknown request,
@@ -116,7 +116,7 @@ int cli_search_run(struct cli_search *search)
                 break;
             }
         }
-        return walk_over(search);
+        return search_by_walking(search);
     }
     if (code == CORRAL_OPERATION_TIMEOUT && search->visited > 0) {
         return cli_error(cli, CLI_FAILED,
@@ -128,7 +128,7 @@ int cli_search_run(struct cli_search *search)
                              : cli_fail(cli, code, search->what, search->path);
 }
 
-void cli_search_note_unreadable(const struct cli_search *search)
+void cli_search_warn_unreadable(const struct cli_search *search)
 {
     if (search->unreadable > 0) {
         cli_notice(search->cli,

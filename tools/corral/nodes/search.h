@@ -31,6 +31,6 @@ struct cli_search {
  * connected. Returns the exit status. */
 int cli_search_run(struct cli_search *search);
 /* Prints a notice if some nodes were not readable. */
-void cli_search_note_unreadable(const struct cli_search *search);
+void cli_search_warn_unreadable(const struct cli_search *search);
 
 #endif

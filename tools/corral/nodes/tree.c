@@ -23,12 +23,12 @@ static const struct cli_option ls_options[] = {
 static const struct cli_option tree_options[] = {CLI_AT_OPTION, {0}};
 
 /* Prints a name, or adds it to json. */
-static void put_name(const struct cli *cli, struct json *json, const char *name)
+static void output_name(const struct cli *cli, struct json *json, const char *name)
 {
     if (cli->json) {
-        cli_json_name(json, NULL, name);
+        cli_json_add_name(json, NULL, name);
     } else {
-        cli_line(cli, CLI_PLAIN, name);
+        cli_println(cli, CLI_PLAIN, name);
     }
 }
 
@@ -39,14 +39,14 @@ static int compare_paths(const void *a, const void *b)
 
 /* Prints the names in a result in sorted order, or adds them to json as an
  * array. */
-static void put_names(const struct cli *cli, const struct corral_result *result,
+static void output_sorted_names(const struct cli *cli, const struct corral_result *result,
                       struct json *json, const char *key)
 {
     const char **names = walk_sorted_names(result);
 
     json_open(json, key, '[');
     for (size_t i = 0; i < result->names_count; i++) {
-        put_name(cli, json, names[i]);
+        output_name(cli, json, names[i]);
     }
     json_close(json, ']');
     mem_free(names);
@@ -54,30 +54,30 @@ static void put_names(const struct cli *cli, const struct corral_result *result,
 
 /* Completes a listing. Prints json in JSON mode, or else the stat if with_stat
  * is true. Frees json in both cases. */
-static void end_names(const struct cli *cli, struct json *json,
+static void finish_listing(const struct cli *cli, struct json *json,
                       const struct corral_stat *stat, bool with_stat)
 {
     if (!cli->json) {
-        cli_json_drop(json);
+        cli_json_discard(json);
         if (with_stat) {
-            cli_put_stat(cli, stat);
+            cli_print_stat(cli, stat);
         }
         return;
     }
     if (stat != NULL) {
         json_stat(json, stat);
     }
-    cli_put_json(json);
+    cli_print_json(json);
 }
 
-struct past_paths {
+struct historical_paths {
     struct cli_paths *paths;
     const char *unreadable; /* Path of the first unreadable znode, or NULL. */
 };
 
-static void add_past_path(void *arg, const struct corral_entry *node)
+static void add_historical_path(void *arg, const struct corral_entry *node)
 {
-    struct past_paths *found = arg;
+    struct historical_paths *found = arg;
 
     cli_paths_add(found->paths, slice_from_text(node->path));
     if (found->unreadable == NULL &&
@@ -88,43 +88,43 @@ static void add_past_path(void *arg, const struct corral_entry *node)
 
 /* Collects the sorted paths of a subtree, either now or as of --at. Returns the
  * exit status. paths may hold partial results after an error. */
-static int sorted_paths(struct cli *cli, const struct cli_args *args,
+static int collect_sorted_paths(struct cli *cli, const struct cli_args *args,
                         const char *path, struct cli_paths *paths)
 {
-    struct past_paths found = {.paths = paths};
-    struct cli_past past = {0};
-    int status = cli_has(args, CLI_OPTION_AT)
-                     ? cli_past_open(cli, args, path, &past)
-                     : cli_paths_below(cli, cli->client, path, paths);
+    struct historical_paths found = {.paths = paths};
+    struct cli_read_at past = {0};
+    int status = cli_has_opt(args, CLI_OPTION_AT)
+                     ? cli_read_at_open(cli, args, path, &past)
+                     : cli_collect_subtree_paths(cli, cli->client, path, paths);
 
     if (past.node != NULL) {
-        status = cli_past_walk(cli, &past,
-                               &(struct cli_past_walk){CORRAL_ALL_DEPTHS, 0,
-                                                       add_past_path, &found});
+        status = cli_read_at_walk(cli, &past,
+                               &(struct cli_read_at_walk){CORRAL_ALL_DEPTHS, 0,
+                                                       add_historical_path, &found});
     }
     if (status == CLI_OK && found.unreadable != NULL) {
         status = cli_fail(cli, CORRAL_NO_AUTH, args->name, found.unreadable);
     }
-    cli_past_finish(&past);
+    cli_read_at_finish(&past);
     if (paths->count > 0) {
         qsort(paths->items, paths->count, sizeof(*paths->items), compare_paths);
     }
     return status;
 }
 
-static int list_all(struct cli *cli, const struct cli_args *args,
+static int list_recursively(struct cli *cli, const struct cli_args *args,
                     const char *path)
 {
     struct cli_paths paths = {0};
-    int status = sorted_paths(cli, args, path, &paths);
+    int status = collect_sorted_paths(cli, args, path, &paths);
 
     for (size_t i = 0; i < paths.count; i++) {
         if (cli->json) {
             struct json json = cli_json_begin("path", paths.items[i]);
 
-            cli_put_json(&json);
+            cli_print_json(&json);
         } else {
-            cli_line(cli, CLI_PLAIN, paths.items[i]);
+            cli_println(cli, CLI_PLAIN, paths.items[i]);
         }
     }
     cli_paths_finish(&paths);
@@ -133,7 +133,7 @@ static int list_all(struct cli *cli, const struct cli_args *args,
 
 /* Lists children that do not fit in one reply by requesting them page by page.
  * The server returns the pages in sorted order. */
-static int list_pages(struct cli *cli, struct corral *client, const char *path,
+static int list_children_paged(struct cli *cli, struct corral *client, const char *path,
                       bool with_stat)
 {
     struct json json = cli_json_begin("path", path);
@@ -144,13 +144,13 @@ static int list_pages(struct cli *cli, struct corral *client, const char *path,
     do {
         const struct corral_result *page;
 
-        code = corral_children_page_wait(client, path, after, cli_answer(cli));
+        code = corral_children_page_wait(client, path, after, cli_result_slot(cli));
         if (code != CORRAL_OK) {
             break;
         }
         page = cli->answer;
         for (size_t i = 0; i < page->names_count; i++) {
-            put_name(cli, &json, page->names[i]);
+            output_name(cli, &json, page->names[i]);
         }
         left = page->names_count == 0 ? 0 : page->number;
         mem_free(after);
@@ -159,7 +159,7 @@ static int list_pages(struct cli *cli, struct corral *client, const char *path,
     } while (left > 0);
     mem_free(after);
     if (code != CORRAL_OK) {
-        cli_json_drop(&json);
+        cli_json_discard(&json);
         /* If the server does not support paging, report the original error that
          * the list is too long. */
         return cli_fail(
@@ -167,21 +167,21 @@ static int list_pages(struct cli *cli, struct corral *client, const char *path,
             "ls", path);
     }
     json_close(&json, ']');
-    end_names(cli, &json, cli->answer->stat, with_stat);
+    finish_listing(cli, &json, cli->answer->stat, with_stat);
     return CLI_OK;
 }
 
-static int list_past(struct cli *cli, const struct cli_args *args,
+static int list_from_history(struct cli *cli, const struct cli_args *args,
                      const char *path)
 {
     struct cli_paths paths = {0};
-    struct past_paths found = {.paths = &paths};
-    struct cli_past past;
-    int status = cli_past_open(cli, args, path, &past);
+    struct historical_paths found = {.paths = &paths};
+    struct cli_read_at past;
+    int status = cli_read_at_open(cli, args, path, &past);
 
     if (status == CLI_OK) {
-        status = cli_past_walk(
-            cli, &past, &(struct cli_past_walk){1, 0, add_past_path, &found});
+        status = cli_read_at_walk(
+            cli, &past, &(struct cli_read_at_walk){1, 0, add_historical_path, &found});
     }
     if (status == CLI_OK) {
         struct json json = cli_json_begin("path", path);
@@ -189,46 +189,46 @@ static int list_past(struct cli *cli, const struct cli_args *args,
         json_open(&json, "children", '[');
         /* Skip the first entry, which is the parent itself. */
         for (size_t i = 1; i < paths.count; i++) {
-            put_name(cli, &json, strrchr(paths.items[i], '/') + 1);
+            output_name(cli, &json, strrchr(paths.items[i], '/') + 1);
         }
         json_close(&json, ']');
-        cli_past_json(&past, &json);
-        end_names(cli, &json, &past.node->stat, cli_has(args, 's'));
+        cli_read_at_add_json(&past, &json);
+        finish_listing(cli, &json, &past.node->stat, cli_has_opt(args, 's'));
     }
     cli_paths_finish(&paths);
-    cli_past_finish(&past);
+    cli_read_at_finish(&past);
     return status;
 }
 
 static int run_ls(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->count > 0 ? args->words[0] : "/";
-    struct corral_watch watch = cli_watch(cli);
-    bool watches = cli_has(args, 'w');
+    struct corral_watch watch = cli_make_watch(cli);
+    bool watches = cli_has_opt(args, 'w');
     struct json json;
     int code;
 
-    if (cli_has(args, 'R')) {
-        return list_all(cli, args, path);
+    if (cli_has_opt(args, 'R')) {
+        return list_recursively(cli, args, path);
     }
-    if (cli_has(args, CLI_OPTION_AT)) {
-        return list_past(cli, args, path);
+    if (cli_has_opt(args, CLI_OPTION_AT)) {
+        return list_from_history(cli, args, path);
     }
     code = corral_children_wait(cli->client, path, watches ? &watch : NULL,
-                                cli_answer(cli));
+                                cli_result_slot(cli));
     if (code == CORRAL_MARSHALLING_ERROR && !watches) {
-        return list_pages(cli, cli->client, path, cli_has(args, 's'));
+        return list_children_paged(cli, cli->client, path, cli_has_opt(args, 's'));
     }
     if (code != CORRAL_OK) {
         return cli_fail(cli, code, "ls", path);
     }
     json = cli_json_begin("path", path);
-    put_names(cli, cli->answer, &json, "children");
-    end_names(cli, &json, cli->answer->stat, cli_has(args, 's'));
+    output_sorted_names(cli, cli->answer, &json, "children");
+    finish_listing(cli, &json, cli->answer->stat, cli_has_opt(args, 's'));
     return watches ? cli_watch_wait(cli) : CLI_OK;
 }
 
-static size_t depth_of(const char *path)
+static size_t count_path_depth(const char *path)
 {
     size_t depth = 0;
 
@@ -240,21 +240,21 @@ static size_t depth_of(const char *path)
 
 /* Draws the tree with box-drawing characters. A backward pass over the sorted
  * paths determines which znodes are the last among their siblings. */
-static void put_tree(const struct cli *cli, const struct cli_paths *paths)
+static void print_tree(const struct cli *cli, const struct cli_paths *paths)
 {
-    size_t base = depth_of(paths->items[0]);
+    size_t base = count_path_depth(paths->items[0]);
     size_t deepest = 0;
     bool *later, *last;
 
     for (size_t i = 0; i < paths->count; i++) {
-        size_t depth = depth_of(paths->items[i]) - base;
+        size_t depth = count_path_depth(paths->items[i]) - base;
 
         deepest = max_size(depth, deepest);
     }
     later = MEM_ARRAY(bool, deepest + 1);
     last = MEM_ARRAY(bool, paths->count);
     for (size_t i = paths->count; i-- > 0;) {
-        size_t depth = depth_of(paths->items[i]) - base;
+        size_t depth = count_path_depth(paths->items[i]) - base;
 
         last[i] = !later[depth];
         later[depth] = true;
@@ -262,7 +262,7 @@ static void put_tree(const struct cli *cli, const struct cli_paths *paths)
     }
     memset(later, 0, (deepest + 1) * sizeof(bool));
     for (size_t i = 0; i < paths->count; i++) {
-        size_t depth = depth_of(paths->items[i]) - base;
+        size_t depth = count_path_depth(paths->items[i]) - base;
         const char *name = strrchr(paths->items[i], '/') + 1;
 
         for (size_t level = 1; level < depth; level++) {
@@ -272,7 +272,7 @@ static void put_tree(const struct cli *cli, const struct cli_paths *paths)
             (void)fputs(last[i] ? "└── " : "├── ", stdout);
         }
         later[depth] = !last[i];
-        cli_line(cli, depth == 0 ? CLI_BLUE : CLI_PLAIN,
+        cli_println(cli, depth == 0 ? CLI_BLUE : CLI_PLAIN,
                  depth == 0 ? paths->items[0] : name);
     }
     mem_free(later);
@@ -280,14 +280,14 @@ static void put_tree(const struct cli *cli, const struct cli_paths *paths)
 }
 
 /* Prints the sorted paths as nested {"name":..., "children":[...]} objects. */
-static void put_tree_json(const struct cli_paths *paths)
+static void print_tree_json(const struct cli_paths *paths)
 {
-    size_t base = depth_of(paths->items[0]), open = 0;
+    size_t base = count_path_depth(paths->items[0]), open = 0;
     struct json json = cli_json_begin("name", paths->items[0]);
 
     json_open(&json, "children", '[');
     for (size_t i = 1; i <= paths->count; i++) {
-        size_t depth = i == paths->count ? 1 : depth_of(paths->items[i]) - base;
+        size_t depth = i == paths->count ? 1 : count_path_depth(paths->items[i]) - base;
 
         for (; open >= depth; open--) {
             json_close(&json, ']');
@@ -302,21 +302,21 @@ static void put_tree_json(const struct cli_paths *paths)
         }
     }
     json_close(&json, ']');
-    cli_put_json(&json);
+    cli_print_json(&json);
 }
 
 static int run_tree(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->count > 0 ? args->words[0] : "/";
     struct cli_paths paths = {0};
-    int status = sorted_paths(cli, args, path, &paths);
+    int status = collect_sorted_paths(cli, args, path, &paths);
 
     /* Print the tree even after an error. Unreadable znodes have been reported,
      * and the parent of every collected path is also in the list. */
     if (paths.count > 0 && cli->json) {
-        put_tree_json(&paths);
+        print_tree_json(&paths);
     } else if (paths.count > 0) {
-        put_tree(cli, &paths);
+        print_tree(cli, &paths);
     }
     cli_paths_finish(&paths);
     return status;
@@ -340,7 +340,7 @@ static int run_deleteall(struct cli *cli, const struct cli_args *args)
     client = cli_client(cli, &status);
     return client == NULL
                ? status
-               : cli_change_below(cli, client, args->words[0], &deletion);
+               : cli_change_subtree(cli, client, args->words[0], &deletion);
 }
 
 /* ---- count, ephemerals, sync --------------------------------------------- */
@@ -349,11 +349,11 @@ static int run_count(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->count > 0 ? args->words[0] : "/";
     int status =
-        cli_fail(cli, corral_count_wait(cli->client, path, cli_answer(cli)),
+        cli_fail(cli, corral_count_wait(cli->client, path, cli_result_slot(cli)),
                  "count", path);
 
     if (status == CLI_OK) {
-        cli_put_number(cli, path, "count", cli->answer->number);
+        cli_print_number(cli, path, "count", cli->answer->number);
     }
     return status;
 }
@@ -372,13 +372,13 @@ static int run_ephemerals(struct cli *cli, const struct cli_args *args)
     client = cli_client(cli, &status);
     if (client != NULL) {
         status = cli_fail(
-            cli, corral_ephemerals_wait(client, prefix, cli_answer(cli)),
+            cli, corral_ephemerals_wait(client, prefix, cli_result_slot(cli)),
             "ephemerals", prefix);
     }
     if (status == CLI_OK) {
         json = cli_json_begin(NULL, NULL);
-        put_names(cli, cli->answer, &json, "ephemerals");
-        end_names(cli, &json, NULL, false);
+        output_sorted_names(cli, cli->answer, &json, "ephemerals");
+        finish_listing(cli, &json, NULL, false);
     }
     return status;
 }
@@ -392,7 +392,7 @@ static int run_sync(struct cli *cli, const struct cli_args *args)
     if (status == CLI_OK && cli->json) {
         struct json json = cli_json_begin("path", path);
 
-        cli_put_json(&json);
+        cli_print_json(&json);
     }
     return status;
 }

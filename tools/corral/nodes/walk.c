@@ -8,12 +8,12 @@
 struct walker {
     const struct cli_walk *request;
     struct walk walk;
-    struct cli_pipe pipe; /* Tracks the whole traversal as one request. */
+    struct cli_pipeline pipe; /* Tracks the whole traversal as one request. */
 };
 
-static void record(struct walker *walker, int code, const char *path)
+static void record_result(struct walker *walker, int code, const char *path)
 {
-    if (!cli_pipe_record(&walker->pipe, code, path)) {
+    if (!cli_pipeline_record_result(&walker->pipe, code, path)) {
         walk_stop(&walker->walk);
     }
 }
@@ -23,13 +23,13 @@ static void on_node(void *arg, const struct walk_node *node)
     struct walker *walker = arg;
 
     walker->request->visit(walker->request->arg, node);
-    record(walker, CORRAL_OK, node->path);
+    record_result(walker, CORRAL_OK, node->path);
 }
 
 static void on_failure(void *arg, int code, const char *path, bool listing)
 {
     /* If the server cannot list in pages, report that the list is too long. */
-    record(arg,
+    record_result(arg,
            listing && code == CORRAL_UNIMPLEMENTED ? CORRAL_MARSHALLING_ERROR
                                                    : code,
            path);
@@ -39,7 +39,7 @@ static void on_done(void *arg)
 {
     struct walker *walker = arg;
 
-    cli_pipe_answered(&walker->pipe, CORRAL_OK, NULL, 0);
+    cli_pipeline_complete(&walker->pipe, CORRAL_OK, NULL, 0);
 }
 
 int cli_walk(struct cli *cli, struct corral *client,
@@ -50,19 +50,19 @@ int cli_walk(struct cli *cli, struct corral *client,
         .request = walk,
         .walk = {.client = client,
                  .reads = walk->reads,
-                 .window = CLI_PIPE_WINDOW / requests_per_node,
+                 .window = CLI_PIPELINE_WINDOW / requests_per_node,
                  .without_system = walk->without_system,
                  .visit = on_node,
                  .failed = on_failure,
                  .done = on_done,
                  .arg = &walker}};
 
-    cli_pipe_init(&walker.pipe, cli, walk->what);
+    cli_pipeline_init(&walker.pipe, cli, walk->what);
     walker.pipe.reads = true;
-    (void)cli_pipe_send(&walker.pipe, 0);
+    (void)cli_pipeline_reserve(&walker.pipe, 0);
     walk_init(&walker.walk, walk->path);
     corral_post(client, 0, walk_resume, &walker.walk);
-    return cli_pipe_finish(&walker.pipe);
+    return cli_pipeline_finish(&walker.pipe);
 }
 
 /* ---- collecting paths ---------------------------------------------------- */
@@ -77,18 +77,18 @@ void cli_paths_add(struct cli_paths *paths, struct slice text)
     paths->items[paths->count++] = copy;
 }
 
-static void keep_path(void *arg, const struct walk_node *node)
+static void collect_path(void *arg, const struct walk_node *node)
 {
     cli_paths_add(arg, slice_from_text(node->path));
 }
 
-int cli_paths_below(struct cli *cli, struct corral *client, const char *path,
+int cli_collect_subtree_paths(struct cli *cli, struct corral *client, const char *path,
                     struct cli_paths *paths)
 {
     const struct cli_walk walk = {
         .path = path,
         .what = "list",
-        .visit = keep_path,
+        .visit = collect_path,
         .arg = paths,
     };
 

@@ -23,19 +23,19 @@ static const struct cli_option watch_options[] = {
 static void post_event(void *arg, const struct corral_event *event)
 {
     struct cli *cli = arg;
-    struct mail mail = {
-        .type = MAIL_EVENT, .code = (int)event->type, .number = event->zxid};
+    struct cli_event message = {
+        .type = CLI_EVENT_WATCH, .code = (int)event->type, .number = event->zxid};
 
     /* Skip watch removal events, because the caller that removed the watch
      * already knows. */
     if (event->path != NULL && event->type < CORRAL_EVENT_DATA_WATCH_REMOVED) {
-        mail.text = mem_copy_text(event->path);
-        mail_send(&cli->mailbox, &mail);
-        mem_free(mail.text);
+        message.text = mem_copy_text(event->path);
+        cli_event_post(&cli->mailbox, &message);
+        mem_free(message.text);
     }
 }
 
-struct corral_watch cli_watch(struct cli *cli)
+struct corral_watch cli_make_watch(struct cli *cli)
 {
     return (struct corral_watch){.fn = post_event, .arg = cli};
 }
@@ -54,46 +54,46 @@ static enum cli_color event_color(int type)
     }
 }
 
-static void put_event(const struct cli *cli, const struct mail *mail)
+static void print_watch_event(const struct cli *cli, const struct cli_event *message)
 {
-    const char *name = corral_event_text((enum corral_event_type)mail->code);
+    const char *name = corral_event_text((enum corral_event_type)message->code);
 
     if (cli->json) {
         struct json json = cli_json_begin("event", name);
 
-        json_bytes(&json, "path", slice_from_text(mail->text));
-        if (mail->number >= 0) {
-            json_int(&json, "zxid", mail->number);
+        json_bytes(&json, "path", slice_from_text(message->text));
+        if (message->number >= 0) {
+            json_int(&json, "zxid", message->number);
         }
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else {
-        cli_put(cli, event_color(mail->code), name);
+        cli_print(cli, event_color(message->code), name);
         (void)putchar(' ');
-        cli_put_name(cli, mail->text);
-        if (mail->number >= 0) {
-            (void)printf(" 0x%" PRIx64, (uint64_t)mail->number);
+        cli_print_name(cli, message->text);
+        if (message->number >= 0) {
+            (void)printf(" 0x%" PRIx64, (uint64_t)message->number);
         }
         (void)putchar('\n');
     }
     (void)fflush(stdout);
 }
 
-static void put_state(const struct cli *cli, const struct mail *mail)
+static void print_session_state(const struct cli *cli, const struct cli_event *message)
 {
-    const char *name = corral_state_text((enum corral_state)mail->code);
+    const char *name = corral_state_text((enum corral_state)message->code);
 
     if (cli->json) {
         struct json json = cli_json_begin("event", "session");
 
         json_text(&json, "state", name);
-        cli_put_json(&json);
+        cli_print_json(&json);
         (void)fflush(stdout);
     } else {
         cli_notice(cli, "session: %s", name);
     }
 }
 
-static void put_member(const struct cli *cli, const struct mail *mail)
+static void print_member_event(const struct cli *cli, const struct cli_event *message)
 {
     static const char *const names[] = {
         [CORRAL_MEMBER_JOINED] = "joined",
@@ -103,83 +103,83 @@ static void put_member(const struct cli *cli, const struct mail *mail)
     };
     static const enum cli_color colors[] = {CLI_GREEN, CLI_RED, CLI_YELLOW,
                                             CLI_DIM};
-    const char *name = names[mail->code];
-    struct slice data = slice_make(mail->data, mail->data_len);
+    const char *name = names[message->code];
+    struct slice data = slice_make(message->data, message->data_len);
 
     if (cli->json) {
         struct json json = cli_json_begin("event", name);
 
-        if (mail->text != NULL) {
-            json_bytes(&json, "member", slice_from_text(mail->text));
+        if (message->text != NULL) {
+            json_bytes(&json, "member", slice_from_text(message->text));
             json_bytes(&json, "data", data);
         }
-        cli_put_json(&json);
-    } else if (mail->text != NULL) {
-        cli_put(cli, colors[mail->code], name);
+        cli_print_json(&json);
+    } else if (message->text != NULL) {
+        cli_print(cli, colors[message->code], name);
         (void)putchar(' ');
-        cli_put_name(cli, mail->text);
+        cli_print_name(cli, message->text);
         if (data.len > 0) {
             (void)putchar(' ');
         }
-        cli_put_bytes(data);
+        cli_print_bytes(data);
         (void)putchar('\n');
     }
     (void)fflush(stdout);
 }
 
-void cli_put_mail(struct cli *cli, const struct mail *mail)
+void cli_print_event(struct cli *cli, const struct cli_event *message)
 {
-    switch (mail->type) {
-        case MAIL_EVENT:
-            put_event(cli, mail);
+    switch (message->type) {
+        case CLI_EVENT_WATCH:
+            print_watch_event(cli, message);
             return;
-        case MAIL_STATE:
-            put_state(cli, mail);
+        case CLI_EVENT_SESSION:
+            print_session_state(cli, message);
             return;
-        case MAIL_MEMBER:
-            if (mail->code >= 0) {
-                put_member(cli, mail);
+        case CLI_EVENT_MEMBER:
+            if (message->code >= 0) {
+                print_member_event(cli, message);
             }
             return;
-        case MAIL_DONE:
-        case MAIL_CHANGED:
-        case MAIL_SHARE:
-        case MAIL_ITEM:
-        case MAIL_HOLDER:
+        case CLI_EVENT_DONE:
+        case CLI_EVENT_CHANGED:
+        case CLI_EVENT_PARTITION:
+        case CLI_EVENT_ITEM:
+        case CLI_EVENT_HOLDER:
             return;
     }
 }
 
 /* ---- waiting ------------------------------------------------------------- */
 
-/* Implements cli_follow() and cli_follow_group(). group is the path of the
+/* Implements cli_stream_events() and cli_stream_group_events(). group is the path of the
  * watched group, or NULL. */
-static int follow(struct cli *cli, int64_t events, const char *group)
+static int print_events_until_done(struct cli *cli, int64_t events, const char *group)
 {
-    struct mail *mail;
+    struct cli_event *message;
     int status = CLI_OK;
     bool go_on = true;
 
-    cli_signals_take(cli);
+    cli_signals_intercept(cli);
     while (go_on && !cli_interrupted(cli)) {
-        while (go_on && (mail = mail_take(&cli->mailbox)) != NULL) {
+        while (go_on && (message = cli_event_pop(&cli->mailbox)) != NULL) {
             /* The initial "connected" state is not queued unless the shell is
              * interactive, so it is not printed here. */
-            cli_put_mail(cli, mail);
-            if (mail->type == MAIL_EVENT && events > 0) {
+            cli_print_event(cli, message);
+            if (message->type == CLI_EVENT_WATCH && events > 0) {
                 events--;
                 go_on = events > 0;
             }
-            if (mail->type == MAIL_STATE &&
-                result_of_state((enum corral_state)mail->code) != CORRAL_OK) {
+            if (message->type == CLI_EVENT_SESSION &&
+                result_code_for_state((enum corral_state)message->code) != CORRAL_OK) {
                 status = cli_error(cli, CLI_UNREACHABLE, "the session is over");
                 go_on = false;
             }
-            if (mail->type == MAIL_MEMBER && mail->code < 0) {
-                status = cli_fail(cli, mail->code, "member watch", group);
+            if (message->type == CLI_EVENT_MEMBER && message->code < 0) {
+                status = cli_fail(cli, message->code, "member watch", group);
                 go_on = false;
             }
-            mail_free(mail);
+            cli_event_free(message);
         }
         if (go_on) {
             (void)cli_wait(cli, -1, -1);
@@ -189,41 +189,41 @@ static int follow(struct cli *cli, int64_t events, const char *group)
     return status;
 }
 
-int cli_follow(struct cli *cli, int64_t events)
+int cli_stream_events(struct cli *cli, int64_t events)
 {
-    return follow(cli, events, NULL);
+    return print_events_until_done(cli, events, NULL);
 }
 
-int cli_follow_group(struct cli *cli, const char *path)
+int cli_stream_group_events(struct cli *cli, const char *path)
 {
-    return follow(cli, 0, path);
+    return print_events_until_done(cli, 0, path);
 }
 
-void cli_forget_mail(struct cli *cli)
+void cli_discard_events(struct cli *cli)
 {
-    struct mail *mail;
+    struct cli_event *message;
 
-    while ((mail = mail_take(&cli->mailbox)) != NULL) {
-        mail_free(mail);
+    while ((message = cli_event_pop(&cli->mailbox)) != NULL) {
+        cli_event_free(message);
     }
 }
 
 int cli_watch_wait(struct cli *cli)
 {
     (void)fflush(stdout);
-    return cli->prompt ? CLI_OK : cli_follow(cli, 1);
+    return cli->prompt ? CLI_OK : cli_stream_events(cli, 1);
 }
 
 static int run_watch(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
-    struct corral_watch watch = cli_watch(cli);
-    const char *name = cli_value(args, 'm');
+    struct corral_watch watch = cli_make_watch(cli);
+    const char *name = cli_opt_value(args, 'm');
     enum corral_watch_mode mode = CORRAL_WATCH_PERSISTENT;
     struct corral *client;
     int status, code;
 
-    if (name == NULL ? cli_has(args, 'R')
+    if (name == NULL ? cli_has_opt(args, 'R')
                      : strcasecmp(name, "PERSISTENT_RECURSIVE") == 0) {
         mode = CORRAL_WATCH_RECURSIVE;
     } else if (name != NULL && strcasecmp(name, "PERSISTENT") != 0) {
@@ -235,7 +235,7 @@ static int run_watch(struct cli *cli, const struct cli_args *args)
         return status;
     }
     if (!cli->prompt) {
-        cli_forget_mail(cli);
+        cli_discard_events(cli);
     }
     code = corral_add_watch_wait(client, path, mode, &watch);
     if (code != CORRAL_OK) {
@@ -244,7 +244,7 @@ static int run_watch(struct cli *cli, const struct cli_args *args)
     if (!cli->json) {
         cli_notice(cli, "watching %s", path);
     }
-    status = cli_follow(cli, cli_number(args, 'n', 0));
+    status = cli_stream_events(cli, cli_opt_number(args, 'n', 0));
     (void)corral_remove_watches_wait(
         client, path, CORRAL_WATCHES_ANY | CORRAL_WATCHES_LOCAL, &watch);
     return status;

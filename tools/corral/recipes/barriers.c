@@ -31,14 +31,14 @@ int cli_barrier_lift(struct cli *cli, const struct cli_args *args)
 
 /* Waits for an asynchronous barrier operation, reports any error, and returns
  * the exit status. code is the result of starting the operation. */
-static int waited(struct cli *cli, const struct cli_args *args,
+static int wait_for_barrier_op(struct cli *cli, const struct cli_args *args,
                   const char *what, int code)
 {
     if (code == CORRAL_OK) {
         code = cli_wait_done(cli, args->words[0]);
     }
     if (code == INT_MIN) {
-        return cli_signalled(cli, cli->signal);
+        return cli_signal_exit_status(cli, cli->signal);
     }
     if (code == CORRAL_OPERATION_TIMEOUT && args->wait_ms >= 0) {
         return cli_error_about(cli, CLI_TIMED_OUT, "not within --wait",
@@ -49,13 +49,13 @@ static int waited(struct cli *cli, const struct cli_args *args,
 
 /* Connects the client and takes over signal handling. On failure, returns NULL
  * and stores the exit status in *status. */
-static struct corral *begin(struct cli *cli, int *status)
+static struct corral *begin_barrier_command(struct cli *cli, int *status)
 {
     struct corral *client = cli_client(cli, status);
 
     if (client != NULL) {
-        cli_signals_take(cli);
-        cli_forget_mail(cli);
+        cli_signals_intercept(cli);
+        cli_discard_events(cli);
     }
     return client;
 }
@@ -63,20 +63,20 @@ static struct corral *begin(struct cli *cli, int *status)
 int cli_barrier_await(struct cli *cli, const struct cli_args *args)
 {
     int status;
-    struct corral *client = begin(cli, &status);
+    struct corral *client = begin_barrier_command(cli, &status);
 
     if (client == NULL) {
         return status;
     }
-    status = waited(cli, args, "barrier wait",
+    status = wait_for_barrier_op(cli, args, "barrier wait",
                     corral_barrier_await(client, args->words[0], args->wait_ms,
                                          cli_post_done, cli));
     if (status > 128) {
         /* The interrupted operation is still running. Close the client so that
          * its result cannot reach the shell's next command. */
-        cli_client_end(cli);
+        cli_close_session(cli);
     }
-    cli_signals_end(cli);
+    cli_signals_end_command(cli);
     return status;
 }
 
@@ -89,7 +89,7 @@ static bool is_connected(const void *client)
 
 /* Runs the command, if any, inside the entered barrier, and then leaves the
  * barrier together with the other participants. */
-static int inside(struct cli *cli, const struct cli_args *args,
+static int run_inside_barrier(struct cli *cli, const struct cli_args *args,
                   struct corral_double_barrier *barrier)
 {
     const struct cli_holding holding = {.held = is_connected,
@@ -107,9 +107,9 @@ static int inside(struct cli *cli, const struct cli_args *args,
     }
     if (cli->signal != 0) {
         /* Do not wait for the other members after a request to terminate. */
-        return status == CLI_OK ? cli_signalled(cli, cli->signal) : status;
+        return status == CLI_OK ? cli_signal_exit_status(cli, cli->signal) : status;
     }
-    left = waited(cli, args, "barrier leave",
+    left = wait_for_barrier_op(cli, args, "barrier leave",
                   corral_double_barrier_leave(barrier, args->wait_ms,
                                               cli_post_done, cli));
     return status == CLI_OK ? left : status;
@@ -126,7 +126,7 @@ int cli_barrier_enter(struct cli *cli, const struct cli_args *args)
     if (!cli_parse_int(args->words[1], 1, INT_MAX, &count)) {
         return cli_error_about(cli, CLI_USAGE, "not a count", args->words[1]);
     }
-    client = begin(cli, &status);
+    client = begin_barrier_command(cli, &status);
     if (client == NULL) {
         return status;
     }
@@ -136,7 +136,7 @@ int cli_barrier_enter(struct cli *cli, const struct cli_args *args)
         code = corral_double_barrier_enter(barrier, args->wait_ms,
                                            cli_post_done, cli);
     }
-    status = waited(cli, args, "barrier enter", code);
+    status = wait_for_barrier_op(cli, args, "barrier enter", code);
     if (status == CLI_OK && cli->shell && args->command == NULL) {
         entered = MEM_NEW(struct cli_barrier);
         *entered = (struct cli_barrier){cli->barriers, barrier,
@@ -144,14 +144,14 @@ int cli_barrier_enter(struct cli *cli, const struct cli_args *args)
         cli->barriers = entered;
         barrier = NULL;
     } else if (status == CLI_OK) {
-        status = inside(cli, args, barrier);
+        status = run_inside_barrier(cli, args, barrier);
     }
     corral_double_barrier_destroy(barrier);
-    cli_signals_end(cli);
+    cli_signals_end_command(cli);
     return status;
 }
 
-static void forget(struct cli_barrier **at)
+static void remove_entered_barrier(struct cli_barrier **at)
 {
     struct cli_barrier *entered = *at;
 
@@ -173,22 +173,22 @@ int cli_barrier_leave(struct cli *cli, const struct cli_args *args)
         return cli_error_about(cli, CLI_FAILED, "not entered here",
                                args->words[0]);
     }
-    if (begin(cli, &status) == NULL) {
+    if (begin_barrier_command(cli, &status) == NULL) {
         return status;
     }
-    status = waited(cli, args, "barrier leave",
+    status = wait_for_barrier_op(cli, args, "barrier leave",
                     corral_double_barrier_leave((*at)->barrier, args->wait_ms,
                                                 cli_post_done, cli));
     if (status == CLI_OK) {
-        forget(at);
+        remove_entered_barrier(at);
     }
-    cli_signals_end(cli);
+    cli_signals_end_command(cli);
     return status;
 }
 
-void cli_barriers_forget(struct cli *cli)
+void cli_barriers_leave_all(struct cli *cli)
 {
     while (cli->barriers != NULL) {
-        forget(&cli->barriers);
+        remove_entered_barrier(&cli->barriers);
     }
 }

@@ -31,10 +31,10 @@ enum {
     DESCRIPTORS_MIN = 32,
     /* The timeout for closing sessions. It is short because a service manager
      * waits for the guard. */
-    END_MS = 5000,
+    CLOSE_SESSIONS_MS = 5000,
     /* how often to check whether an adopted command still locks the state
      * file */
-    LOOK_MS = 50,
+    LOCK_POLL_MS = 50,
 };
 
 enum { GUARD_LISTEN = CLI_OPTION_LAST, GUARD_STATE };
@@ -116,7 +116,7 @@ static bool find_user(const char *name, uid_t *user)
     return true;
 }
 
-static int take_users(struct guard *guard, const char *names)
+static int parse_allowed_users(struct guard *guard, const char *names)
 {
     char *copy = mem_copy_text(names == NULL ? "" : names);
     char *rest = copy, *name;
@@ -143,7 +143,7 @@ static int take_users(struct guard *guard, const char *names)
 /* Returns true if the server list contains the relay's own address, which
  * happens if --servers was omitted. Other aliases of that address are detected
  * when the relay connects. */
-static bool is_own_server(const struct guard *guard)
+static bool is_relay_in_server_list(const struct guard *guard)
 {
     size_t count;
     const struct host_name *names = hosts_names(guard->hosts, &count);
@@ -157,10 +157,10 @@ static bool is_own_server(const struct guard *guard)
     return false;
 }
 
-static int take_options(struct guard *guard)
+static int parse_guard_options(struct guard *guard)
 {
     struct cli *cli = guard->cli;
-    const char *listen = cli_value(guard->args, GUARD_LISTEN);
+    const char *listen = cli_opt_value(guard->args, GUARD_LISTEN);
     const char *reason;
 
     if (cli->shell) {
@@ -178,24 +178,24 @@ static int take_options(struct guard *guard)
     if (hosts_create(cli->hosts, true, 0, &guard->hosts, &reason) != 0) {
         return cli_error_about(cli, CLI_USAGE, reason, cli->hosts);
     }
-    if (is_own_server(guard)) {
+    if (is_relay_in_server_list(guard)) {
         return cli_error_about(cli, CLI_USAGE,
                                "guard: the relay would be its own server: "
                                "--servers names the ensemble",
                                cli->hosts);
     }
-    return take_users(guard, cli_value(guard->args, CLI_OPTION_USERS));
+    return parse_allowed_users(guard, cli_opt_value(guard->args, CLI_OPTION_USERS));
 }
 
 /* Prepares the TLS settings and credentials that the relay adds to the
  * command's connections. */
-static int take_access(struct guard *guard)
+static int load_credentials(struct guard *guard)
 {
     struct cli *cli = guard->cli;
     struct corral_options options;
 
-    access_ask(&cli->access);
-    options = access_options(&cli->access);
+    security_prompt_for_password(&cli->access);
+    options = security_client_options(&cli->access);
     if (secure_create(&options, &guard->secure) != CORRAL_OK ||
         sasl_user_create(&options, &guard->sasl_user) != CORRAL_OK) {
         return cli_error(cli, CLI_USAGE, "%s", corral_reason());
@@ -214,9 +214,9 @@ static int take_access(struct guard *guard)
 
 /* Opens the state file. Unless --state is given, the file is named after the
  * command. */
-static int open_state(struct guard *guard)
+static int open_state_file(struct guard *guard)
 {
-    const char *given = cli_value(guard->args, GUARD_STATE);
+    const char *given = cli_opt_value(guard->args, GUARD_STATE);
     const char *command = guard->args->command[0];
     const char *slash = strrchr(command, '/');
     const char *last = slash == NULL ? command : slash + 1;
@@ -224,7 +224,7 @@ static int open_state(struct guard *guard)
      * command fails later with its own error. */
     char *name =
         text_printf("guard/%s", last[strspn(last, ".")] == '\0' ? "_" : last);
-    char *path = given == NULL ? cli_own_file(name) : mem_copy_text(given);
+    char *path = given == NULL ? cli_state_file_path(name) : mem_copy_text(given);
     int status = CLI_OK;
     const char *why;
 
@@ -255,7 +255,7 @@ static void stop_loop(void *arg)
 /* Reaps the children that are not part of the job, namely orphans adopted
  * inside a container or from a reaper process that was killed. Returns false if
  * no child is left. */
-static bool reap_others(const struct guard *guard)
+static bool reap_orphans(const struct guard *guard)
 {
     for (;;) {
         siginfo_t info = {0};
@@ -273,12 +273,12 @@ static bool reap_others(const struct guard *guard)
 
 /* Returns the PID of an adopted command's reaper process, or of the command
  * itself if the reaper has exited. Returns -1 if neither is running. */
-static pid_t adopted_process(const struct guard *guard)
+static pid_t find_adopted_process(const struct guard *guard)
 {
     for (size_t i = 0; i < SESSION_FILE_PROCESSES; i++) {
         const struct saved_process *process = &guard->state.file.processes[i];
 
-        if (saved_process_lives(process)) {
+        if (saved_process_is_alive(process)) {
             return (pid_t)process->pid;
         }
     }
@@ -298,7 +298,7 @@ static void handle_signal(struct guard *guard, struct forwarded_signal signal)
             stop_loop(guard);
         }
     } else if (guard->adopted) {
-        pid_t process = adopted_process(guard);
+        pid_t process = find_adopted_process(guard);
 
         if (process > 0) {
             (void)kill(process, signal.number);
@@ -311,7 +311,7 @@ static void handle_signal(struct guard *guard, struct forwarded_signal signal)
     }
 }
 
-static void supervise(evutil_socket_t fd, short what, void *arg)
+static void on_supervisor_event(evutil_socket_t fd, short what, void *arg)
 {
     struct guard *guard = arg;
     struct forwarded_signal signal = supervisor_poll(&guard->supervisor);
@@ -325,17 +325,17 @@ static void supervise(evutil_socket_t fd, short what, void *arg)
         guard->running = false;
         guard->status = job_finish(&guard->supervisor, &guard->job);
     }
-    if (!reap_others(guard) && guard->phase == WHILE && !guard->adopted &&
+    if (!reap_orphans(guard) && guard->phase == WHILE && !guard->adopted &&
         !guard->running) {
         stop_loop(guard);
     }
 }
 
-static void take_signals(struct guard *guard)
+static void start_signal_handling(struct guard *guard)
 {
     supervisor_begin(&guard->supervisor, guard->cli, SUPERVISE_GUARD);
     guard->signals = event_new(guard->base, guard->supervisor.signal_fd,
-                               EV_READ | EV_PERSIST, supervise, guard);
+                               EV_READ | EV_PERSIST, on_supervisor_event, guard);
     timer_set(guard->signals, SUPERVISOR_POLL_MS);
 }
 
@@ -347,7 +347,7 @@ static void take_signals(struct guard *guard)
  * The relay is listed twice, because the Java client waits one second before
  * retrying a single address. The second entry is "localhost" because
  * ZooKeeper's C client does not accept an IPv6 address there. */
-static char *servers_variable(const struct guard *guard)
+static char *make_servers_variable(const struct guard *guard)
 {
     struct slice chroot = hosts_chroot(guard->hosts);
     unsigned port = relay_port(guard->relay);
@@ -366,7 +366,7 @@ static bool is_hidden_variable(const char *variable)
 
     (void)snprintf(watchdog, sizeof(watchdog), "WATCHDOG_PID=%d",
                    (int)getpid());
-    return access_is_variable(variable) || strcmp(variable, watchdog) == 0 ||
+    return security_is_env_variable(variable) || strcmp(variable, watchdog) == 0 ||
            slice_starts_with(slice_from_text(variable),
                              SLICE_LITERAL("CORRAL_AUTH="));
 }
@@ -374,9 +374,9 @@ static bool is_hidden_variable(const char *variable)
 static int start_command(struct guard *guard)
 {
     struct session_file *file = &guard->state.file;
-    char *env[] = {servers_variable(guard),
+    char *env[] = {make_servers_variable(guard),
                    guard->notify_relay != NULL
-                       ? notify_relay_variable(guard->notify_relay)
+                       ? notify_relay_env_variable(guard->notify_relay)
                        : NULL,
                    NULL};
     const struct job_options options = {.command = guard->args->command,
@@ -388,8 +388,8 @@ static int start_command(struct guard *guard)
 
     if (status == CLI_OK) {
         guard->running = true;
-        file->processes[0] = saved_process_of(guard->job.keeper.pid);
-        file->processes[1] = saved_process_of(guard->job.keeper.command);
+        file->processes[0] = saved_process_from_pid(guard->job.keeper.pid);
+        file->processes[1] = saved_process_from_pid(guard->job.keeper.command);
     }
     mem_free(env[0]);
     return status;
@@ -397,7 +397,7 @@ static int start_command(struct guard *guard)
 
 /* ---- Lifecycle ---- */
 
-static void warn(void *arg, const char *text)
+static void print_relay_warning(void *arg, const char *text)
 {
     const struct cli *cli = arg;
 
@@ -415,7 +415,7 @@ static int start_relay(struct guard *guard)
         .port = guard->adopted ? guard->state.file.port : guard->port,
         .users = guard->users,
         .users_count = guard->users_count,
-        .warn = warn,
+        .warn = print_relay_warning,
         .arg = guard->cli,
     };
     const char *why;
@@ -445,10 +445,10 @@ static int start_notify_relay(struct guard *guard)
 
 /* Closes the sessions that are recorded in the state file. Returns false if
  * some remain because no server replied in time. */
-static bool end_sessions(struct guard *guard)
+static bool close_recorded_sessions(struct guard *guard)
 {
     if (guard->state.file.count > 0) {
-        relay_end_sessions(guard->relay, END_MS, stop_loop, guard);
+        relay_end_sessions(guard->relay, CLOSE_SESSIONS_MS, stop_loop, guard);
         (void)event_base_dispatch(guard->base);
     }
     return guard->state.file.count == 0;
@@ -458,7 +458,7 @@ static void open_relay(void *arg)
 {
     const struct guard *guard = arg;
 
-    relay_open(guard->relay);
+    relay_start_accepting(guard->relay);
 }
 
 static void on_timer(evutil_socket_t fd, short what, void *arg)
@@ -470,28 +470,28 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     if (guard->phase == AFTER || state_lock(&guard->state)) {
         stop_loop(guard);
     } else {
-        timer_set(guard->timer, LOOK_MS);
+        timer_set(guard->timer, LOCK_POLL_MS);
     }
 }
 
 /* Closes the sessions that the previous run left behind, and initializes the
  * state file for this run. */
-static int prepare(struct guard *guard)
+static int clean_up_previous_run(struct guard *guard)
 {
     struct session_file *file = &guard->state.file;
     size_t count = file->count;
-    struct buf doubts = {0};
+    struct buf warnings = {0};
 
-    state_doubts(&guard->state, &doubts);
-    if (doubts.len > 0) {
-        cli_notice(guard->cli, "guard: the state file: %s", buf_text(&doubts));
+    state_append_warnings(&guard->state, &warnings);
+    if (warnings.len > 0) {
+        cli_notice(guard->cli, "guard: the state file: %s", buf_text(&warnings));
     }
-    buf_finish(&doubts);
+    buf_finish(&warnings);
     guard->may_stop = true;
-    (void)end_sessions(guard);
+    (void)close_recorded_sessions(guard);
     guard->may_stop = false;
     if (guard->signal != 0) {
-        return cli_signalled(guard->cli, guard->signal);
+        return cli_signal_exit_status(guard->cli, guard->signal);
     }
     if (file->count > 0) {
         cli_notice(guard->cli,
@@ -515,7 +515,7 @@ static int prepare(struct guard *guard)
 /* Raises the limit on open files, because the relay needs two descriptors per
  * connection. The command has already started, so it keeps its original
  * limit. */
-static void allow_descriptors(void)
+static void raise_descriptor_limit(void)
 {
     struct rlimit limit;
 
@@ -533,18 +533,18 @@ static int run_command(struct guard *guard)
     int status = CLI_OK;
 
     if (!guard->adopted) {
-        status = prepare(guard);
+        status = clean_up_previous_run(guard);
         status = status == CLI_OK ? start_notify_relay(guard) : status;
         status = status == CLI_OK ? start_command(guard) : status;
     }
     if (status != CLI_OK) {
         return status;
     }
-    allow_descriptors();
+    raise_descriptor_limit();
     guard->phase = WHILE;
     if (guard->adopted) {
-        relay_open(guard->relay);
-        timer_set(guard->timer, LOOK_MS);
+        relay_start_accepting(guard->relay);
+        timer_set(guard->timer, LOCK_POLL_MS);
     } else {
         /* The result is ignored because the relay warns if saving fails. */
         (void)state_save(&guard->state);
@@ -557,7 +557,7 @@ static int run_command(struct guard *guard)
 }
 
 /* Closes the command's sessions after the optional --release-delay. */
-static void release(struct guard *guard)
+static void close_sessions_after_delay(struct guard *guard)
 {
     if (guard->args->delay_ms > 0) {
         guard->may_stop = true;
@@ -571,7 +571,7 @@ static void release(struct guard *guard)
             return;
         }
     }
-    if (!end_sessions(guard)) {
+    if (!close_recorded_sessions(guard)) {
         cli_notice(guard->cli,
                    "guard: could not end all sessions in time: %zu are left "
                    "to their time-outs, or to the next start",
@@ -579,14 +579,14 @@ static void release(struct guard *guard)
     }
 }
 
-static int final_status(struct guard *guard, int signalled)
+static int compute_exit_status(struct guard *guard, int signalled)
 {
     if (!guard->adopted) {
-        return guard->status == 128 + SIGINT ? cli_signalled(guard->cli, SIGINT)
+        return guard->status == 128 + SIGINT ? cli_signal_exit_status(guard->cli, SIGINT)
                                              : guard->status;
     }
     return signalled != 0
-               ? cli_signalled(guard->cli, signalled)
+               ? cli_signal_exit_status(guard->cli, signalled)
                : cli_error(guard->cli, CLI_FAILED,
                            "guard: the command has ended; its status went "
                            "with the guard that started it");
@@ -616,23 +616,23 @@ static int guard_command(struct guard *guard)
         return status;
     }
     signalled = guard->signal;
-    release(guard);
-    return final_status(guard, signalled);
+    close_sessions_after_delay(guard);
+    return compute_exit_status(guard, signalled);
 }
 
 static int run_guard(struct cli *cli, const struct cli_args *args)
 {
     struct guard guard = {.cli = cli, .args = args, .state = {.fd = -1}};
-    int status = take_options(&guard);
+    int status = parse_guard_options(&guard);
 
-    status = status == CLI_OK ? take_access(&guard) : status;
-    status = status == CLI_OK ? open_state(&guard) : status;
+    status = status == CLI_OK ? load_credentials(&guard) : status;
+    status = status == CLI_OK ? open_state_file(&guard) : status;
     if (status == CLI_OK) {
         guard.base = event_base_new();
         CHECK(guard.base != NULL);
         guard.timer = evtimer_new(guard.base, on_timer, &guard);
-        keeper_adopt_orphans(true);
-        take_signals(&guard);
+        reaper_adopt_orphans(true);
+        start_signal_handling(&guard);
         status = guard_command(&guard);
         notify_relay_destroy(guard.notify_relay);
         relay_destroy(guard.relay);

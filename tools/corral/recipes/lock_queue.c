@@ -22,7 +22,7 @@ enum { DATA_SHOWN = 200 };
 /* Appends a description of the lock znode's owner: the text that the owner
  * stored in the znode, followed by its authenticated identities if they are
  * known. */
-static void put_who(struct buf *out, const struct corral_result *node,
+static void describe_lock_owner(struct buf *out, const struct corral_result *node,
                     const struct listed_session *session)
 {
     struct slice data = slice_make(node->data, node->data_len);
@@ -45,7 +45,7 @@ static void put_who(struct buf *out, const struct corral_result *node,
     }
 }
 
-static int64_t session_of(const struct corral_result *node)
+static int64_t owner_session_id(const struct corral_result *node)
 {
     return node->stat == NULL ? 0 : node->stat->ephemeral_owner;
 }
@@ -54,7 +54,7 @@ static int64_t session_of(const struct corral_result *node)
 
 /* Fetches the sessions of all servers, and returns false on failure. If any
  * client addresses are unavailable, sets *why to a message for the user. */
-static bool ask_sessions(struct cli *cli, struct session_list *list,
+static bool fetch_sessions(struct cli *cli, struct session_list *list,
                          const char **why)
 {
     struct corral_result *page = NULL;
@@ -66,7 +66,7 @@ static bool ask_sessions(struct cli *cli, struct session_list *list,
 
     corral_result_free(page);
     if (code == CORRAL_OK &&
-        cli_reports_ask(cli, ZK_OP_SESSIONS, NULL, &reports) == CLI_OK) {
+        cli_fetch_reports(cli, ZK_OP_SESSIONS, NULL, &reports) == CLI_OK) {
         session_list_make(&reports, list);
         *why = list->whole
                    ? NULL
@@ -83,17 +83,17 @@ static bool ask_sessions(struct cli *cli, struct session_list *list,
     return false;
 }
 
-static void put_row(const struct cli *cli, const struct corral_result *node,
+static void print_queue_row(const struct cli *cli, const struct corral_result *node,
                     const struct listed_session *session)
 {
     struct buf line = {0};
     char age[24], asked[40], left[24], id[24] = "-", address[64] = "-";
 
-    cli_age_format(lock_line_age_ms(node), age);
+    cli_age_format(lock_queue_node_age_ms(node), age);
     (void)snprintf(asked, sizeof(asked), "asked %s ago", age);
-    if (session_of(node) != 0) {
+    if (owner_session_id(node) != 0) {
         (void)snprintf(id, sizeof(id), "0x%" PRIx64,
-                       (uint64_t)session_of(node));
+                       (uint64_t)owner_session_id(node));
     }
     if (session != NULL && session->address != NULL) {
         (void)snprintf(address, sizeof(address), "%s", session->address);
@@ -104,24 +104,24 @@ static void put_row(const struct cli *cli, const struct corral_result *node,
     }
     buf_printf(&line, "%s  %-16s  %-17s  %-15s  ",
                node->number != 0 ? "holds" : "waits", asked, id, address);
-    put_who(&line, node, session);
-    cli_line(cli, node->number != 0 ? CLI_GREEN : CLI_PLAIN, buf_text(&line));
+    describe_lock_owner(&line, node, session);
+    cli_println(cli, node->number != 0 ? CLI_GREEN : CLI_PLAIN, buf_text(&line));
     buf_finish(&line);
 }
 
-static void put_json(const char *name, const struct corral_result *node,
+static void print_queue_json(const char *name, const struct corral_result *node,
                      const struct listed_session *session)
 {
     struct json json = cli_json_begin(NULL, NULL);
 
-    cli_json_name(&json, "node", name);
+    cli_json_add_name(&json, "node", name);
     json_bytes(&json, "data", slice_make(node->data, node->data_len));
-    lock_line_json(node, session, &json);
-    cli_put_json(&json);
+    lock_queue_node_json(node, session, &json);
+    cli_print_json(&json);
 }
 
 /* Prints a hint about how to free the lock if its first holder hangs. */
-static void put_advice(const struct cli *cli, const char *path,
+static void print_release_hint(const struct cli *cli, const char *path,
                        const struct corral_result *line)
 {
     const struct corral_result *first = line->parts;
@@ -129,7 +129,7 @@ static void put_advice(const struct cli *cli, const char *path,
     (void)fflush(stdout);
     if (line->parts_count == 0) {
         cli_notice(cli, "nobody holds %s, and nobody waits", path);
-    } else if (first->stat != NULL && session_of(first) == 0) {
+    } else if (first->stat != NULL && owner_session_id(first) == 0) {
         cli_notice(cli,
                    "no session's end frees it: if its holder is gone, 'corral "
                    "delete %s'",
@@ -138,11 +138,11 @@ static void put_advice(const struct cli *cli, const char *path,
         cli_notice(cli,
                    "if the holder hangs: 'corral revoke %s' asks it to give "
                    "up, 'corral session end 0x%" PRIx64 "' ends its session",
-                   path, (uint64_t)session_of(first));
+                   path, (uint64_t)owner_session_id(first));
     }
 }
 
-int cli_line_list(struct cli *cli, const struct cli_args *args)
+int cli_lock_queue_list(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0], *why = NULL;
     struct corral_result *line = NULL;
@@ -151,16 +151,16 @@ int cli_line_list(struct cli *cli, const struct cli_args *args)
                           "line", path);
 
     if (status == CLI_OK && line->parts_count > 0) {
-        (void)ask_sessions(cli, &list, &why);
+        (void)fetch_sessions(cli, &list, &why);
     }
     for (size_t i = 0; status == CLI_OK && i < line->parts_count; i++) {
         const struct corral_result *node = &line->parts[i];
-        const struct listed_session *session = lock_line_session(node, &list);
+        const struct listed_session *session = lock_queue_find_session(node, &list);
 
         if (cli->json) {
-            put_json(line->names[i], node, session);
+            print_queue_json(line->names[i], node, session);
         } else {
-            put_row(cli, node, session);
+            print_queue_row(cli, node, session);
         }
     }
     if (status == CLI_OK) {
@@ -168,7 +168,7 @@ int cli_line_list(struct cli *cli, const struct cli_args *args)
         if (why != NULL) {
             cli_notice(cli, "%s", why);
         }
-        put_advice(cli, path, line);
+        print_release_hint(cli, path, line);
     }
     session_list_finish(&list);
     corral_result_free(line);
@@ -180,7 +180,7 @@ int cli_line_list(struct cli *cli, const struct cli_args *args)
 /* Asks the holder to release the lock, and prints who the holder is. The wait
  * queue is read first, because the request overwrites the holder's description
  * in its znode. */
-int cli_line_revoke(struct cli *cli, const struct cli_args *args)
+int cli_lock_revoke(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
     struct corral_result *line = NULL;
@@ -192,9 +192,9 @@ int cli_line_revoke(struct cli *cli, const struct cli_args *args)
         line->parts[0].data_len > 0) {
         struct buf who = {0};
 
-        put_who(&who, line->parts, NULL);
+        describe_lock_owner(&who, line->parts, NULL);
         cli_notice(cli, "asked %s, session 0x%" PRIx64, buf_text(&who),
-                   (uint64_t)session_of(line->parts));
+                   (uint64_t)owner_session_id(line->parts));
         buf_finish(&who);
     }
     corral_result_free(line);
@@ -205,7 +205,7 @@ int cli_line_revoke(struct cli *cli, const struct cli_args *args)
 
 /* Appends a description of the lock's holder. Returns false if there is no
  * holder, for example while the lock is being handed over. */
-static bool put_holder(struct buf *who, const struct corral_result *line)
+static bool describe_holder(struct buf *who, const struct corral_result *line)
 {
     size_t holders = 0;
 
@@ -216,17 +216,17 @@ static bool put_holder(struct buf *who, const struct corral_result *line)
         return false;
     }
     if (line->parts[0].data_len > 0) {
-        put_who(who, line->parts, NULL);
+        describe_lock_owner(who, line->parts, NULL);
         buf_append_text(who, ", ");
     }
-    buf_printf(who, "session 0x%" PRIx64, (uint64_t)session_of(line->parts));
+    buf_printf(who, "session 0x%" PRIx64, (uint64_t)owner_session_id(line->parts));
     if (holders > 1) {
         buf_printf(who, ", and %zu more", holders - 1);
     }
     return true;
 }
 
-int line_give_up(struct cli *cli, struct corral *client, const char *path)
+int lock_queue_report_timeout(struct cli *cli, struct corral *client, const char *path)
 {
     struct buf text = {0}, who = {0};
     struct corral_result *line = NULL;
@@ -235,7 +235,7 @@ int line_give_up(struct cli *cli, struct corral *client, const char *path)
     buf_append_text(&text, "not within --wait");
     if (corral_state(client) == CORRAL_STATE_CONNECTED &&
         corral_claim_line_wait(client, path, &line) == CORRAL_OK &&
-        put_holder(&who, line)) {
+        describe_holder(&who, line)) {
         buf_printf(&text, ", held by %s", buf_text(&who));
     }
     status = cli_error_about(cli, CLI_TIMED_OUT, buf_text(&text), path);
@@ -247,77 +247,77 @@ int line_give_up(struct cli *cli, struct corral *client, const char *path)
 
 /* Sends the holder's description and znode path to the main thread. If both are
  * NULL, the holder has changed and must be looked up again. */
-static void post(struct cli *cli, const char *who, const char *node)
+static void post_holder_event(struct cli *cli, const char *who, const char *node)
 {
-    struct mail mail = {.type = MAIL_HOLDER,
+    struct cli_event mail = {.type = CLI_EVENT_HOLDER,
                         .text = (char *)(uintptr_t)who,
                         .data = (void *)(uintptr_t)node,
                         .data_len = node == NULL ? 0 : strlen(node) + 1};
 
-    mail_send(&cli->mailbox, &mail);
+    cli_event_post(&cli->mailbox, &mail);
 }
 
 /* This callback and the next two run on the client's thread. */
-static void on_line(void *arg, const struct corral_result *line)
+static void on_lock_queue(void *arg, const struct corral_result *line)
 {
     struct buf who = {0};
 
-    if (put_holder(&who, line)) {
-        post(arg, buf_text(&who), line->parts[0].path);
+    if (describe_holder(&who, line)) {
+        post_holder_event(arg, buf_text(&who), line->parts[0].path);
     }
     buf_finish(&who);
 }
 
-static void on_event(void *arg, const struct corral_event *event)
+static void on_holder_changed(void *arg, const struct corral_event *event)
 {
     (void)event;
-    post(arg, NULL, NULL);
+    post_holder_event(arg, NULL, NULL);
 }
 
-static void on_watched(void *arg, const struct corral_result *result)
+static void on_holder_watch_set(void *arg, const struct corral_result *result)
 {
     if (result->code == CORRAL_NO_NODE) {
-        post(arg, NULL, NULL);
+        post_holder_event(arg, NULL, NULL);
     }
 }
 
-void line_news_ask(struct line_news *news)
+void holder_tracker_request(struct holder_tracker *tracker)
 {
-    news->asked = true;
-    (void)corral_claim_line(news->client, news->path, on_line, news->cli);
+    tracker->asked = true;
+    (void)corral_claim_line(tracker->client, tracker->path, on_lock_queue, tracker->cli);
 }
 
-static bool is_ours(const struct line_news *news, const char *node)
+static bool is_own_lock_node(const struct holder_tracker *tracker, const char *node)
 {
     char own[400];
 
-    corral_claim_node(news->claim, own, sizeof(own));
+    corral_claim_node(tracker->claim, own, sizeof(own));
     return strcmp(strrchr(node, '/') + 1, own) == 0;
 }
 
-void line_news_take(struct line_news *news, const struct mail *mail)
+void holder_tracker_handle_event(struct holder_tracker *tracker, const struct cli_event *mail)
 {
-    const struct corral_watch watch = {.fn = on_event, .arg = news->cli};
+    const struct corral_watch watch = {.fn = on_holder_changed, .arg = tracker->cli};
 
     if (mail->text == NULL) {
-        line_news_ask(news);
+        holder_tracker_request(tracker);
         return;
     }
-    if (is_ours(news, mail->data)) {
+    if (is_own_lock_node(tracker, mail->data)) {
         return;
     }
-    if (news->node == NULL || strcmp(news->node, mail->data) != 0) {
-        cli_notice(news->cli, "waiting for %s: held by %s", news->path,
+    if (tracker->node == NULL || strcmp(tracker->node, mail->data) != 0) {
+        cli_notice(tracker->cli, "waiting for %s: held by %s", tracker->path,
                    mail->text);
-        mem_free(news->node);
-        news->node = mem_copy_text(mail->data);
+        mem_free(tracker->node);
+        tracker->node = mem_copy_text(mail->data);
     }
-    (void)corral_exists(news->client, news->node, &watch, on_watched,
-                        news->cli);
+    (void)corral_exists(tracker->client, tracker->node, &watch, on_holder_watch_set,
+                        tracker->cli);
 }
 
-void line_news_finish(struct line_news *news)
+void holder_tracker_finish(struct holder_tracker *tracker)
 {
-    mem_free(news->node);
-    news->node = NULL;
+    mem_free(tracker->node);
+    tracker->node = NULL;
 }

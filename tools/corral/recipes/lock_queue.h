@@ -7,16 +7,16 @@
 
 #include "tools/corral/cli.h"
 
-int cli_line_list(struct cli *cli, const struct cli_args *args);
-int cli_line_revoke(struct cli *cli, const struct cli_args *args);
+int cli_lock_queue_list(struct cli *cli, const struct cli_args *args);
+int cli_lock_revoke(struct cli *cli, const struct cli_args *args);
 
 /* Reports that --wait has expired, and names the lock's holder if possible.
  * Returns CLI_TIMED_OUT. */
-int line_give_up(struct cli *cli, struct corral *client, const char *path);
+int lock_queue_report_timeout(struct cli *cli, struct corral *client, const char *path);
 
 /* Tracks the holder of a lock, so that a waiting user is told whenever the
  * holder changes. */
-struct line_news {
+struct holder_tracker {
     struct cli *cli;
     struct corral *client;
     /* the lock handle that is being acquired */
@@ -26,11 +26,11 @@ struct line_news {
     char *node; /* the znode path of the last reported holder, or NULL */
 };
 /* Requests the current holder. The reply arrives in the CLI's mailbox as
- * MAIL_HOLDER. */
-void line_news_ask(struct line_news *news);
-/* Handles a MAIL_HOLDER event. Prints the holder if it has changed, and watches
+ * CLI_EVENT_HOLDER. */
+void holder_tracker_request(struct holder_tracker *tracker);
+/* Handles a CLI_EVENT_HOLDER event. Prints the holder if it has changed, and watches
  * its znode for the next change. */
-void line_news_take(struct line_news *news, const struct mail *mail);
-void line_news_finish(struct line_news *news);
+void holder_tracker_handle_event(struct holder_tracker *tracker, const struct cli_event *mail);
+void holder_tracker_finish(struct holder_tracker *tracker);
 
 #endif

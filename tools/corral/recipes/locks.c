@@ -16,7 +16,7 @@
 #include "tools/corral/recipes/run.h"
 #include "tools/corral/text.h"
 
-#define LOOK_EVERY_MS 200
+#define POLL_INTERVAL_MS 200
 
 /* The options and the synopsis that lock, semaphore and elect share. */
 #define CLAIM_OPTIONS                                                       \
@@ -44,7 +44,7 @@ static const struct cli_option semaphore_options[] = {
 static const struct cli_option elect_options[] = {CLAIM_OPTIONS, {0}};
 
 /* The state of one lock, semaphore or elect command. */
-struct hold {
+struct lock_command {
     struct cli *cli;
     const struct cli_args *args;
     struct corral *client;
@@ -55,20 +55,20 @@ void cli_post_done(void *arg, int code)
 {
     struct cli *cli = arg;
 
-    mail_send(&cli->mailbox, &(struct mail){.type = MAIL_DONE, .code = code});
+    cli_event_post(&cli->mailbox, &(struct cli_event){.type = CLI_EVENT_DONE, .code = code});
 }
 
 void cli_post_changed(void *arg, int code)
 {
     struct cli *cli = arg;
 
-    mail_send(&cli->mailbox,
-              &(struct mail){.type = MAIL_CHANGED, .code = code});
+    cli_event_post(&cli->mailbox,
+              &(struct cli_event){.type = CLI_EVENT_CHANGED, .code = code});
 }
 
-/* Releases the lock and waits for the given number of MAIL_DONE events: one for
+/* Releases the lock and waits for the given number of CLI_EVENT_DONE events: one for
  * the release, and one more if the release cancels an acquisition. */
-static int give_up(struct hold *hold, int ends)
+static int release_lock(struct lock_command *hold, int ends)
 {
     struct cli *cli = hold->cli;
     int code = corral_claim_release(hold->claim, cli_post_done, cli);
@@ -77,42 +77,42 @@ static int give_up(struct hold *hold, int ends)
         return CLI_OK;
     }
     while (ends-- > 0 && (code == CORRAL_OK || code == CORRAL_REVOKED)) {
-        code = cli_wait_gone(cli, hold->client);
+        code = cli_wait_done_or_expired(cli, hold->client);
     }
     if (code == CORRAL_OK || code == CORRAL_REVOKED) {
         return CLI_OK;
     }
     return code == INT_MIN
-               ? cli_signalled(cli, cli->signal)
+               ? cli_signal_exit_status(cli, cli->signal)
                : cli_fail(cli, code, "release", hold->args->words[0]);
 }
 
-/* Waits for MAIL_DONE and returns its code, or INT_MIN if a signal arrives.
+/* Waits for CLI_EVENT_DONE and returns its code, or INT_MIN if a signal arrives.
  *
  * The last three arguments may be NULL. If client is set, the wait ends when
  * its session must have expired. what names the resource in a progress message
  * for long waits, and news reports who holds it. */
-static int wait_done(struct cli *cli, const struct corral *client,
-                     const char *what, struct line_news *news)
+static int wait_for_completion(struct cli *cli, const struct corral *client,
+                     const char *what, struct holder_tracker *tracker)
 {
     int64_t end = INT64_MAX;
-    bool tell = what != NULL && isatty(STDERR_FILENO) == 1;
+    bool show_progress = what != NULL && isatty(STDERR_FILENO) == 1;
 
     for (;;) {
-        struct mail *mail;
+        struct cli_event *mail;
         int64_t now = clock_monotonic_ms();
         int left = client == NULL ? 0 : corral_time_left_ms(client);
         int wake;
 
-        while ((mail = mail_take(&cli->mailbox)) != NULL) {
+        while ((mail = cli_event_pop(&cli->mailbox)) != NULL) {
             int code = mail->code;
-            bool done = mail->type == MAIL_DONE;
+            bool done = mail->type == CLI_EVENT_DONE;
 
-            if (mail->type == MAIL_HOLDER && news != NULL) {
-                line_news_take(news, mail);
-                tell = tell && news->node == NULL;
+            if (mail->type == CLI_EVENT_HOLDER && tracker != NULL) {
+                holder_tracker_handle_event(tracker, mail);
+                show_progress = show_progress && tracker->node == NULL;
             }
-            mail_free(mail);
+            cli_event_free(mail);
             if (done) {
                 return code;
             }
@@ -125,30 +125,30 @@ static int wait_done(struct cli *cli, const struct corral *client,
         if (now >= end) {
             return CORRAL_CONNECTION_LOSS;
         }
-        wake = cli_wait(cli, -1, client == NULL && !tell ? -1 : LOOK_EVERY_MS);
+        wake = cli_wait(cli, -1, client == NULL && !show_progress ? -1 : POLL_INTERVAL_MS);
         if ((wake & CLI_WAKE_SIGNAL) != 0) {
             return INT_MIN;
         }
-        if (wake == 0 && tell && news != NULL && !news->asked) {
-            line_news_ask(news);
-        } else if (wake == 0 && tell) {
+        if (wake == 0 && show_progress && tracker != NULL && !tracker->asked) {
+            holder_tracker_request(tracker);
+        } else if (wake == 0 && show_progress) {
             cli_notice(cli, "waiting for %s", what);
-            tell = false;
+            show_progress = false;
         }
     }
 }
 
 int cli_wait_done(struct cli *cli, const char *what)
 {
-    return wait_done(cli, NULL, what, NULL);
+    return wait_for_completion(cli, NULL, what, NULL);
 }
 
-static int acquire(struct hold *hold)
+static int acquire_lock(struct lock_command *hold)
 {
     struct cli *cli = hold->cli;
     const char *path = hold->args->words[0];
     int64_t end = clock_monotonic_ms() + hold->args->wait_ms;
-    struct line_news news = {
+    struct holder_tracker tracker = {
         .cli = cli, .client = hold->client, .claim = hold->claim, .path = path};
     int code;
 
@@ -161,13 +161,13 @@ static int acquire(struct hold *hold)
                                                             : (int)left,
                                     cli_post_done, cli);
         if (code == CORRAL_OK) {
-            code = wait_done(cli, NULL, path, &news);
+            code = wait_for_completion(cli, NULL, path, &tracker);
         }
         /* If the position in the wait queue was lost, queue again at the
          * end. */
     } while (code == CORRAL_LOST &&
              (hold->args->wait_ms < 0 || clock_monotonic_ms() < end));
-    line_news_finish(&news);
+    holder_tracker_finish(&tracker);
     /* A signal may have arrived just as the lock was acquired. */
     if (code == CORRAL_OK && !cli_interrupted(cli)) {
         return CLI_OK;
@@ -175,11 +175,11 @@ static int acquire(struct hold *hold)
     if (code == CORRAL_OK || code == INT_MIN) {
         int number = cli->signal;
 
-        (void)give_up(hold, 2);
-        return cli_signalled(cli, number);
+        (void)release_lock(hold, 2);
+        return cli_signal_exit_status(cli, number);
     }
     if (code == CORRAL_OPERATION_TIMEOUT && hold->args->wait_ms >= 0) {
-        return line_give_up(cli, hold->client, path);
+        return lock_queue_report_timeout(cli, hold->client, path);
     }
     return cli_fail(cli, code, hold->args->name, path);
 }
@@ -189,14 +189,14 @@ static bool is_held(const void *claim)
     return corral_claim_held(claim);
 }
 
-static int run_held(struct hold *hold)
+static int run_command_with_lock(struct lock_command *hold)
 {
     char node[400];
     char *env[4] = {0};
     const struct cli_holding holding = {
         .held = is_held,
         .arg = hold->claim,
-        .revocable = cli_has(hold->args, CLI_OPTION_REVOCABLE),
+        .revocable = cli_has_opt(hold->args, CLI_OPTION_REVOCABLE),
     };
     const struct job_options options = {
         .command = hold->args->command, .extra_env = env, .stdin_fd = -1};
@@ -214,7 +214,7 @@ static int run_held(struct hold *hold)
     return status;
 }
 
-static void put_hold(const struct hold *hold, const char *event)
+static void print_lock_event(const struct lock_command *hold, const char *event)
 {
     struct cli *cli = hold->cli;
     char node[400];
@@ -225,17 +225,17 @@ static void put_hold(const struct hold *hold, const char *event)
 
         json_bytes(&json, "path", slice_from_text(hold->args->words[0]));
         if (strcmp(event, "held") == 0) {
-            cli_json_name(&json, "node", node);
+            cli_json_add_name(&json, "node", node);
             json_int(&json, "token", corral_claim_token(hold->claim));
         }
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else {
-        cli_put(cli, strcmp(event, "held") == 0 ? CLI_GREEN : CLI_RED, event);
+        cli_print(cli, strcmp(event, "held") == 0 ? CLI_GREEN : CLI_RED, event);
         (void)putchar(' ');
-        cli_put(cli, CLI_PLAIN, hold->args->words[0]);
+        cli_print(cli, CLI_PLAIN, hold->args->words[0]);
         if (strcmp(event, "held") == 0) {
             (void)putchar(' ');
-            cli_put(cli, CLI_PLAIN, node);
+            cli_print(cli, CLI_PLAIN, node);
             (void)printf(" token=%" PRId64, corral_claim_token(hold->claim));
         }
         (void)putchar('\n');
@@ -245,29 +245,29 @@ static void put_hold(const struct hold *hold, const char *event)
 
 /* Holds the lock without running a command, until a signal arrives or the lock
  * is lost or revoked. */
-static int wait_held(struct hold *hold)
+static int hold_until_interrupted(struct lock_command *hold)
 {
     struct cli *cli = hold->cli;
     bool revoked = false;
 
-    put_hold(hold, "held");
+    print_lock_event(hold, "held");
     while (!cli_interrupted(cli) && !revoked) {
-        struct mail *mail;
+        struct cli_event *mail;
         int left = corral_time_left_ms(hold->client);
 
         if (!corral_claim_held(hold->claim) || left <= 0) {
-            put_hold(hold, "lost");
+            print_lock_event(hold, "lost");
             /* This call sets the error reason that cli_fail() prints. */
             (void)corral_claim_held(hold->claim);
             return cli_fail(cli, CORRAL_LOST, hold->args->name,
                             hold->args->words[0]);
         }
-        while ((mail = mail_take(&cli->mailbox)) != NULL) {
-            if (mail->type == MAIL_CHANGED && mail->code == CORRAL_REVOKED) {
-                put_hold(hold, "revoked");
-                revoked = cli_has(hold->args, CLI_OPTION_REVOCABLE);
+        while ((mail = cli_event_pop(&cli->mailbox)) != NULL) {
+            if (mail->type == CLI_EVENT_CHANGED && mail->code == CORRAL_REVOKED) {
+                print_lock_event(hold, "revoked");
+                revoked = cli_has_opt(hold->args, CLI_OPTION_REVOCABLE);
             }
-            mail_free(mail);
+            cli_event_free(mail);
         }
         if (!revoked) {
             (void)cli_wait(cli, -1, left);
@@ -278,7 +278,7 @@ static int wait_held(struct hold *hold)
 
 /* Records the wrapped command, instead of corral, as the program that owns the
  * lock. */
-static void describe_owner(const struct hold *hold)
+static void describe_owner(const struct lock_command *hold)
 {
     if (hold->args->command != NULL) {
         char *identity = recipe_identity(hold->args->command[0]);
@@ -288,7 +288,7 @@ static void describe_owner(const struct hold *hold)
     }
 }
 
-static int run_hold(struct hold *hold, const struct corral_claim_options *given)
+static int acquire_run_and_release(struct lock_command *hold, const struct corral_claim_options *given)
 {
     struct cli *cli = hold->cli;
     const char *path = hold->args->words[0];
@@ -299,7 +299,7 @@ static int run_hold(struct hold *hold, const struct corral_claim_options *given)
     if (hold->client == NULL) {
         return status;
     }
-    cli_forget_mail(cli);
+    cli_discard_events(cli);
     options.changed = cli_post_changed;
     options.changed_arg = cli;
     code = corral_claim_create(hold->client, path, &options, &hold->claim);
@@ -307,28 +307,28 @@ static int run_hold(struct hold *hold, const struct corral_claim_options *given)
         return cli_fail(cli, code, hold->args->name, path);
     }
     describe_owner(hold);
-    cli_signals_take(cli);
-    status = acquire(hold);
+    cli_signals_intercept(cli);
+    status = acquire_lock(hold);
     if (status == CLI_OK) {
-        status = hold->args->command != NULL ? run_held(hold) : wait_held(hold);
+        status = hold->args->command != NULL ? run_command_with_lock(hold) : hold_until_interrupted(hold);
         /* Do not wait for the release of a lost lock. The library deletes its
          * znode once a server is reachable again. */
         if (status != CLI_LOST) {
-            int freed = give_up(hold, 1);
+            int freed = release_lock(hold, 1);
 
             status = status == CLI_OK ? freed : status;
         }
     }
     corral_claim_destroy(hold->claim);
-    cli_signals_end(cli);
+    cli_signals_end_command(cli);
     return status;
 }
 
 /* ---- Waiting for a release ---- */
 
-int cli_wait_gone(struct cli *cli, const struct corral *client)
+int cli_wait_done_or_expired(struct cli *cli, const struct corral *client)
 {
-    return wait_done(cli, client, NULL, NULL);
+    return wait_for_completion(cli, client, NULL, NULL);
 }
 
 /* ---- Commands ---- */
@@ -338,44 +338,44 @@ const char *const cli_layouts[] = {
 
 enum corral_layout cli_layout(const struct cli_args *args)
 {
-    return (enum corral_layout)cli_number(args, CLI_OPTION_LAYOUT,
+    return (enum corral_layout)cli_opt_number(args, CLI_OPTION_LAYOUT,
                                           CORRAL_LAYOUT_KAZOO);
 }
 
-static int claim(struct cli *cli, const struct cli_args *args,
+static int run_lock_command(struct cli *cli, const struct cli_args *args,
                  enum corral_claim_kind kind)
 {
-    struct hold hold = {.cli = cli, .args = args};
-    const char *data = cli_value(args, CLI_OPTION_DATA);
+    struct lock_command hold = {.cli = cli, .args = args};
+    const char *data = cli_opt_value(args, CLI_OPTION_DATA);
     const struct corral_claim_options options = {
         .kind = kind,
         .layout = cli_layout(args),
-        .leases = (int)cli_number(args, 'n', 0),
+        .leases = (int)cli_opt_number(args, 'n', 0),
         .data = data,
         .data_len = data == NULL ? 0 : strlen(data)};
 
-    return run_hold(&hold, &options);
+    return acquire_run_and_release(&hold, &options);
 }
 
 static int run_lock(struct cli *cli, const struct cli_args *args)
 {
-    return claim(cli, args,
-                 cli_has(args, 'r')   ? CORRAL_READ_LOCK
-                 : cli_has(args, 'w') ? CORRAL_WRITE_LOCK
+    return run_lock_command(cli, args,
+                 cli_has_opt(args, 'r')   ? CORRAL_READ_LOCK
+                 : cli_has_opt(args, 'w') ? CORRAL_WRITE_LOCK
                                       : CORRAL_LOCK);
 }
 
 static int run_semaphore(struct cli *cli, const struct cli_args *args)
 {
-    if (!cli_has(args, 'n')) {
+    if (!cli_has_opt(args, 'n')) {
         return cli_error(cli, CLI_USAGE, "semaphore: -n LEASES is wanted");
     }
-    return claim(cli, args, CORRAL_SEMAPHORE);
+    return run_lock_command(cli, args, CORRAL_SEMAPHORE);
 }
 
 static int run_elect(struct cli *cli, const struct cli_args *args)
 {
-    return claim(cli, args, CORRAL_LEADER);
+    return run_lock_command(cli, args, CORRAL_LEADER);
 }
 
 const struct cli_command cli_claim_commands[] = {
@@ -391,7 +391,7 @@ const struct cli_command cli_claim_commands[] = {
      "Waits to be the leader; runs a command while it is.", elect_options, 1, 1,
      run_elect, CLI_RUNS, .example = "elect /leader -- ./serve"},
     {"line", "PATH", "Lists who holds, since when, and who waits, in order.",
-     NULL, 1, 1, cli_line_list, CLI_CLIENT, .example = "line /locks/deploy"},
+     NULL, 1, 1, cli_lock_queue_list, CLI_CLIENT, .example = "line /locks/deploy"},
     {"revoke", "PATH", "Asks whoever holds to give up.", NULL, 1, 1,
-     cli_line_revoke, CLI_CLIENT, .example = "revoke /locks/deploy"},
+     cli_lock_revoke, CLI_CLIENT, .example = "revoke /locks/deploy"},
     {0}};

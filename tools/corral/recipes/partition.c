@@ -18,45 +18,45 @@
 
 enum {
     /* the delay before a command that has exited is restarted */
-    AGAIN_MS = 1000
+    RESTART_DELAY_MS = 1000
 };
 
 /* The local state of one partition. */
-struct part {
+struct partition_slot {
     bool ours; /* This member owns the partition, so its command should run. */
     /* The partition must be handed over once its command has exited. */
-    bool asked;
+    bool release_requested;
     bool running;
     int64_t start_at; /* the earliest restart time, by clock_monotonic_ms() */
     struct job job;
 };
 
-struct parts {
+struct partition_runner {
     struct cli *cli;
     const struct cli_args *args;
     struct corral *client;
     struct corral_partition *partition;
-    struct part *items;
+    struct partition_slot *items;
     int count, running;
     struct supervisor supervisor;
     int null_fd;
-    int over;   /* the error that ended the membership, or CORRAL_OK */
+    int error;   /* the error that ended the membership, or CORRAL_OK */
     int status; /* the exit status to return after stopping */
     bool stopping;
 };
 
-static void post_share(void *arg, enum corral_share_change change, int share)
+static void post_partition_event(void *arg, enum corral_share_change change, int share)
 {
     struct cli *cli = arg;
 
-    mail_send(&cli->mailbox, &(struct mail){.type = MAIL_SHARE,
+    cli_event_post(&cli->mailbox, &(struct cli_event){.type = CLI_EVENT_PARTITION,
                                             .code = (int)change,
                                             .number = share});
 }
 
 /* Prints a change of ownership. Prints nothing if a command is given, because
  * standard output then belongs to the command. */
-static void put_change(const struct parts *parts, int change, int number)
+static void print_ownership_change(const struct partition_runner *parts, int change, int number)
 {
     static const char *const events[] = {"taken", "given", "lost"};
 
@@ -68,19 +68,19 @@ static void put_change(const struct parts *parts, int change, int number)
 
         json_bytes(&json, "path", slice_from_text(parts->args->words[0]));
         json_int(&json, "share", number);
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else {
-        cli_put(parts->cli, change == 0 ? CLI_GREEN : CLI_RED, events[change]);
+        cli_print(parts->cli, change == 0 ? CLI_GREEN : CLI_RED, events[change]);
         (void)printf(" %d\n", number);
     }
     (void)fflush(stdout);
 }
 
-static void take_change(struct parts *parts, int change, int number)
+static void handle_ownership_change(struct partition_runner *parts, int change, int number)
 {
-    struct part *part = &parts->items[number];
+    struct partition_slot *part = &parts->items[number];
 
-    put_change(parts, change, number);
+    print_ownership_change(parts, change, number);
     switch ((enum corral_share_change)change) {
         case CORRAL_SHARE_TAKEN:
             part->ours = true;
@@ -88,37 +88,37 @@ static void take_change(struct parts *parts, int change, int number)
             return;
         case CORRAL_SHARE_ASKED:
             part->ours = false;
-            part->asked = true;
+            part->release_requested = true;
             if (part->running) {
                 job_stop(&part->job);
             }
             return;
         case CORRAL_SHARE_LOST:
             part->ours = false;
-            part->asked = false;
+            part->release_requested = false;
             if (part->running) {
-                job_lose(&parts->supervisor, &part->job);
+                job_terminate_on_loss(&parts->supervisor, &part->job);
             }
             return;
     }
 }
 
-static void read_mail(struct parts *parts)
+static void process_events(struct partition_runner *parts)
 {
-    struct mail *mail;
+    struct cli_event *mail;
 
-    while ((mail = mail_take(&parts->cli->mailbox)) != NULL) {
-        if (mail->type == MAIL_SHARE) {
-            take_change(parts, mail->code, (int)mail->number);
-        } else if (mail->type == MAIL_CHANGED) {
-            parts->over = mail->code;
+    while ((mail = cli_event_pop(&parts->cli->mailbox)) != NULL) {
+        if (mail->type == CLI_EVENT_PARTITION) {
+            handle_ownership_change(parts, mail->code, (int)mail->number);
+        } else if (mail->type == CLI_EVENT_CHANGED) {
+            parts->error = mail->code;
             parts->stopping = true;
         }
-        mail_free(mail);
+        cli_event_free(mail);
     }
 }
 
-static void stop_all(struct parts *parts, int status)
+static void stop_all_commands(struct partition_runner *parts, int status)
 {
     parts->stopping = true;
     parts->status = status;
@@ -129,9 +129,9 @@ static void stop_all(struct parts *parts, int status)
     }
 }
 
-static void start(struct parts *parts, int number)
+static void start_partition_command(struct partition_runner *parts, int number)
 {
-    struct part *part = &parts->items[number];
+    struct partition_slot *part = &parts->items[number];
     int64_t token = corral_partition_token(parts->partition, number);
     char *env[5] = {0};
     const struct job_options options = {.command = parts->args->command,
@@ -153,25 +153,25 @@ static void start(struct parts *parts, int number)
         mem_free(env[i]);
     }
     if (status != CLI_OK) {
-        stop_all(parts, status);
+        stop_all_commands(parts, status);
         return;
     }
     part->running = true;
     parts->running++;
 }
 
-static void give(struct parts *parts, int number)
+static void release_partition(struct partition_runner *parts, int number)
 {
-    parts->items[number].asked = false;
+    parts->items[number].release_requested = false;
     /* Errors are ignored, because losing the partition has the same effect. */
     (void)corral_partition_give(parts->partition, number, NULL, NULL);
 }
 
 /* Reaps the partition's command if it has exited, and then hands the partition
  * over or restarts the command as needed. */
-static void watch_part(struct parts *parts, int number)
+static void update_partition(struct partition_runner *parts, int number)
 {
-    struct part *part = &parts->items[number];
+    struct partition_slot *part = &parts->items[number];
     int64_t now = clock_monotonic_ms();
 
     if (part->running && job_is_done(&parts->supervisor, &part->job)) {
@@ -179,23 +179,23 @@ static void watch_part(struct parts *parts, int number)
 
         part->running = false;
         parts->running--;
-        part->start_at = now + AGAIN_MS;
+        part->start_at = now + RESTART_DELAY_MS;
         if (part->ours && !part->job.lost && !parts->stopping) {
             cli_notice(parts->cli,
                        "share %d: the command has ended with status %d: again",
                        number, status);
         }
     }
-    if (!part->running && part->asked) {
-        give(parts, number);
+    if (!part->running && part->release_requested) {
+        release_partition(parts, number);
     }
     if (!part->running && part->ours && !parts->stopping &&
         now >= part->start_at && parts->args->command != NULL) {
-        start(parts, number);
+        start_partition_command(parts, number);
     }
 }
 
-static void work(struct parts *parts)
+static void run_partition_loop(struct partition_runner *parts)
 {
     struct cli *cli = parts->cli;
 
@@ -203,12 +203,12 @@ static void work(struct parts *parts)
         if (parts->args->command != NULL) {
             (void)supervisor_poll(&parts->supervisor);
         }
-        read_mail(parts);
+        process_events(parts);
         if (cli->signal != 0 && !parts->stopping) {
-            stop_all(parts, CLI_OK);
+            stop_all_commands(parts, CLI_OK);
         }
         for (int i = 0; i < parts->count; i++) {
-            watch_part(parts, i);
+            update_partition(parts, i);
         }
         if (parts->stopping && parts->running == 0) {
             return;
@@ -223,14 +223,14 @@ static void work(struct parts *parts)
 
 int cli_partition(struct cli *cli, const struct cli_args *args)
 {
-    const char *data = cli_value(args, CLI_OPTION_DATA);
+    const char *data = cli_opt_value(args, CLI_OPTION_DATA);
     struct corral_partition_options options = {
         .data = data,
         .data_len = data == NULL ? 0 : strlen(data),
-        .changed = post_share,
+        .changed = post_partition_event,
         .ended = cli_post_changed,
         .arg = cli};
-    struct parts parts = {.cli = cli, .args = args, .null_fd = -1};
+    struct partition_runner parts = {.cli = cli, .args = args, .null_fd = -1};
     int64_t count;
     int status, code;
 
@@ -243,19 +243,19 @@ int cli_partition(struct cli *cli, const struct cli_args *args)
         return status;
     }
     options.count = parts.count = (int)count;
-    cli_forget_mail(cli);
-    cli_signals_take(cli);
+    cli_discard_events(cli);
+    cli_signals_intercept(cli);
     code = corral_partition_join(parts.client, args->words[0], &options,
                                  &parts.partition);
     if (code != CORRAL_OK) {
         parts.status = cli_fail(cli, code, "partition", args->words[0]);
     } else {
-        parts.items = MEM_ARRAY(struct part, (size_t)count);
+        parts.items = MEM_ARRAY(struct partition_slot, (size_t)count);
         parts.null_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
         if (args->command != NULL) {
             supervisor_begin(&parts.supervisor, cli, SUPERVISE_HOLDER);
         }
-        work(&parts);
+        run_partition_loop(&parts);
         if (args->command != NULL) {
             supervisor_end(&parts.supervisor);
         }
@@ -263,8 +263,8 @@ int cli_partition(struct cli *cli, const struct cli_args *args)
         (void)close(parts.null_fd);
         mem_free(parts.items);
     }
-    cli_signals_end(cli);
-    return parts.over == CORRAL_OK
+    cli_signals_end_command(cli);
+    return parts.error == CORRAL_OK
                ? parts.status
-               : cli_fail(cli, parts.over, "partition", args->words[0]);
+               : cli_fail(cli, parts.error, "partition", args->words[0]);
 }

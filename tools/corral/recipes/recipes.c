@@ -46,15 +46,15 @@ static int open_queue(struct cli *cli, const char *path,
     return cli_fail(cli, code, "queue", path);
 }
 
-static int run_put(struct cli *cli, const struct cli_args *args)
+static int run_queue_put(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->words[0];
     struct corral_queue *queue = NULL;
     struct cli_data data;
-    int64_t priority = cli_number(args, CLI_OPTION_PRIORITY, 100);
+    int64_t priority = cli_opt_number(args, CLI_OPTION_PRIORITY, 100);
     int status;
 
-    if (args->count < 2 && !cli_has(args, 'f')) {
+    if (args->count < 2 && !cli_has_opt(args, 'f')) {
         return cli_error(cli, CLI_USAGE, "queue put: data are wanted");
     }
     status = cli_read_data(cli, args, args->count > 1 ? args->words[1] : NULL,
@@ -88,7 +88,7 @@ static int run_queue_count(struct cli *cli, const struct cli_args *args)
     if (count < 0) {
         return cli_fail(cli, count, "queue count", args->words[0]);
     }
-    cli_put_number(cli, args->words[0], "count", count);
+    cli_print_number(cli, args->words[0], "count", count);
     return CLI_OK;
 }
 
@@ -96,27 +96,27 @@ static void post_item(void *arg, int code, struct corral_item *item)
 {
     struct cli *cli = arg;
 
-    mail_send(&cli->mailbox,
-              &(struct mail){.type = MAIL_ITEM, .code = code, .pointer = item});
+    cli_event_post(&cli->mailbox,
+              &(struct cli_event){.type = CLI_EVENT_ITEM, .code = code, .pointer = item});
 }
 
 /* Waits for the next queue item and returns an exit status. On failure or
  * timeout, *item is NULL. */
-static int take_item(struct cli *cli, const struct cli_args *args,
+static int wait_for_queue_item(struct cli *cli, const struct cli_args *args,
                      struct corral_queue *queue, struct corral_item **item)
 {
     int wait_ms = args->wait_ms;
-    struct mail *mail;
+    struct cli_event *mail;
     int code = corral_queue_take(queue, wait_ms, post_item, cli);
 
     *item = NULL;
     while (code == CORRAL_OK) {
-        while ((mail = mail_take(&cli->mailbox)) != NULL) {
-            bool is_item = mail->type == MAIL_ITEM;
+        while ((mail = cli_event_pop(&cli->mailbox)) != NULL) {
+            bool is_item = mail->type == CLI_EVENT_ITEM;
 
             code = is_item ? mail->code : CORRAL_OK;
             *item = is_item ? mail->pointer : NULL;
-            mail_free(mail);
+            cli_event_free(mail);
             if (is_item) {
                 return code == CORRAL_OK ? CLI_OK
                        : code == CORRAL_OPERATION_TIMEOUT && wait_ms >= 0
@@ -127,7 +127,7 @@ static int take_item(struct cli *cli, const struct cli_args *args,
         if ((cli_wait(cli, -1, -1) & CLI_WAKE_SIGNAL) != 0) {
             /* The caller cancels the pending request by destroying the
              * queue. */
-            return cli_signalled(cli, cli->signal);
+            return cli_signal_exit_status(cli, cli->signal);
         }
     }
     return cli_fail(cli, code, "queue take", args->words[0]);
@@ -140,7 +140,7 @@ static bool is_item_held(const void *item)
 
 /* Returns an in-memory file that contains the item's data, or -1 on failure.
  * The caller must close the descriptor. */
-static int data_file(struct cli *cli, const struct corral_item *item)
+static int create_item_data_file(struct cli *cli, const struct corral_item *item)
 {
     size_t len;
     const char *data = corral_item_data(item, &len);
@@ -170,7 +170,7 @@ static int run_with_item(struct cli *cli, const struct cli_args *args,
     const struct cli_holding holding = {.held = is_item_held, .arg = item};
     const struct job_options options = {.command = args->command,
                                         .extra_env = env,
-                                        .stdin_fd = data_file(cli, item)};
+                                        .stdin_fd = create_item_data_file(cli, item)};
     int status;
 
     if (options.stdin_fd < 0) {
@@ -183,7 +183,7 @@ static int run_with_item(struct cli *cli, const struct cli_args *args,
     return status;
 }
 
-static int put_item(struct cli *cli, const struct corral_item *item)
+static int print_item(struct cli *cli, const struct corral_item *item)
 {
     size_t len;
     const void *data = corral_item_data(item, &len);
@@ -192,11 +192,11 @@ static int put_item(struct cli *cli, const struct corral_item *item)
     if (cli->json) {
         struct json json = cli_json_begin(NULL, NULL);
 
-        cli_json_name(&json, "item", corral_item_name(item));
+        cli_json_add_name(&json, "item", corral_item_name(item));
         json_bytes(&json, "data", bytes);
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else {
-        cli_put_data(cli, bytes);
+        cli_print_data(cli, bytes);
     }
     if (fflush(stdout) != 0) {
         return cli_error(cli, CLI_FAILED, "queue take: cannot write");
@@ -206,26 +206,26 @@ static int put_item(struct cli *cli, const struct corral_item *item)
 
 /* Waits until the item has been finished or returned to the queue. Sets *open
  * if the wait ended while the reply was still outstanding. */
-static int end_item(struct cli *cli, const struct cli_args *args,
+static int wait_for_item_release(struct cli *cli, const struct cli_args *args,
                     const char *what, bool *open)
 {
-    int code = cli_wait_gone(cli, cli->client);
+    int code = cli_wait_done_or_expired(cli, cli->client);
 
     if (code == CORRAL_OK) {
         return CLI_OK;
     }
     *open = code == INT_MIN || code == CORRAL_CONNECTION_LOSS;
-    return code == INT_MIN ? cli_signalled(cli, cli->signal)
+    return code == INT_MIN ? cli_signal_exit_status(cli, cli->signal)
                            : cli_fail(cli, code, what, args->words[0]);
 }
 
 /* Prints the item or runs the command on it, and takes ownership of the item.
  * Removes the item from the queue on success, and otherwise returns it to the
  * queue. */
-static int work_on(struct cli *cli, const struct cli_args *args,
+static int process_item(struct cli *cli, const struct cli_args *args,
                    struct corral_item *item, bool *open)
 {
-    int status = args->command == NULL ? put_item(cli, item)
+    int status = args->command == NULL ? print_item(cli, item)
                                        : run_with_item(cli, args, item);
 
     if (status == CLI_LOST) {
@@ -236,28 +236,28 @@ static int work_on(struct cli *cli, const struct cli_args *args,
     }
     if (status != CLI_OK) {
         (void)corral_item_return(item, cli_post_done, cli);
-        (void)end_item(cli, args, "queue take: return", open);
+        (void)wait_for_item_release(cli, args, "queue take: return", open);
         return status;
     }
     (void)corral_item_finish(item, cli_post_done, cli);
-    return end_item(cli, args, "queue take: finish", open);
+    return wait_for_item_release(cli, args, "queue take: finish", open);
 }
 
 /* Returns any items that are still in the mailbox to the queue. Must be called
  * after the queue is destroyed, when no more items can arrive. */
-static void return_unread(struct cli *cli)
+static void return_unprocessed_items(struct cli *cli)
 {
-    struct mail *mail;
+    struct cli_event *mail;
 
-    while ((mail = mail_take(&cli->mailbox)) != NULL) {
-        if (mail->type == MAIL_ITEM && mail->pointer != NULL) {
+    while ((mail = cli_event_pop(&cli->mailbox)) != NULL) {
+        if (mail->type == CLI_EVENT_ITEM && mail->pointer != NULL) {
             (void)corral_item_return(mail->pointer, NULL, NULL);
         }
-        mail_free(mail);
+        cli_event_free(mail);
     }
 }
 
-static int run_take(struct cli *cli, const struct cli_args *args)
+static int run_queue_take(struct cli *cli, const struct cli_args *args)
 {
     struct corral_queue *queue = NULL;
     struct corral_item *item;
@@ -267,33 +267,33 @@ static int run_take(struct cli *cli, const struct cli_args *args)
     if (status != CLI_OK) {
         return status;
     }
-    cli_signals_take(cli);
-    cli_forget_mail(cli);
+    cli_signals_intercept(cli);
+    cli_discard_events(cli);
     do {
-        status = take_item(cli, args, queue, &item);
+        status = wait_for_queue_item(cli, args, queue, &item);
         if (item != NULL) {
-            status = work_on(cli, args, item, &open);
+            status = process_item(cli, args, item, &open);
         }
-    } while (status == CLI_OK && cli_has(args, CLI_OPTION_REPEAT) &&
+    } while (status == CLI_OK && cli_has_opt(args, CLI_OPTION_REPEAT) &&
              !cli_interrupted(cli));
     corral_queue_destroy(queue);
-    return_unread(cli);
+    return_unprocessed_items(cli);
     if (open) {
         /* A request is still outstanding. Close the client so that its result
          * cannot reach the shell's next command. */
-        cli_client_end(cli);
+        cli_close_session(cli);
     }
     if (status == CLI_TIMED_OUT) {
         status = cli_error_about(cli, CLI_TIMED_OUT, "no item within --wait",
                                  args->words[0]);
     }
-    cli_signals_end(cli);
+    cli_signals_end_command(cli);
     return status;
 }
 
 /* ---- Group membership ---- */
 
-static void put_membership(struct cli *cli, const struct cli_args *args,
+static void print_membership_event(struct cli *cli, const struct cli_args *args,
                            int code)
 {
     const char *event = code == CORRAL_OK            ? "joined"
@@ -305,11 +305,11 @@ static void put_membership(struct cli *cli, const struct cli_args *args,
 
         json_bytes(&json, "path", slice_from_text(args->words[0]));
         json_bytes(&json, "member", slice_from_text(args->words[1]));
-        cli_put_json(&json);
+        cli_print_json(&json);
     } else if (args->command == NULL) {
-        cli_put(cli, code == CORRAL_OK ? CLI_GREEN : CLI_RED, event);
+        cli_print(cli, code == CORRAL_OK ? CLI_GREEN : CLI_RED, event);
         (void)putchar(' ');
-        cli_line(cli, CLI_PLAIN, args->words[1]);
+        cli_println(cli, CLI_PLAIN, args->words[1]);
     } else if (code != CORRAL_OK) {
         cli_notice(cli, "membership: %s", event);
     }
@@ -322,18 +322,18 @@ static int wait_as_member(struct cli *cli, const struct cli_args *args,
                           bool stop_when_in)
 {
     while (!cli_interrupted(cli)) {
-        struct mail *mail;
+        struct cli_event *mail;
 
-        while ((mail = mail_take(&cli->mailbox)) != NULL) {
-            bool changed = mail->type == MAIL_CHANGED;
+        while ((mail = cli_event_pop(&cli->mailbox)) != NULL) {
+            bool changed = mail->type == CLI_EVENT_CHANGED;
             int code = mail->code;
             bool over =
-                mail->type == MAIL_STATE && (code == CORRAL_STATE_EXPIRED ||
+                mail->type == CLI_EVENT_SESSION && (code == CORRAL_STATE_EXPIRED ||
                                              code == CORRAL_STATE_AUTH_FAILED);
 
-            mail_free(mail);
+            cli_event_free(mail);
             if (changed) {
-                put_membership(cli, args, code);
+                print_membership_event(cli, args, code);
             }
             if (changed && code == CORRAL_OK && stop_when_in) {
                 return CLI_OK;
@@ -348,13 +348,13 @@ static int wait_as_member(struct cli *cli, const struct cli_args *args,
         }
         (void)cli_wait(cli, -1, -1);
     }
-    return stop_when_in ? cli_signalled(cli, cli->signal) : CLI_OK;
+    return stop_when_in ? cli_signal_exit_status(cli, cli->signal) : CLI_OK;
 }
 
-static int join(struct cli *cli, const struct cli_args *args,
+static int join_group(struct cli *cli, const struct cli_args *args,
                 struct corral_member **member)
 {
-    const char *data = cli_value(args, CLI_OPTION_DATA);
+    const char *data = cli_opt_value(args, CLI_OPTION_DATA);
 
     return cli_fail(cli,
                     corral_member_join(cli->client, args->words[0],
@@ -367,25 +367,25 @@ static int join(struct cli *cli, const struct cli_args *args,
 /* Reports changes of the membership while the command runs, and joins again
  * after the session has expired. Returns an exit status other than CLI_OK if
  * the membership cannot be restored. */
-static int keep_membership(struct cli *cli, const struct cli_args *args,
+static int maintain_membership(struct cli *cli, const struct cli_args *args,
                            struct corral_member **member)
 {
-    struct mail *mail;
+    struct cli_event *mail;
     int status = CLI_OK;
 
-    while (status == CLI_OK && (mail = mail_take(&cli->mailbox)) != NULL) {
+    while (status == CLI_OK && (mail = cli_event_pop(&cli->mailbox)) != NULL) {
         int code = mail->code;
 
-        if (mail->type != MAIL_CHANGED || code == CORRAL_SESSION_EXPIRED) {
+        if (mail->type != CLI_EVENT_CHANGED || code == CORRAL_SESSION_EXPIRED) {
             /* The client's state is checked below. */
         } else if (code == CORRAL_OK || code == CORRAL_LOST ||
                    code == CORRAL_NODE_EXISTS) {
-            put_membership(cli, args, code);
+            print_membership_event(cli, args, code);
         } else {
             reason_set(mail->reason);
             status = cli_fail(cli, code, "member join", args->words[0]);
         }
-        mail_free(mail);
+        cli_event_free(mail);
     }
     if (status != CLI_OK || corral_state(cli->client) != CORRAL_STATE_EXPIRED) {
         return status;
@@ -394,7 +394,7 @@ static int keep_membership(struct cli *cli, const struct cli_args *args,
     corral_member_leave(*member);
     *member = NULL;
     return cli_client_renew(cli) == NULL ? CLI_UNREACHABLE
-                                         : join(cli, args, member);
+                                         : join_group(cli, args, member);
 }
 
 /* Runs the command of a member. The command keeps running while the membership
@@ -415,8 +415,8 @@ static int run_as_member(struct cli *cli, const struct cli_args *args,
             supervisor_wait(&supervisor);
             (void)supervisor_poll(&supervisor);
             if (failure != CLI_OK) {
-                cli_forget_mail(cli);
-            } else if ((failure = keep_membership(cli, args, member)) !=
+                cli_discard_events(cli);
+            } else if ((failure = maintain_membership(cli, args, member)) !=
                        CLI_OK) {
                 job_stop(&job);
             }
@@ -427,14 +427,14 @@ static int run_as_member(struct cli *cli, const struct cli_args *args,
     return failure != CLI_OK ? failure : status;
 }
 
-static int run_join(struct cli *cli, const struct cli_args *args)
+static int run_member_join(struct cli *cli, const struct cli_args *args)
 {
     struct corral_member *member = NULL;
     int status;
 
-    cli_forget_mail(cli);
-    cli_signals_take(cli);
-    status = join(cli, args, &member);
+    cli_discard_events(cli);
+    cli_signals_intercept(cli);
+    status = join_group(cli, args, &member);
     if (status == CLI_OK) {
         status = wait_as_member(cli, args, args->command != NULL);
     }
@@ -442,11 +442,11 @@ static int run_join(struct cli *cli, const struct cli_args *args)
         status = run_as_member(cli, args, &member);
     }
     corral_member_leave(member);
-    cli_signals_end(cli);
+    cli_signals_end_command(cli);
     return status;
 }
 
-static int run_members(struct cli *cli, const struct cli_args *args)
+static int run_member_list(struct cli *cli, const struct cli_args *args)
 {
     int status;
     struct corral *client;
@@ -457,22 +457,22 @@ static int run_members(struct cli *cli, const struct cli_args *args)
     client = cli_client(cli, &status);
     if (client != NULL) {
         status = cli_fail(
-            cli, corral_members_wait(client, args->words[0], cli_answer(cli)),
+            cli, corral_members_wait(client, args->words[0], cli_result_slot(cli)),
             "member list", args->words[0]);
     }
     if (status == CLI_OK) {
-        cli_put_entries(cli, cli->answer, "member", CLI_PLAIN);
+        cli_print_entries(cli, cli->answer, "member", CLI_PLAIN);
     }
     return status;
 }
 
-static void post_member(void *arg, enum corral_member_change change,
+static void post_member_event(void *arg, enum corral_member_change change,
                         const char *name, const void *data, size_t len)
 {
     struct cli *cli = arg;
 
-    mail_send(&cli->mailbox,
-              &(struct mail){.type = MAIL_MEMBER,
+    cli_event_post(&cli->mailbox,
+              &(struct cli_event){.type = CLI_EVENT_MEMBER,
                              .code = (int)change,
                              .text = (char *)(uintptr_t)name,
                              .data = len == 0 ? NULL : (void *)(uintptr_t)data,
@@ -483,7 +483,7 @@ static void post_group_error(void *arg, int code)
 {
     struct cli *cli = arg;
 
-    mail_send(&cli->mailbox, &(struct mail){.type = MAIL_MEMBER, .code = code});
+    cli_event_post(&cli->mailbox, &(struct cli_event){.type = CLI_EVENT_MEMBER, .code = code});
 }
 
 static int run_group_watch(struct cli *cli, const struct cli_args *args)
@@ -491,14 +491,14 @@ static int run_group_watch(struct cli *cli, const struct cli_args *args)
     struct corral_group *group = NULL;
     int status;
 
-    cli_forget_mail(cli);
+    cli_discard_events(cli);
     status = cli_fail(cli,
                       corral_group_subscribe(cli->client, args->words[0],
-                                             post_member, post_group_error, cli,
+                                             post_member_event, post_group_error, cli,
                                              &group),
                       "member watch", args->words[0]);
     if (status == CLI_OK) {
-        status = cli_follow_group(cli, args->words[0]);
+        status = cli_stream_group_events(cli, args->words[0]);
         corral_group_destroy(group);
     }
     return status;
@@ -524,7 +524,7 @@ static int run_counter(struct cli *cli, const struct cli_args *args)
                           "counter", path);
     }
     if (status == CLI_OK) {
-        cli_put_number(cli, path, "value", value);
+        cli_print_number(cli, path, "value", value);
     }
     return status;
 }
@@ -532,12 +532,12 @@ static int run_counter(struct cli *cli, const struct cli_args *args)
 const struct cli_command cli_recipe_commands[] = {
     {"queue put", "[--priority 0-999] PATH DATA | -f FILE",
      "Puts an item into a queue; smaller priorities come first.", put_options,
-     1, 2, run_put, .example = "queue put /jobs 'resize 17.png'"},
+     1, 2, run_queue_put, .example = "queue put /jobs 'resize 17.png'"},
     {"queue take",
      "[--wait TIME] [--repeat] [--release-delay TIME] PATH\n"
      "       [-- COMMAND...]",
      "Takes an item; a command has it as stdin, and must succeed.",
-     take_options, 1, 1, run_take, CLI_RUNS,
+     take_options, 1, 1, run_queue_take, CLI_RUNS,
      .example = "queue take --repeat /jobs -- ./worker"},
     {"queue count", "PATH", "Counts a queue's items.", NULL, 1, 1,
      run_queue_count, .example = "queue count /jobs"},
@@ -558,12 +558,12 @@ const struct cli_command cli_recipe_commands[] = {
     {"member join",
      "[--data DATA] [--release-delay TIME] PATH NAME\n"
      "       [-- COMMAND...]",
-     "Is a member of a group until it ends.", join_options, 2, 2, run_join,
+     "Is a member of a group until it ends.", join_options, 2, 2, run_member_join,
      CLI_RUNS | CLI_CLIENT,
      .example = "member join --data 'port 8080' /workers alpha -- ./worker"},
     {"member list", "[PATH]",
      "Lists the ensemble's members, or a group's and their data.", NULL, 0, 1,
-     run_members, .example = "member list /workers"},
+     run_member_list, .example = "member list /workers"},
     {"member watch", "PATH", "Prints who joins and leaves, until it is ended.",
      NULL, 1, 1, run_group_watch, CLI_CLIENT,
      .example = "member watch /workers"},

@@ -23,21 +23,21 @@ int cli_barrier_enter(struct cli *cli, const struct cli_args *args);
 int cli_barrier_leave(struct cli *cli, const struct cli_args *args);
 /* Leaves all barriers that the interactive shell has entered and not yet
  * left. */
-void cli_barriers_forget(struct cli *cli);
+void cli_barriers_leave_all(struct cli *cli);
 
 int cli_partition(struct cli *cli, const struct cli_args *args);
 
-/* Waits for MAIL_DONE and returns its code, or INT_MIN if a termination signal
+/* Waits for CLI_EVENT_DONE and returns its code, or INT_MIN if a termination signal
  * arrives. If standard error is a terminal, a long wait prints a progress
  * message, in which the argument what names the awaited resource. */
 int cli_wait_done(struct cli *cli, const char *what);
 /* Like cli_wait_done(), for an operation that has no timeout of its own.
  * Returns CORRAL_CONNECTION_LOSS if no reply arrives before the session must
  * have expired. */
-int cli_wait_gone(struct cli *cli, const struct corral *client);
-/* A corral_code_fn that posts MAIL_DONE. arg is the struct cli. */
+int cli_wait_done_or_expired(struct cli *cli, const struct corral *client);
+/* A corral_code_fn that posts CLI_EVENT_DONE. arg is the struct cli. */
 void cli_post_done(void *arg, int code);
-/* A corral_code_fn that posts MAIL_CHANGED. arg is the struct cli. */
+/* A corral_code_fn that posts CLI_EVENT_CHANGED. arg is the struct cli. */
 void cli_post_changed(void *arg, int code);
 
 #endif

@@ -4,20 +4,20 @@
 
 #include "tools/corral/output.h"
 
-static void read_mail(struct cli *cli, const struct cli_holding *holding,
+static void handle_revocations(struct cli *cli, const struct cli_holding *holding,
                       struct job *job)
 {
-    struct mail *mail;
+    struct cli_event *mail;
 
-    while ((mail = mail_take(&cli->mailbox)) != NULL) {
-        if (mail->type == MAIL_CHANGED && mail->code == CORRAL_REVOKED) {
+    while ((mail = cli_event_pop(&cli->mailbox)) != NULL) {
+        if (mail->type == CLI_EVENT_CHANGED && mail->code == CORRAL_REVOKED) {
             if (holding->revocable) {
                 job_stop(job);
             }
             cli_notice(cli, "another client has requested a release%s",
                        holding->revocable ? "; terminating the command" : "");
         }
-        mail_free(mail);
+        cli_event_free(mail);
     }
 }
 
@@ -34,7 +34,7 @@ static void report_loss(const struct cli *cli)
                     cause);
 }
 
-static int supervise(struct supervisor *supervisor,
+static int supervise_while_held(struct supervisor *supervisor,
                      const struct cli_holding *holding, struct job *job)
 {
     bool reported = false;
@@ -43,7 +43,7 @@ static int supervise(struct supervisor *supervisor,
     for (;;) {
         (void)supervisor_poll(supervisor);
         if (!job_is_done(supervisor, job) && !holding->held(holding->arg)) {
-            job_lose(supervisor, job);
+            job_terminate_on_loss(supervisor, job);
         }
         if (job->lost && !reported) {
             reported = true;
@@ -53,7 +53,7 @@ static int supervise(struct supervisor *supervisor,
             break;
         }
         supervisor_wait(supervisor);
-        read_mail(supervisor->cli, holding, job);
+        handle_revocations(supervisor->cli, holding, job);
     }
     status = job_finish(supervisor, job);
     return job->lost ? CLI_LOST : status;
@@ -72,7 +72,7 @@ int cli_run_while(struct cli *cli, const struct cli_holding *holding,
     supervisor_begin(&supervisor, cli, SUPERVISE_HOLDER);
     status = job_start(&supervisor, options, &job);
     if (status == CLI_OK) {
-        status = supervise(&supervisor, holding, &job);
+        status = supervise_while_held(&supervisor, holding, &job);
     }
     supervisor_end(&supervisor);
     return status;

@@ -23,14 +23,14 @@ enum {
     REFRESH_STEP_MS = 2
 };
 
-static struct job *job_at(struct list *link)
+static struct job *job_from_link(struct list *link)
 {
     return LIST_ENTRY(link, struct job, link);
 }
 
 /* Returns true if jobs are killed when this process dies, which is the case in
  * every mode except SUPERVISE_GUARD. */
-static bool is_bound(const struct supervisor *supervisor)
+static bool jobs_die_with_parent(const struct supervisor *supervisor)
 {
     return supervisor->mode != SUPERVISE_GUARD;
 }
@@ -65,17 +65,17 @@ static int64_t deadline_ms(const struct supervisor *supervisor)
 void job_stop(struct job *job)
 {
     job->stopping = true;
-    keeper_forward(&job->keeper, (struct forwarded_signal){.number = SIGTERM});
+    reaper_forward_signal(&job->keeper, (struct forwarded_signal){.number = SIGTERM});
 }
 
-void job_lose(const struct supervisor *supervisor, struct job *job)
+void job_terminate_on_loss(const struct supervisor *supervisor, struct job *job)
 {
     int64_t kill_ms = clock_monotonic_ms() + grace_ms(supervisor);
 
     if (!job->lost) {
         job->lost = true;
         job->kill_ms = kill_ms < job->kill_ms ? kill_ms : job->kill_ms;
-        keeper_live_until(&job->keeper, job->kill_ms);
+        reaper_extend_deadline(&job->keeper, job->kill_ms);
         job_stop(job);
     }
 }
@@ -88,30 +88,30 @@ static void renew_deadlines(struct supervisor *supervisor)
         return;
     }
     LIST_EACH (&supervisor->jobs, at, after) {
-        struct job *job = job_at(at);
+        struct job *job = job_from_link(at);
 
         if (clock_monotonic_ms() >= job->kill_ms) {
-            job_lose(supervisor, job);
+            job_terminate_on_loss(supervisor, job);
             if (job->exit_ms == 0) {
                 /* Kill the job directly, because the reaper process may be
                  * suspended. */
                 (void)kill(-job->group, SIGKILL);
             }
         } else if (corral_time_left_ms(supervisor->cli->client) <= 0) {
-            job_lose(supervisor, job);
+            job_terminate_on_loss(supervisor, job);
         } else if (!job->lost && deadline > job->kill_ms) {
             job->kill_ms = deadline;
-            keeper_live_until(&job->keeper, deadline);
+            reaper_extend_deadline(&job->keeper, deadline);
         }
     }
 }
 
 /* ---- forwarding ---------------------------------------------------------- */
 
-static void forward(struct supervisor *supervisor,
+static void forward_signal(struct supervisor *supervisor,
                     struct forwarded_signal signal)
 {
-    bool stops = forwarder_requests_stop(is_bound(supervisor), signal);
+    bool stops = forwarder_requests_stop(jobs_die_with_parent(supervisor), signal);
 
     if (stops) {
         /* The reaper processes send SIGCONT along with the signal. */
@@ -122,8 +122,8 @@ static void forward(struct supervisor *supervisor,
         supervisor->cli->ctrl_c |= signal.number == SIGINT;
     }
     LIST_EACH (&supervisor->jobs, at, after) {
-        job_at(at)->stopping |= stops;
-        keeper_forward(&job_at(at)->keeper, signal);
+        job_from_link(at)->stopping |= stops;
+        reaper_forward_signal(&job_from_link(at)->keeper, signal);
     }
 }
 
@@ -143,7 +143,7 @@ static void forward_from_job(struct supervisor *supervisor,
     /* At a shell's prompt, Ctrl-C only discards the current line. */
     if (number != 0 && sigismember(&supervisor->signals, number) == 1 &&
         (number == SIGHUP || !is_interactive_shell(job))) {
-        forward(supervisor,
+        forward_signal(supervisor,
                 (struct forwarded_signal){.number = number,
                                           .from_terminal = true,
                                           .received_by = job->group});
@@ -152,7 +152,7 @@ static void forward_from_job(struct supervisor *supervisor,
 
 /* Determines whether the terminal sent a signal, and which process group has
  * already received it. */
-static struct forwarded_signal classify(const struct signalfd_siginfo *info)
+static struct forwarded_signal classify_signal(const struct signalfd_siginfo *info)
 {
     int number = (int)info->ssi_signo;
     bool from_terminal =
@@ -166,14 +166,14 @@ static struct forwarded_signal classify(const struct signalfd_siginfo *info)
         .from_terminal = from_terminal,
         .received_by = alone ? -1 : getpgrp(),
         .from_manager = info->ssi_code == SI_USER &&
-                        service_manager_is((pid_t)info->ssi_pid)};
+                        service_manager_has_pid((pid_t)info->ssi_pid)};
 }
 
 /* ---- job control --------------------------------------------------------- */
 
 /* Sends a job control signal directly to the job, so that the order of these
  * signals does not depend on when the reaper process runs. */
-static void control_job(const struct job *job, int number)
+static void send_job_control_signal(const struct job *job, int number)
 {
     if (job->group != getpgrp()) {
         (void)kill(-job->group, number);
@@ -211,18 +211,18 @@ static void reclaim_terminal(struct supervisor *supervisor,
     }
 }
 
-static void resume(struct supervisor *supervisor)
+static void resume_jobs(struct supervisor *supervisor)
 {
     supervisor->suspended = false;
     LIST_EACH (&supervisor->jobs, at, after) {
-        struct job *job = job_at(at);
+        struct job *job = job_from_link(at);
 
         offer_terminal(supervisor, job);
         /* If the job shares this process's group, the shell has already
          * continued it. A second, delayed SIGCONT could undo the user's next
          * Ctrl-Z. */
         if (job->group != getpgrp() || job->paused) {
-            control_job(job, SIGCONT);
+            send_job_control_signal(job, SIGCONT);
         }
         job->paused = false;
     }
@@ -232,9 +232,9 @@ static void resume(struct supervisor *supervisor)
 static void suspend_jobs(const struct supervisor *supervisor, pid_t except)
 {
     LIST_EACH (&supervisor->jobs, at, after) {
-        if (job_at(at)->group != except) {
-            job_at(at)->paused = true;
-            control_job(job_at(at), SIGTSTP);
+        if (job_from_link(at)->group != except) {
+            job_from_link(at)->paused = true;
+            send_job_control_signal(job_from_link(at), SIGTSTP);
         }
     }
 }
@@ -263,7 +263,7 @@ static int suspension_limit_ms(struct supervisor *supervisor)
 
 /* Suspends this process after a job has been suspended, so that the shell
  * regains control. */
-static void suspend(struct supervisor *supervisor, int number, bool whole_group)
+static void suspend_supervisor(struct supervisor *supervisor, int number, bool whole_group)
 {
     enum suspension result;
 
@@ -282,13 +282,13 @@ static void suspend(struct supervisor *supervisor, int number, bool whole_group)
                    (int)getpid());
     } else if (result == SUSPENSION_CONTINUED || number == SIGTSTP ||
                !whole_group) {
-        resume(supervisor);
+        resume_jobs(supervisor);
     } else if (!supervisor->hung_up) {
         /* The process group is orphaned, so no shell can give the terminal to
          * the job. Send SIGHUP, as the kernel does for a suspended process in
          * an orphaned process group. */
         supervisor->hung_up = true;
-        forward(supervisor, (struct forwarded_signal){.number = SIGHUP,
+        forward_signal(supervisor, (struct forwarded_signal){.number = SIGHUP,
                                                       .from_terminal = true,
                                                       .received_by = -1});
     } else {
@@ -299,7 +299,7 @@ static void suspend(struct supervisor *supervisor, int number, bool whole_group)
 static bool has_lent_terminal(const struct supervisor *supervisor)
 {
     LIST_EACH (&supervisor->jobs, at, after) {
-        if (terminal_is_lent(&supervisor->terminal, job_at(at)->group)) {
+        if (terminal_is_lent(&supervisor->terminal, job_from_link(at)->group)) {
             return true;
         }
     }
@@ -324,7 +324,7 @@ static void on_suspend_signal(struct supervisor *supervisor,
         return;
     }
     suspend_jobs(supervisor, info->ssi_code == SI_KERNEL ? getpgrp() : -1);
-    suspend(supervisor, number, false);
+    suspend_supervisor(supervisor, number, false);
 }
 
 /* Handles a job that was suspended because it used the terminal from the
@@ -336,11 +336,11 @@ static void on_terminal_request(struct supervisor *supervisor,
     if (terminal_is_ours(&supervisor->terminal) ||
         has_lent_terminal(supervisor)) {
         (void)terminal_lend(&supervisor->terminal, job->group);
-        control_job(job, SIGCONT);
+        send_job_control_signal(job, SIGCONT);
     } else if (!supervisor->suspended) {
         /* Suspending the whole group also requests the terminal from an
          * enclosing corral process. */
-        suspend(supervisor, number, true);
+        suspend_supervisor(supervisor, number, true);
     }
 }
 
@@ -356,13 +356,13 @@ static void on_job_suspended(struct supervisor *supervisor,
     } else if (terminal_is_lent(&supervisor->terminal, job->group)) {
         terminal_take_back(&supervisor->terminal);
         suspend_jobs(supervisor, job->group);
-        suspend(supervisor, SIGTSTP, true);
+        suspend_supervisor(supervisor, SIGTSTP, true);
     }
 }
 
 /* Ensures that a monitor runs in the job's process group, unless this process
  * is in the same group. */
-static void place_monitor(struct supervisor *supervisor, struct job *job)
+static void ensure_monitor(struct supervisor *supervisor, struct job *job)
 {
     pid_t group = job->exit_ms != 0 || job->keeper.command == 0
                       ? -1
@@ -379,7 +379,7 @@ static void place_monitor(struct supervisor *supervisor, struct job *job)
     if (job->monitor != 0) {
         /* Continue the job, so that a process that was already waiting for the
          * terminal tries again and the monitor notices. */
-        control_job(job, SIGCONT);
+        send_job_control_signal(job, SIGCONT);
     } else if (job->exit_ms != 0) {
         /* The group is empty, so Ctrl-C would no longer reach anyone. */
         reclaim_terminal(supervisor, job);
@@ -416,20 +416,20 @@ static struct forwarded_signal read_signals(struct supervisor *supervisor)
             continue;
         }
         if (number == SIGCONT) {
-            resume(supervisor);
+            resume_jobs(supervisor);
         } else if (number == SIGTSTP || number == SIGTTIN ||
                    number == SIGTTOU) {
             on_suspend_signal(supervisor, &info);
         } else {
-            forward(supervisor, classify(&info));
-            return classify(&info);
+            forward_signal(supervisor, classify_signal(&info));
+            return classify_signal(&info);
         }
     }
     return (struct forwarded_signal){0};
 }
 
 static void on_command_exit(struct supervisor *supervisor, struct job *job,
-                            const struct keeper_report *report)
+                            const struct reaper_report *report)
 {
     job->exit_ms = clock_monotonic_ms();
     job->how = report->value;
@@ -443,14 +443,14 @@ static void on_command_exit(struct supervisor *supervisor, struct job *job,
     job->monitored = 0;
 }
 
-static void read_reports(struct supervisor *supervisor, struct job *job)
+static void read_reaper_reports(struct supervisor *supervisor, struct job *job)
 {
-    struct keeper_report report;
+    struct reaper_report report;
     int result = 0;
 
     while (!job->keeper_died &&
-           (result = keeper_read_report(&job->keeper, &report)) > 0) {
-        if (report.event == KEEPER_EXITED) {
+           (result = reaper_read_report(&job->keeper, &report)) > 0) {
+        if (report.event == REAPER_EXITED) {
             on_command_exit(supervisor, job, &report);
         } else {
             job->tree_empty = true;
@@ -459,7 +459,7 @@ static void read_reports(struct supervisor *supervisor, struct job *job)
     job->keeper_died |= result < 0;
 }
 
-static void announce_remaining(const struct supervisor *supervisor,
+static void report_remaining_processes(const struct supervisor *supervisor,
                                struct job *job)
 {
     if (job->stopping && job->exit_ms != 0 && !job->announced &&
@@ -488,20 +488,20 @@ struct forwarded_signal supervisor_poll(struct supervisor *supervisor)
 
     renew_deadlines(supervisor);
     LIST_EACH (&supervisor->jobs, at, after) {
-        struct job *job = job_at(at);
+        struct job *job = job_from_link(at);
 
-        read_reports(supervisor, job);
+        read_reaper_reports(supervisor, job);
         read_monitor(supervisor, job);
         if (!job->tree_empty && !job->keeper_died &&
             (job->exit_ms == 0 || job->stopping)) {
-            place_monitor(supervisor, job);
-            announce_remaining(supervisor, job);
+            ensure_monitor(supervisor, job);
+            report_remaining_processes(supervisor, job);
         }
     }
     /* A shell's "fg" sends no SIGCONT to a process that is already running. */
     if (supervisor->suspended && (terminal_is_ours(&supervisor->terminal) ||
                                   terminal_is_gone(&supervisor->terminal))) {
-        resume(supervisor);
+        resume_jobs(supervisor);
     }
     return signal;
 }
@@ -524,7 +524,7 @@ void supervisor_wait(const struct supervisor *supervisor)
 bool supervisor_owns(const struct supervisor *supervisor, pid_t pid)
 {
     LIST_EACH (&supervisor->jobs, at, after) {
-        if (pid == job_at(at)->keeper.pid || pid == job_at(at)->monitor) {
+        if (pid == job_from_link(at)->keeper.pid || pid == job_from_link(at)->monitor) {
             return true;
         }
     }
@@ -578,35 +578,35 @@ static char **make_environment(const struct job_options *options)
  * the guard, which manages this setting separately. */
 static void adopt_orphans(const struct supervisor *supervisor, bool adopt)
 {
-    if (is_bound(supervisor)) {
-        keeper_adopt_orphans(adopt && supervisor->cli->alone);
+    if (jobs_die_with_parent(supervisor)) {
+        reaper_adopt_orphans(adopt && supervisor->cli->alone);
     }
 }
 
 /* Stops the job's reaper process and monitor, removes the job from the list,
  * and returns the wait status of the reaper process. */
-static int dismiss_keeper(struct supervisor *supervisor, struct job *job,
+static int stop_reaper(struct supervisor *supervisor, struct job *job,
                           bool kill_rest)
 {
     int how = 0;
 
-    kill_rest = kill_rest && is_bound(supervisor);
+    kill_rest = kill_rest && jobs_die_with_parent(supervisor);
     /* Do not adopt daemons that are meant to keep running. */
     adopt_orphans(supervisor, kill_rest);
     if (job->keeper.pid != 0) {
-        how = keeper_finish(&job->keeper, kill_rest);
+        how = reaper_finish(&job->keeper, kill_rest);
     }
     reclaim_terminal(supervisor, job);
     (void)monitor_finish(&job->monitor);
     list_remove(&job->link);
-    if (WIFSIGNALED(how) && is_bound(supervisor) && supervisor->cli->alone) {
+    if (WIFSIGNALED(how) && jobs_die_with_parent(supervisor) && supervisor->cli->alone) {
         /* Stop the monitors first, because they are also children of this
          * process. The next poll restarts them. */
         LIST_EACH (&supervisor->jobs, at, after) {
-            (void)monitor_finish(&job_at(at)->monitor);
-            job_at(at)->monitored = 0;
+            (void)monitor_finish(&job_from_link(at)->monitor);
+            job_from_link(at)->monitored = 0;
         }
-        keeper_kill_orphans();
+        reaper_kill_orphans();
     }
     adopt_orphans(supervisor, !list_empty(&supervisor->jobs));
     return how;
@@ -616,10 +616,10 @@ static int dismiss_keeper(struct supervisor *supervisor, struct job *job,
 static void prepare_job(void *arg, pid_t group)
 {
     struct supervisor *supervisor = arg;
-    struct job *job = job_at(supervisor->jobs.prev);
+    struct job *job = job_from_link(supervisor->jobs.prev);
 
     job->group = group;
-    place_monitor(supervisor, job);
+    ensure_monitor(supervisor, job);
     offer_terminal(supervisor, job);
 }
 
@@ -627,9 +627,9 @@ int job_start(struct supervisor *supervisor, const struct job_options *options,
               struct job *job)
 {
     struct cli *cli = supervisor->cli;
-    bool bound = is_bound(supervisor);
+    bool bound = jobs_die_with_parent(supervisor);
     char **env = make_environment(options);
-    const struct keeper_options keeper = {
+    const struct reaper_options keeper = {
         .command = options->command,
         .env = env,
         .mask = bound ? &cli->signals_before : &supervisor->mask_before,
@@ -649,12 +649,12 @@ int job_start(struct supervisor *supervisor, const struct job_options *options,
     list_push_back(&supervisor->jobs, &job->link);
     adopt_orphans(supervisor, true);
     (void)fflush(stdout);
-    err = keeper_start(&keeper, &job->keeper);
+    err = reaper_start(&keeper, &job->keeper);
     mem_free(env);
     if (err == 0) {
         return CLI_OK;
     }
-    (void)dismiss_keeper(supervisor, job, true);
+    (void)stop_reaper(supervisor, job, true);
     /* E2BIG is the command's error even if the reaper process did not start,
      * because the reaper process also receives the command's arguments. */
     if (err == EAGAIN || err == ECHILD ||
@@ -678,7 +678,7 @@ bool job_is_done(const struct supervisor *supervisor, const struct job *job)
     if (job->keeper_died || job->tree_empty) {
         return true;
     }
-    if (!is_bound(supervisor) || job->exit_ms == 0) {
+    if (!jobs_die_with_parent(supervisor) || job->exit_ms == 0) {
         return false;
     }
     /* A service manager signals all processes at once, so an unread signal may
@@ -691,16 +691,16 @@ int job_finish(struct supervisor *supervisor, struct job *job)
     struct cli *cli = supervisor->cli;
     int keeper_how, how;
 
-    if (job->keeper_died && is_bound(supervisor)) {
+    if (job->keeper_died && jobs_die_with_parent(supervisor)) {
         (void)kill(-job->group, SIGKILL);
     }
-    keeper_how = dismiss_keeper(supervisor, job, must_kill(job));
+    keeper_how = stop_reaper(supervisor, job, must_kill(job));
     /* If the reaper process died first, the kernel has killed a bound command
      * with SIGKILL. */
     how = job->exit_ms != 0      ? job->how
-          : is_bound(supervisor) ? WAIT_STATUS_SIGNALED(SIGKILL)
+          : jobs_die_with_parent(supervisor) ? WAIT_STATUS_SIGNALED(SIGKILL)
                                  : keeper_how;
-    return WIFSIGNALED(how) ? cli_signalled(cli, WTERMSIG(how))
+    return WIFSIGNALED(how) ? cli_signal_exit_status(cli, WTERMSIG(how))
                             : WEXITSTATUS(how);
 }
 
@@ -716,7 +716,7 @@ void supervisor_begin(struct supervisor *supervisor, struct cli *cli,
     terminal_open(&supervisor->terminal);
     /* If SIGCHLD is ignored, children leave no exit status. */
     (void)signal(SIGCHLD, SIG_DFL);
-    forwarder_signals(signals);
+    forwarder_fill_signal_set(signals);
     CHECK(sigaddset(signals, SIGTSTP) == 0);
     CHECK(sigaddset(signals, SIGTTIN) == 0);
     CHECK(sigaddset(signals, SIGTTOU) == 0);

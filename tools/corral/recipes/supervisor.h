@@ -48,7 +48,7 @@ struct supervisor {
 /* A command and all processes that it starts. */
 struct job {
     struct list link;
-    struct keeper keeper;
+    struct reaper keeper;
     pid_t group;      /* the command's process group */
     pid_t monitor;    /* see terminal.h; 0 if there is none */
     pid_t monitored;  /* the group in which a monitor was last started */
@@ -76,7 +76,7 @@ struct job_options {
 
 /* Takes over the handling of all signals that were not ignored when the program
  * started. Unless mode is SUPERVISE_GUARD, the caller must call
- * cli_signals_take() first. */
+ * cli_signals_intercept() first. */
 void supervisor_begin(struct supervisor *supervisor, struct cli *cli,
                       enum supervision mode);
 /* Restores the signal mask. All jobs must have been finished. */
@@ -100,7 +100,7 @@ void job_stop(struct job *job);
 /* Sends SIGTERM to the job, followed by SIGKILL after a grace period, because
  * another client may acquire the resource that the job held. Further calls do
  * nothing. */
-void job_lose(const struct supervisor *supervisor, struct job *job);
+void job_terminate_on_loss(const struct supervisor *supervisor, struct job *job);
 /* Returns true if the caller should call job_finish(). */
 bool job_is_done(const struct supervisor *supervisor, const struct job *job);
 /* Cleans up the job and returns the command's exit status. The caller may then

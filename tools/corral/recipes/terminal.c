@@ -185,7 +185,7 @@ static bool start_wake_timer(int ms, timer_t *timer)
 
 /* Consumes any pending SIGCONT, and determines from its sender how the
  * suspension ended. */
-static enum suspension take_continuation(void)
+static enum suspension consume_sigcont(void)
 {
     sigset_t set;
     siginfo_t info;
@@ -206,7 +206,7 @@ enum suspension suspend_self(int number, bool whole_group, int limit_ms)
     sigset_t set;
 
     /* The job may have been continued since the request to suspend it. */
-    if (take_continuation() == SUSPENSION_CONTINUED) {
+    if (consume_sigcont() == SUSPENSION_CONTINUED) {
         return SUSPENSION_CONTINUED;
     }
     if (limit_ms >= 0 && !start_wake_timer(limit_ms, &timer)) {
@@ -217,7 +217,7 @@ enum suspension suspend_self(int number, bool whole_group, int limit_ms)
     (void)kill(whole_group ? 0 : getpid(), number);
     CHECK(pthread_sigmask(SIG_UNBLOCK, &set, NULL) == 0);
     CHECK(pthread_sigmask(SIG_BLOCK, &set, NULL) == 0);
-    result = take_continuation();
+    result = consume_sigcont();
     if (limit_ms >= 0) {
         CHECK(timer_delete(timer) == 0);
     }
