@@ -61,11 +61,14 @@ crc32c_interleaved_block(uint32_t crc, const uint8_t *p)
 
     for (const uint8_t *end = p + STREAM_BYTES; p < end; p += 8) {
         first = __builtin_ia32_crc32di(first, bytes_load64_le(p));
-        second = __builtin_ia32_crc32di(second, bytes_load64_le(p + STREAM_BYTES));
-        third = __builtin_ia32_crc32di(third, bytes_load64_le(p + 2 * STREAM_BYTES));
+        second =
+            __builtin_ia32_crc32di(second, bytes_load64_le(p + STREAM_BYTES));
+        third = __builtin_ia32_crc32di(third,
+                                       bytes_load64_le(p + 2 * STREAM_BYTES));
     }
     return (uint32_t)__builtin_ia32_crc32di(
-        third, bytes_load64_le(p + 2 * STREAM_BYTES) ^ carryless_multiply(first, SHIFT_TWO_STREAMS) ^
+        third, bytes_load64_le(p + 2 * STREAM_BYTES) ^
+                   carryless_multiply(first, SHIFT_TWO_STREAMS) ^
                    carryless_multiply(second, SHIFT_ONE_STREAM));
 }
 
@@ -91,7 +94,8 @@ uint32_t crc32c(uint32_t crc, struct slice bytes)
 #ifdef __x86_64__
     if (__builtin_cpu_supports("sse4.2")) {
         if (__builtin_cpu_supports("pclmul")) {
-            for (; bytes.len >= BLOCK_BYTES; bytes = slice_after(bytes, BLOCK_BYTES)) {
+            for (; bytes.len >= BLOCK_BYTES;
+                 bytes = slice_after(bytes, BLOCK_BYTES)) {
                 crc = crc32c_interleaved_block(crc, bytes.ptr);
             }
         }

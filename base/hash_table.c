@@ -27,8 +27,11 @@ static void allocate_buckets(struct hash_table *table, size_t buckets_count)
 {
     size_t before = table->buckets_allocated;
 
-    while (table->buckets_allocated < buckets_count && table->buckets_allocated < SEGMENT_SIZE) {
-        table->buckets_allocated = table->buckets_allocated == 0 ? BUCKETS_MIN : table->buckets_allocated * 2;
+    while (table->buckets_allocated < buckets_count &&
+           table->buckets_allocated < SEGMENT_SIZE) {
+        table->buckets_allocated = table->buckets_allocated == 0
+                                       ? BUCKETS_MIN
+                                       : table->buckets_allocated * 2;
     }
     table->segments = mem_grow(table->segments, &table->segments_capacity,
                                (buckets_count - 1) / SEGMENT_SIZE + 1,
@@ -36,20 +39,24 @@ static void allocate_buckets(struct hash_table *table, size_t buckets_count)
     if (before == 0) {
         table->segments[0] = NULL;
     }
-    if (table->buckets_allocated > before) { /* Only the first segment is ever resized. */
-        table->segments[0] = mem_realloc(
-            table->segments[0], table->buckets_allocated * sizeof(struct hash_bucket));
+    if (table->buckets_allocated >
+        before) { /* Only the first segment is ever resized. */
+        table->segments[0] =
+            mem_realloc(table->segments[0],
+                        table->buckets_allocated * sizeof(struct hash_bucket));
         memset(table->segments[0] + before, 0,
-               (table->buckets_allocated - before) * sizeof(struct hash_bucket));
+               (table->buckets_allocated - before) *
+                   sizeof(struct hash_bucket));
     }
-    for (; table->buckets_allocated < buckets_count; table->buckets_allocated += SEGMENT_SIZE) {
+    for (; table->buckets_allocated < buckets_count;
+         table->buckets_allocated += SEGMENT_SIZE) {
         table->segments[table->buckets_allocated / SEGMENT_SIZE] =
             MEM_ARRAY(struct hash_bucket, SEGMENT_SIZE);
     }
     /* Request huge pages only after all allocations, because one huge page may
      * span two segments. */
-    for (size_t i = before / SEGMENT_SIZE; i < table->buckets_allocated / SEGMENT_SIZE;
-         i++) {
+    for (size_t i = before / SEGMENT_SIZE;
+         i < table->buckets_allocated / SEGMENT_SIZE; i++) {
         mem_use_huge_pages(table->segments[i],
                            SEGMENT_SIZE * sizeof(struct hash_bucket));
     }
@@ -157,7 +164,8 @@ static void merge_last_bucket(struct hash_table *table)
 {
     size_t number = table->buckets_count - 1;
     struct hash_bucket *from = hash_table_bucket_at(table, number);
-    struct hash_bucket *to = hash_table_bucket_at(table, number & table->mask >> 1);
+    struct hash_bucket *to =
+        hash_table_bucket_at(table, number & table->mask >> 1);
     struct hash_link *link = from->first;
 
     while (link != NULL) {

@@ -56,21 +56,21 @@ void hash_table_remove(struct hash_table *table, struct hash_link *link);
 /* Destroys the table incrementally. Stores up to max elements in `links` for
  * the caller to free, and returns their number. *at is a cursor that must be 0
  * for the first call. Returns 0 when no elements remain, and *at then equals
- * hash_table_drain_end(). Once draining has begun, the table may only be drained
- * further or passed to hash_table_finish(). */
+ * hash_table_drain_end(). Once draining has begun, the table may only be
+ * drained further or passed to hash_table_finish(). */
 size_t hash_table_drain(struct hash_table *table, size_t *at,
                         struct hash_link **links, size_t max);
 size_t hash_table_drain_end(const struct hash_table *table);
 
-static inline struct hash_bucket *hash_table_bucket_at(const struct hash_table *table,
-                                                size_t number)
+static inline struct hash_bucket *
+hash_table_bucket_at(const struct hash_table *table, size_t number)
 {
     return &table->segments[number >> HASH_SEGMENT_SHIFT]
                            [number & (((size_t)1 << HASH_SEGMENT_SHIFT) - 1)];
 }
 
 static inline size_t hash_table_bucket_index(const struct hash_table *table,
-                                       uint32_t hash)
+                                             uint32_t hash)
 {
     size_t number = hash & table->mask;
 
@@ -97,7 +97,8 @@ static inline struct hash_link *hash_table_first(const struct hash_table *table,
 {
     const struct hash_bucket *bucket = hash_table_bucket(table, hash);
 
-    return (bucket->bits & hash_table_filter_bit(hash)) == 0 ? NULL : bucket->first;
+    return (bucket->bits & hash_table_filter_bit(hash)) == 0 ? NULL
+                                                             : bucket->first;
 }
 
 #endif

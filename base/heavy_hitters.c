@@ -8,7 +8,7 @@
 #include "base/mem.h"
 
 static struct heavy_hitter *find_item(struct heavy_hitter *items, size_t count,
-                                 struct slice key, uint32_t hash)
+                                      struct slice key, uint32_t hash)
 {
     for (size_t i = 0; i < count; i++) {
         if (items[i].hash == hash &&

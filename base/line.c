@@ -11,8 +11,8 @@ void line_printf(struct line *line, const char *format, ...)
     int len;
 
     va_start(args, format);
-    len =
-        vsnprintf(available > 0 ? line->text + line->len : NULL, available, format, args);
+    len = vsnprintf(available > 0 ? line->text + line->len : NULL, available,
+                    format, args);
     va_end(args);
     line->len += len > 0 ? (size_t)len : 0;
 }

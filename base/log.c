@@ -227,7 +227,8 @@ static void get_rate_limit_key(struct log_line *line, char name[NAME_SIZE])
     const char *event, *reason;
     size_t len, reason_len = 0;
 
-    line->text[line->len] = '\0'; /* append_bytes() always leaves space for the NUL. */
+    line->text[line->len] =
+        '\0'; /* append_bytes() always leaves space for the NUL. */
     event = strstr(line->text, " event=") + 7;
     reason = strstr(event, " reason=");
     len = strcspn(event, " ");
@@ -254,7 +255,8 @@ static struct rate_limiter *find_rate_limiter(const char *name, int64_t now_ms)
         if (strcmp(limiters[i].name, name) == 0) {
             return &limiters[i];
         }
-        if (limiters[i].suppressed == 0 && limiters[i].refilled_at_ms <= now_ms) {
+        if (limiters[i].suppressed == 0 &&
+            limiters[i].refilled_at_ms <= now_ms) {
             unused = &limiters[i];
         }
     }
@@ -287,7 +289,8 @@ static bool rate_limit_allows(struct log_line *line, uint64_t *suppressed)
         may = limiter->refilled_at_ms - now_ms <=
               (LOG_BURST_LINES - 1) * (int64_t)LOG_LINE_MS;
         if (may) {
-            if (limiter->suppressed > 0 && limiter->interval_ms < LOG_LINE_MS_MAX) {
+            if (limiter->suppressed > 0 &&
+                limiter->interval_ms < LOG_LINE_MS_MAX) {
                 limiter->interval_ms *= 2;
             }
             limiter->refilled_at_ms += limiter->interval_ms;
@@ -306,8 +309,8 @@ void log_end(struct log_line *line)
 {
     uint64_t suppressed = 0;
 
-    if (line->len == 0 ||
-        (limited && line->level != LOG_DEBUG && !rate_limit_allows(line, &suppressed))) {
+    if (line->len == 0 || (limited && line->level != LOG_DEBUG &&
+                           !rate_limit_allows(line, &suppressed))) {
         return;
     }
     if (suppressed > 0) {
@@ -317,7 +320,7 @@ void log_end(struct log_line *line)
 }
 
 void log_single_field(enum log_level level, const char *event, const char *key,
-             const char *value)
+                      const char *value)
 {
     struct log_line line;
 
@@ -343,7 +346,8 @@ void log_event(enum log_level level, const char *event, const char *format, ...)
     if (len > 0) {
         append_bytes(&line, " ", 1);
         append_bytes(&line, text,
-            (size_t)len < sizeof(text) ? (size_t)len : sizeof(text) - 1);
+                     (size_t)len < sizeof(text) ? (size_t)len
+                                                : sizeof(text) - 1);
     }
     log_end(&line);
 }
@@ -362,7 +366,8 @@ static void report_suppressed_lines(bool all)
         /* Locking a default mutex cannot fail. */
         (void)pthread_mutex_lock(&mutex);
         limiter = limiters[i];
-        if (limiter.suppressed > 0 && (all || now_ms - limiter.suppressed_at_ms >= limiter.interval_ms)) {
+        if (limiter.suppressed > 0 &&
+            (all || now_ms - limiter.suppressed_at_ms >= limiter.interval_ms)) {
             limiters[i].suppressed = 0;
         } else {
             limiter.suppressed = 0;

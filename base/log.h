@@ -65,7 +65,7 @@ void log_end(struct log_line *line);
 
 /* Logs an event with a single string field. */
 void log_single_field(enum log_level level, const char *event, const char *key,
-             const char *value);
+                      const char *value);
 /* Logs an event whose fields are given as a printf format, such as "key=%d
  * key=%s". The values are not escaped, so they must not come from untrusted
  * input. */

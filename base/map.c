@@ -39,8 +39,9 @@ static struct map_link *find_bytes(const struct map *map, struct slice key,
 {
     struct hash_link *link = hash_table_first(&map->table, hash);
 
-    while (link != NULL && (link->hash != hash ||
-                            !slice_equal(map_link_from_hash_link(link)->key.bytes, key))) {
+    while (link != NULL &&
+           (link->hash != hash ||
+            !slice_equal(map_link_from_hash_link(link)->key.bytes, key))) {
         link = link->chain;
     }
     return map_link_from_hash_link(link);

@@ -84,7 +84,8 @@ bool parse_int(struct slice text, unsigned flags, int64_t min, int64_t max,
     if (!negative && (flags & PARSE_PLUS) != 0) {
         (void)consume_prefix(&text, "+");
     }
-    hex = (flags & PARSE_HEX) != 0 && (consume_prefix(&text, "0x") || consume_prefix(&text, "0X"));
+    hex = (flags & PARSE_HEX) != 0 &&
+          (consume_prefix(&text, "0x") || consume_prefix(&text, "0X"));
     if (!parse_uint(text, hex ? 16 : 10, (uint64_t)INT64_MAX + negative,
                     &magnitude)) {
         return false;

@@ -102,7 +102,8 @@ static struct region *region_create(struct pool *pool, size_t size_class)
     if (++pool->counts[size_class] > POPULATED_FROM) {
         mem_populate(region, REGION_SIZE);
     }
-    *region = (struct region){.fresh = sizeof(struct region), .size_class = size_class};
+    *region = (struct region){.fresh = sizeof(struct region),
+                              .size_class = size_class};
     map_add_number(&pool->regions, &region->link,
                    (uint64_t)(uintptr_t)region >> REGION_SHIFT);
     list_push_back(&pool->open[size_class], &region->open);
@@ -143,7 +144,8 @@ void *pool_alloc(struct pool *pool, size_t size)
     return block;
 }
 
-static struct region *region_containing(const struct pool *pool, const void *block)
+static struct region *region_containing(const struct pool *pool,
+                                        const void *block)
 {
     uint64_t window = (uint64_t)(uintptr_t)block >> REGION_SHIFT;
     struct map_link *link = map_find_number(&pool->regions, window);

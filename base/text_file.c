@@ -124,7 +124,7 @@ struct slice text_trim_newlines(struct slice text)
 }
 
 static bool list_contains_word(const char *list, const char *word,
-                     int compare(const char *, const char *, size_t))
+                               int compare(const char *, const char *, size_t))
 {
     size_t len = strlen(word), item;
 
@@ -189,7 +189,8 @@ int text_file_read(const char *path, size_t size_max, struct buf *text,
     return err;
 }
 
-int text_file_read_first_line(const char *path, struct buf *line, const char **why)
+int text_file_read_first_line(const char *path, struct buf *line,
+                              const char **why)
 {
     int err = text_file_read(path, LINE_FILE_MAX, line, why);
     struct slice rest = buf_bytes(line), first = {0};

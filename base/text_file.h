@@ -35,7 +35,8 @@ bool text_has_word_nocase(const char *list, const char *word);
 /* Reads the first line of a file, such as a password file, and replaces the
  * line terminator with a NUL. Returns ERR_NOT_FOUND if the file is empty, or an
  * error from text_file_read(). */
-int text_file_read_first_line(const char *path, struct buf *line, const char **why);
+int text_file_read_first_line(const char *path, struct buf *line,
+                              const char **why);
 /* Returns a copy of an environment variable's value, or NULL if it is not set.
  * Strips any byte order mark and trailing line terminators, which are present
  * if the value was copied from a file. The caller must free the result. */

@@ -63,7 +63,8 @@ int acl_copy_init(struct acl_copy *copy, const struct corral *client,
 
         if (from->scheme == NULL || from->id == NULL) {
             acl_copy_finish(copy);
-            return reason_bad_arguments("an ACL entry without a scheme or an id");
+            return reason_bad_arguments(
+                "an ACL entry without a scheme or an id");
         }
         items[i] = (struct zk_acl){
             .perms = from->perms,
@@ -98,7 +99,8 @@ int api_create_request(const struct corral *client,
             request->create.ttl = options->ttl_ms;
             break;
         default: /* the application passed an invalid value */
-            return reason_bad_arguments("no kind of node: %d", (int)options->kind);
+            return reason_bad_arguments("no kind of node: %d",
+                                        (int)options->kind);
     }
     request->create.flags = (int32_t)options->kind;
     return acl_copy_init(acl, client, list, &request->create.acl,
@@ -148,9 +150,11 @@ struct watch_args {
 /* Prepends the chroot to path, stores the result in the request's *field, and
  * submits the request. watching may be NULL. On failure, the caller retains
  * ownership of the watch. */
-static int submit_path_request(struct corral *client, struct client_request *request,
-               struct slice *field, const char *path,
-               const struct watch_args *watching, corral_done_fn *done, void *arg)
+static int submit_path_request(struct corral *client,
+                               struct client_request *request,
+                               struct slice *field, const char *path,
+                               const struct watch_args *watching,
+                               corral_done_fn *done, void *arg)
 {
     struct completion asked = {.done = done, .arg = arg};
     struct full_path whole;
@@ -161,8 +165,8 @@ static int submit_path_request(struct corral *client, struct client_request *req
     }
     *field = whole.path;
     if (watching != NULL) {
-        asked.extra = watch_action_create(watching->kind, watching->what, whole.path,
-                                   watching->watch);
+        asked.extra = watch_action_create(watching->kind, watching->what,
+                                          whole.path, watching->watch);
     }
     code = client_submit(client, request, &asked);
     full_path_finish(&whole);
@@ -175,8 +179,8 @@ int corral_delete(struct corral *client, const char *path, int32_t version,
     struct client_request request = {.op = ZK_OP_DELETE,
                                      .path_version.version = version};
 
-    return submit_path_request(client, &request, &request.path_version.path, path, NULL, done,
-               arg);
+    return submit_path_request(client, &request, &request.path_version.path,
+                               path, NULL, done, arg);
 }
 
 int corral_set(struct corral *client, const char *path, const void *data,
@@ -187,9 +191,10 @@ int corral_set(struct corral *client, const char *path, const void *data,
         .set_data = {.data = api_data_slice(data, len), .version = version}};
     int code = check_size(client, len);
 
-    return code != CORRAL_OK ? code
-                             : submit_path_request(client, &request, &request.set_data.path,
-                                   path, NULL, done, arg);
+    return code != CORRAL_OK
+               ? code
+               : submit_path_request(client, &request, &request.set_data.path,
+                                     path, NULL, done, arg);
 }
 
 int corral_get_acl(struct corral *client, const char *path,
@@ -197,7 +202,8 @@ int corral_get_acl(struct corral *client, const char *path,
 {
     struct client_request request = {.op = ZK_OP_GET_ACL};
 
-    return submit_path_request(client, &request, &request.path.path, path, NULL, done, arg);
+    return submit_path_request(client, &request, &request.path.path, path, NULL,
+                               done, arg);
 }
 
 int corral_set_acl(struct corral *client, const char *path,
@@ -215,8 +221,8 @@ int corral_set_acl(struct corral *client, const char *path,
     code = acl_copy_init(&copy, client, acl, &request.set_acl.acl,
                          &request.set_acl.acl_count);
     if (code == CORRAL_OK) {
-        code =
-            submit_path_request(client, &request, &request.set_acl.path, path, NULL, done, arg);
+        code = submit_path_request(client, &request, &request.set_acl.path,
+                                   path, NULL, done, arg);
         acl_copy_finish(&copy);
     }
     return code;
@@ -227,7 +233,8 @@ int corral_sync(struct corral *client, const char *path, corral_done_fn *done,
 {
     struct client_request request = {.op = ZK_OP_SYNC};
 
-    return submit_path_request(client, &request, &request.path.path, path, NULL, done, arg);
+    return submit_path_request(client, &request, &request.path.path, path, NULL,
+                               done, arg);
 }
 
 int corral_count(struct corral *client, const char *path, corral_done_fn *done,
@@ -235,7 +242,8 @@ int corral_count(struct corral *client, const char *path, corral_done_fn *done,
 {
     struct client_request request = {.op = ZK_OP_GET_ALL_CHILDREN_NUMBER};
 
-    return submit_path_request(client, &request, &request.path.path, path, NULL, done, arg);
+    return submit_path_request(client, &request, &request.path.path, path, NULL,
+                               done, arg);
 }
 
 static struct slice text_or_null(const char *text)
@@ -249,7 +257,8 @@ int corral_children_page(struct corral *client, const char *path,
     struct client_request request = {.op = ZK_OP_CHILDREN_PAGE,
                                      .page.after = text_or_null(after)};
 
-    return submit_path_request(client, &request, &request.page.path, path, NULL, done, arg);
+    return submit_path_request(client, &request, &request.page.path, path, NULL,
+                               done, arg);
 }
 
 /* Does not validate prefix as a path, because it is a string prefix: "/a/b"
@@ -367,9 +376,10 @@ int corral_add_auth(struct corral *client, const char *scheme, const void *cert,
 
 /* ---- watches ------------------------------------------------------------- */
 
-static int submit_read_request(struct corral *client, enum zk_op op, const char *path,
-                       enum watch_table table, const struct corral_watch *watch,
-                       corral_done_fn *done, void *arg)
+static int submit_read_request(struct corral *client, enum zk_op op,
+                               const char *path, enum watch_table table,
+                               const struct corral_watch *watch,
+                               corral_done_fn *done, void *arg)
 {
     struct client_request request = {.op = op,
                                      .path_watch.watch = watch != NULL};
@@ -378,32 +388,32 @@ static int submit_read_request(struct corral *client, enum zk_op op, const char 
     if (watch != NULL && watch->fn == NULL) {
         return reason_bad_arguments("a watch without a function");
     }
-    return submit_path_request(client, &request, &request.path_watch.path, path, &watching,
-               done, arg);
+    return submit_path_request(client, &request, &request.path_watch.path, path,
+                               &watching, done, arg);
 }
 
 int corral_exists(struct corral *client, const char *path,
                   const struct corral_watch *watch, corral_done_fn *done,
                   void *arg)
 {
-    return submit_read_request(client, ZK_OP_EXISTS, path, WATCH_EXISTS, watch, done,
-                       arg);
+    return submit_read_request(client, ZK_OP_EXISTS, path, WATCH_EXISTS, watch,
+                               done, arg);
 }
 
 int corral_get(struct corral *client, const char *path,
                const struct corral_watch *watch, corral_done_fn *done,
                void *arg)
 {
-    return submit_read_request(client, ZK_OP_GET_DATA, path, WATCH_DATA, watch, done,
-                       arg);
+    return submit_read_request(client, ZK_OP_GET_DATA, path, WATCH_DATA, watch,
+                               done, arg);
 }
 
 int corral_children(struct corral *client, const char *path,
                     const struct corral_watch *watch, corral_done_fn *done,
                     void *arg)
 {
-    return submit_read_request(client, ZK_OP_GET_CHILDREN2, path, WATCH_CHILD, watch,
-                       done, arg);
+    return submit_read_request(client, ZK_OP_GET_CHILDREN2, path, WATCH_CHILD,
+                               watch, done, arg);
 }
 
 int corral_add_watch(struct corral *client, const char *path,
@@ -422,8 +432,8 @@ int corral_add_watch(struct corral *client, const char *path,
         (mode != CORRAL_WATCH_PERSISTENT && mode != CORRAL_WATCH_RECURSIVE)) {
         return reason_bad_arguments("no watch, or an unknown mode");
     }
-    return submit_path_request(client, &request, &request.path_type.path, path, &watching, done,
-               arg);
+    return submit_path_request(client, &request, &request.path_type.path, path,
+                               &watching, done, arg);
 }
 
 int corral_remove_watches(struct corral *client, const char *path, int kind,
@@ -439,8 +449,8 @@ int corral_remove_watches(struct corral *client, const char *path, int kind,
         kind_there > CORRAL_WATCHES_RECURSIVE) {
         return reason_bad_arguments("no kind of watches: %d", kind);
     }
-    return submit_path_request(client, &request, &request.path_type.path, path, &watching, done,
-               arg);
+    return submit_path_request(client, &request, &request.path_type.path, path,
+                               &watching, done, arg);
 }
 
 int client_find(struct corral *client, const char *path,

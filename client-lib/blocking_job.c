@@ -49,8 +49,9 @@ static void *job_thread_main(void *arg)
     return NULL;
 }
 
-struct blocking_job *blocking_job_start_with_wake(void (*wake)(void *arg), void *arg,
-                                            const struct blocking_work *work)
+struct blocking_job *
+blocking_job_start_with_wake(void (*wake)(void *arg), void *arg,
+                             const struct blocking_work *work)
 {
     struct blocking_job *job = MEM_NEW(struct blocking_job);
     pthread_t thread;

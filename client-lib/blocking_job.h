@@ -22,8 +22,9 @@ struct blocking_job *blocking_job_start(struct corral *client,
                                         const struct blocking_work *work);
 /* Like blocking_job_start(), but calls wake(arg) on the job's thread when the
  * job finishes, instead of waking a client. */
-struct blocking_job *blocking_job_start_with_wake(void (*wake)(void *arg), void *arg,
-                                            const struct blocking_work *work);
+struct blocking_job *
+blocking_job_start_with_wake(void (*wake)(void *arg), void *arg,
+                             const struct blocking_work *work);
 /* Returns false if the job's owner has abandoned the job, so that run() can
  * stop early. */
 bool blocking_job_is_wanted(struct blocking_job *job);

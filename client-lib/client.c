@@ -44,7 +44,7 @@ static int init_fds_and_locks(struct corral *client)
         timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     if (client->wake.fd < 0 || client->sleep.fd < 0) {
         (void)reason_bad_arguments("cannot create a file descriptor: %s",
-                         errno_text(errno));
+                                   errno_text(errno));
         client_log(client, CORRAL_LOG_ERROR, "%s", corral_reason());
         close_fds(client);
         return CORRAL_SYSTEM_ERROR;
@@ -140,9 +140,10 @@ int client_create(const struct corral_options *options, enum driver driver,
     made->wake.fd = -1;
     if (options->timeout_ms < 0) {
         mem_free(made);
-        return reason_bad_arguments("invalid session timeout %d: expected a positive "
-                          "number of milliseconds, or 0 for the default",
-                          options->timeout_ms);
+        return reason_bad_arguments(
+            "invalid session timeout %d: expected a positive "
+            "number of milliseconds, or 0 for the default",
+            options->timeout_ms);
     }
     if (options->hosts == NULL ||
         hosts_create(options->hosts, options->keep_order, random_seed(), &hosts,
@@ -355,7 +356,8 @@ int corral_timeout_ms(const struct corral *client)
     return client == NULL ? 0 : atomic_load(&client->timeout_ms);
 }
 
-void client_get_server_address(const struct corral *client, char *text, size_t size)
+void client_get_server_address(const struct corral *client, char *text,
+                               size_t size)
 {
     lock_const(client);
     (void)snprintf(text, size, "%s", client->server);
@@ -400,7 +402,8 @@ int corral_time_left_ms(const struct corral *client)
     enum corral_state state = corral_state(client);
     int64_t since, left;
 
-    if (state == CORRAL_STATE_LOST || result_code_for_state(state) != CORRAL_OK) {
+    if (state == CORRAL_STATE_LOST ||
+        result_code_for_state(state) != CORRAL_OK) {
         return 0;
     }
     since = atomic_load(&client->alive_since_ms);

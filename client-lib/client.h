@@ -79,8 +79,8 @@ struct drive_hooks {
     void *connect_arg;
 };
 
-/* Running totals of submitted requests. Subtracting struct completion_totals yields the
- * outstanding requests. */
+/* Running totals of submitted requests. Subtracting struct completion_totals
+ * yields the outstanding requests. */
 struct submit_totals {
     int32_t next_xid;
     size_t count, bytes;
@@ -164,8 +164,8 @@ struct corral {
      * while the session is considered lost. */
     _Atomic int64_t alive_since_ms;
     _Atomic bool stepping;
-    /* True if waiter_end_with_timeout() has timed out and the client's thread has not
-     * run a posted function since then. */
+    /* True if waiter_end_with_timeout() has timed out and the client's thread
+     * has not run a posted function since then. */
     _Atomic bool unresponsive;
     _Atomic(pthread_t) stepper; /* the thread running the current step */
 
@@ -180,15 +180,15 @@ struct corral {
 
 /* What to do with a watch when its request completes. */
 enum watch_action_kind {
-    WATCH_ACTION_SET, /* register the watch if the request set it */
+    WATCH_ACTION_SET,   /* register the watch if the request set it */
     WATCH_ACTION_REMOVE /* remove the matching watches */
 };
 
 /* The watch that a pending request sets or removes. */
 struct watch_action {
     enum watch_action_kind kind;
-    /* An enum watch_table for WATCH_ACTION_SET. For WATCH_ACTION_REMOVE, an enum
-     * corral_watch_kind, optionally with CORRAL_WATCHES_LOCAL. */
+    /* An enum watch_table for WATCH_ACTION_SET. For WATCH_ACTION_REMOVE, an
+     * enum corral_watch_kind, optionally with CORRAL_WATCHES_LOCAL. */
     int what;
     bool all; /* remove the watches of all watchers (WATCH_ACTION_REMOVE) */
     struct corral_watch watch;
@@ -219,13 +219,14 @@ static inline enum conn_phase client_phase(const struct corral *client)
 void client_log(const struct corral *client, enum corral_log_level level,
                 const char *format, ...) __attribute__((format(printf, 3, 4)));
 static inline bool client_log_enabled(const struct corral *client,
-                               enum corral_log_level level)
+                                      enum corral_log_level level)
 {
     return level <= client->options.log_level;
 }
 /* Like corral_server(), but also reports the server while the client is still
  * connecting. */
-void client_get_server_address(const struct corral *client, char *text, size_t size);
+void client_get_server_address(const struct corral *client, char *text,
+                               size_t size);
 /* Records why the client has no connection: "WHAT: CAUSE". */
 void client_set_failure(struct corral *client, const char *what,
                         const char *cause);
@@ -278,10 +279,11 @@ struct completion {
  * release callback is not invoked. */
 int client_submit(struct corral *client, struct client_request *request,
                   const struct completion *asked);
-/* Creates the record of a watch to set or remove. Returns NULL for WATCH_ACTION_SET
- * if watch is NULL. */
-struct watch_action *watch_action_create(enum watch_action_kind kind, int what, struct slice path,
-                           const struct corral_watch *watch);
+/* Creates the record of a watch to set or remove. Returns NULL for
+ * WATCH_ACTION_SET if watch is NULL. */
+struct watch_action *watch_action_create(enum watch_action_kind kind, int what,
+                                         struct slice path,
+                                         const struct corral_watch *watch);
 /* Frees extra, and invokes the release callback of a watch that was never
  * registered. */
 void watch_action_destroy(struct watch_action *extra);
@@ -320,10 +322,11 @@ void client_finish(struct corral *client);
 /* Completes a request: sets or removes its watch, invokes its callback and
  * frees its extra. */
 void client_complete_request(struct corral *client, struct pending *pending,
-                   const struct corral_result *result);
+                             const struct corral_result *result);
 void client_fail_request(struct corral *client, struct pending *pending,
-                        int code);
+                         int code);
 /* Counts a request as no longer outstanding, without invoking its callback. */
-void client_count_completed(struct corral *client, const struct pending *pending);
+void client_count_completed(struct corral *client,
+                            const struct pending *pending);
 
 #endif

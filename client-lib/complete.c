@@ -5,7 +5,8 @@
 #include "client-lib/reason.h"
 #include "client-lib/watches.h"
 
-void client_count_completed(struct corral *client, const struct pending *pending)
+void client_count_completed(struct corral *client,
+                            const struct pending *pending)
 {
     size_t count =
         atomic_load_explicit(&client->done.count, memory_order_relaxed);
@@ -21,7 +22,8 @@ void client_count_completed(struct corral *client, const struct pending *pending
 
 /* Registers the request's watch if the reply's code shows that the server has
  * set it. Ownership of the watch then passes to the watch set. */
-static void set_watch(struct corral *client, struct watch_action *extra, int code)
+static void set_watch(struct corral *client, struct watch_action *extra,
+                      int code)
 {
     enum watch_table table = (enum watch_table)extra->what;
 
@@ -36,8 +38,8 @@ static void set_watch(struct corral *client, struct watch_action *extra, int cod
     extra->watch.release = NULL;
 }
 
-static int remove_watches(struct corral *client, const struct watch_action *extra,
-                          int code)
+static int remove_watches(struct corral *client,
+                          const struct watch_action *extra, int code)
 {
     struct watches *watches = client->conn.session.watches;
     const struct corral_watch *watch = extra->all ? NULL : &extra->watch;
@@ -63,7 +65,8 @@ static int remove_watches(struct corral *client, const struct watch_action *extr
 /* Removes the server-side watch if no local watchers remain. The original
  * removal was sent as checkWatches because other watchers needed the watch, but
  * they may have gone since. */
-static void remove_server_side_watch(struct corral *client, const struct watch_action *extra)
+static void remove_server_side_watch(struct corral *client,
+                                     const struct watch_action *extra)
 {
     static const struct corral_watch nobody = {.fn = NULL};
     struct slice path = slice_make(extra->path, extra->path_len);
@@ -73,13 +76,15 @@ static void remove_server_side_watch(struct corral *client, const struct watch_a
     struct completion asked = {.done = NULL};
 
     if (!watches_has(client->conn.session.watches, path, kind, NULL)) {
-        asked.extra = watch_action_create(WATCH_ACTION_REMOVE, kind, path, &nobody);
+        asked.extra =
+            watch_action_create(WATCH_ACTION_REMOVE, kind, path, &nobody);
         (void)client_submit(client, &request, &asked);
     }
 }
 
-static void complete_watch_request(struct corral *client, struct pending *pending,
-                         const struct corral_result *result)
+static void complete_watch_request(struct corral *client,
+                                   struct pending *pending,
+                                   const struct corral_result *result)
 {
     struct watch_action *extra = pending->extra;
     struct corral_result changed = *result;
@@ -103,7 +108,7 @@ static void complete_watch_request(struct corral *client, struct pending *pendin
 }
 
 void client_complete_request(struct corral *client, struct pending *pending,
-                   const struct corral_result *result)
+                             const struct corral_result *result)
 {
     client_count_completed(client, pending);
     if (pending->extra != NULL) {
@@ -114,7 +119,7 @@ void client_complete_request(struct corral *client, struct pending *pending,
 }
 
 void client_fail_request(struct corral *client, struct pending *pending,
-                        int code)
+                         int code)
 {
     struct corral_result result = {.code = code};
 

@@ -146,8 +146,8 @@ static void read_from_socket(struct corral *client)
             return;
         }
         if (got <= 0) {
-            conn_disconnect(client,
-                       got == 0 ? "closed by the server" : conn_error_text(conn));
+            conn_disconnect(client, got == 0 ? "closed by the server"
+                                             : conn_error_text(conn));
             return;
         }
         link->held = link->held && (size_t)got == space;
@@ -289,7 +289,8 @@ static void fill_send_window(struct conn *conn, int64_t now_ms)
         /* The byte limit never blocks a request if no other request is in
          * flight. */
         if (request_queue_in_flight(sent) >= outbox->window ||
-            (request_queue_in_flight(sent) > 0 && sent->bytes + size > bytes_max)) {
+            (request_queue_in_flight(sent) > 0 &&
+             sent->bytes + size > bytes_max)) {
             outbox->window_was_full = true;
             break;
         }
@@ -505,8 +506,8 @@ void conn_terminate(struct corral *client, int state, int code)
     search->names = NULL;
     search->recheck = false;
     conn->phase = CONN_OVER;
-    /* Clear alive_since_ms, so that check_session_lost() cannot replace the final state
-     * with LOST. */
+    /* Clear alive_since_ms, so that check_session_lost() cannot replace the
+     * final state with LOST. */
     atomic_store(&client->alive_since_ms, 0);
     client_set_state(client, (enum corral_state)state);
     conn_fail_all(client, code);

@@ -84,7 +84,7 @@ struct link {
     /* The ID of the stale session that this connection was opened to close, or
      * 0. */
     uint64_t stale_id;
-    bool closing_stale;        /* closeSession was sent for the stale session */
+    bool closing_stale;       /* closeSession was sent for the stale session */
     int64_t attempt_until_ms; /* deadline for connect and handshake */
     int64_t handshake_ms;     /* when the handshake was sent */
     int64_t up_since_ms, heard_ms, sent_ms;
@@ -159,7 +159,8 @@ struct session {
     int stale_resumes; /* attempts to close the current stale session */
     struct watches *watches;
     struct list auths;
-    struct list history_listeners; /* change feed listeners (see history/history.h) */
+    struct list
+        history_listeners; /* change feed listeners (see history/history.h) */
 };
 
 struct conn {
@@ -249,7 +250,7 @@ void handshake_publish_session(struct corral *client);
 /* Stores credentials so that they are resent on every later connection. The
  * connection owns the result. */
 struct auth *handshake_store_auth(struct corral *client, struct slice frame,
-                                 const struct pending *pending);
+                                  const struct pending *pending);
 /* Invokes the callback of an auth request, unless it has already been
  * invoked. */
 void handshake_complete_auth(struct auth *auth, int code);
@@ -267,8 +268,8 @@ int64_t handshake_oldest_auth_ms(const struct conn *conn);
 
 /* ---- login.c ------------------------------------------------------------- */
 
-/* Starts SASL authentication, which ends either by calling handshake_complete() or
- * by closing the connection. */
+/* Starts SASL authentication, which ends either by calling handshake_complete()
+ * or by closing the connection. */
 void login_begin(struct corral *client);
 void login_handle_reply(struct corral *client, struct slice frame);
 /* Continues the SASL exchange if its background step has finished. */

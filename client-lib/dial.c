@@ -84,8 +84,9 @@ void dial_resolve_hosts(struct corral *client, int64_t now_ms)
     int lookup_wait_ms = corral_timeout_ms(client) / 6;
 
     names_start_lookups(client->conn.search.names, client, now_ms,
-              lookup_wait_ms < RESOLVE_WAIT_MAX_MS ? lookup_wait_ms
-                                                  : RESOLVE_WAIT_MAX_MS);
+                        lookup_wait_ms < RESOLVE_WAIT_MAX_MS
+                            ? lookup_wait_ms
+                            : RESOLVE_WAIT_MAX_MS);
 }
 
 static void begin_round(struct corral *client)
@@ -100,7 +101,8 @@ static void begin_round(struct corral *client)
     search->addresses =
         mem_realloc(search->addresses,
                     (search->addresses_count + 1) * sizeof(*search->addresses));
-    if (search->addresses_count == 0 && names_last_error(search->names) != NULL) {
+    if (search->addresses_count == 0 &&
+        names_last_error(search->names) != NULL) {
         search->reason = names_last_error(search->names);
         client_set_failure(client, "cannot resolve the hosts", search->reason);
     }
@@ -234,8 +236,9 @@ void dial_on_connect_done(struct corral *client)
     }
 }
 
-static void connect_to_address(struct corral *client, const struct host_address *address,
-                 int64_t now_ms)
+static void connect_to_address(struct corral *client,
+                               const struct host_address *address,
+                               int64_t now_ms)
 {
     struct conn *conn = &client->conn;
     struct link *link = &conn->link;
@@ -377,7 +380,8 @@ static int64_t reply_deadline_ms(const struct corral *client)
     int64_t at_ms;
 
     if (request_queue_in_flight(&outbox->sent) > 0) {
-        int64_t sent_ms = request_queue_at(&outbox->sent, outbox->sent.head)->at_ms;
+        int64_t sent_ms =
+            request_queue_at(&outbox->sent, outbox->sent.head)->at_ms;
 
         oldest_ms = oldest_ms == 0 || sent_ms < oldest_ms ? sent_ms : oldest_ms;
     }
@@ -407,7 +411,7 @@ static void poll_writable_probe(struct corral *client, int64_t now_ms)
             if (client->hooks.connect == NULL) {
                 probe->job =
                     find_server_writable(client, search->addresses,
-                                  search->addresses_count, conn->secure);
+                                         search->addresses_count, conn->secure);
             }
         }
         return;
@@ -462,8 +466,8 @@ static void expire_queued_requests(struct corral *client, int64_t now_ms)
     int64_t timeout_ms = corral_timeout_ms(client);
 
     while (!request_queue_empty(&outbox->sent) &&
-           now_ms >=
-               request_queue_at(&outbox->sent, outbox->sent.head)->at_ms + timeout_ms) {
+           now_ms >= request_queue_at(&outbox->sent, outbox->sent.head)->at_ms +
+                         timeout_ms) {
         struct pending pending = request_queue_pop(&outbox->sent);
 
         outbox->at += pending.size;
@@ -610,8 +614,9 @@ int conn_wait_ms(const struct corral *client, int64_t now_ms)
     }
     if (conn->phase != CONN_UP && !request_queue_empty(&outbox->sent)) {
         shorten_wait(&wait_ms,
-               request_queue_at(&outbox->sent, outbox->sent.head)->at_ms + timeout_ms,
-               now_ms);
+                     request_queue_at(&outbox->sent, outbox->sent.head)->at_ms +
+                         timeout_ms,
+                     now_ms);
     }
     if (conn->phase != CONN_UP && !list_empty(&conn->session.auths)) {
         int64_t asked_ms = handshake_oldest_auth_ms(conn);

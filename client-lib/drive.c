@@ -22,7 +22,8 @@ int drive_open(const struct corral_options *options, struct corral **client)
 /* Arms the suspend-aware timer. A timer that is already set to an earlier time
  * is left alone, because a busy client's deadline moves with every reply and an
  * early wakeup is harmless. */
-static void arm_sleep_timer(struct corral *client, int timeout_ms, int64_t now_ms)
+static void arm_sleep_timer(struct corral *client, int timeout_ms,
+                            int64_t now_ms)
 {
     bool is_over = client->sleep.due_ms != 0 && client->sleep.due_ms <= now_ms;
     int64_t due_ms = timeout_ms < SLEEP_LEAST_MS ? 0 : now_ms + timeout_ms;
@@ -61,7 +62,7 @@ void drive_get_interest(struct corral *client, struct drive_interest *wants)
         return;
     }
     wants->timeout_ms = min_timeout(conn_wait_ms(client, now_ms),
-                              client_post_wait_ms(client, now_ms));
+                                    client_post_wait_ms(client, now_ms));
     if (client->closing) {
         int64_t left_ms = client->close_until_ms - now_ms;
 
@@ -140,8 +141,8 @@ void drive_flush_requests(struct corral *client)
     conn->pushing = true;
     conn_flush(client);
     conn->pushing = false;
-    client->work.left = !client_prepare_to_sleep(client) || conn->link.input_left ||
-                        conn->link.held;
+    client->work.left = !client_prepare_to_sleep(client) ||
+                        conn->link.input_left || conn->link.held;
 }
 
 int drive_wake_fd(const struct corral *client)
@@ -156,7 +157,8 @@ int drive_sleep_fd(const struct corral *client)
 
 void drive_close(struct corral *client, bool leave)
 {
-    struct close_request request = {.ending = leave ? ENDING_LEAVE : ENDING_CLOSE};
+    struct close_request request = {.ending =
+                                        leave ? ENDING_LEAVE : ENDING_CLOSE};
 
     client_request_close(client, &request);
 }

@@ -48,7 +48,8 @@ static void resolve_name(struct blocking_job *job, void *arg)
 }
 
 struct blocking_job *find_server_by_name(struct corral *client,
-                                  const struct host_name *name, int family)
+                                         const struct host_name *name,
+                                         int family)
 {
     struct find_job *find = MEM_NEW(struct find_job);
 
@@ -67,8 +68,9 @@ static bool server_is_writable(const struct find_job *find, size_t index)
         .host = find->secure == NULL ? NULL : find->hosts[index]};
     struct buf answer = {0};
     const char *why;
-    bool writable = four_letter_send(&server, "isro", PROBE_MS, &answer, &why) == 0 &&
-                    slice_equal(buf_bytes(&answer), SLICE_LITERAL("rw"));
+    bool writable =
+        four_letter_send(&server, "isro", PROBE_MS, &answer, &why) == 0 &&
+        slice_equal(buf_bytes(&answer), SLICE_LITERAL("rw"));
 
     buf_finish(&answer);
     return writable;
@@ -92,8 +94,8 @@ static void probe_servers(struct blocking_job *job, void *arg)
 }
 
 struct blocking_job *find_server_writable(struct corral *client,
-                                   const struct host_address *addresses,
-                                   size_t count, struct secure *secure)
+                                          const struct host_address *addresses,
+                                          size_t count, struct secure *secure)
 {
     struct find_job *find = MEM_NEW(struct find_job);
 
@@ -118,7 +120,7 @@ struct blocking_job *find_server_writable(struct corral *client,
 }
 
 const struct host_address *find_server_result(const struct blocking_job *job,
-                                       size_t *count, int *error)
+                                              size_t *count, int *error)
 {
     const struct find_job *find = blocking_job_arg(job);
 

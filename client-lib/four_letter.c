@@ -30,14 +30,17 @@ static const char *error_text(const struct stream *stream, ssize_t err)
     if (stream->tls == NULL) {
         return errno_text(errno);
     }
-    (void)snprintf(text, sizeof(text), "TLS: %s", tls_error_message(stream->tls));
+    (void)snprintf(text, sizeof(text), "TLS: %s",
+                   tls_error_message(stream->tls));
     return text;
 }
 
 /* Sends the request and reads until the server closes the connection. Returns
  * NULL, or the reason for the failure. */
-static const char *send_and_read_response(struct stream *stream, struct wait_limit limit,
-                            struct slice request, struct buf *answer)
+static const char *send_and_read_response(struct stream *stream,
+                                          struct wait_limit limit,
+                                          struct slice request,
+                                          struct buf *answer)
 {
     uint8_t bytes[READ_SIZE];
     ssize_t result = blocking_send(stream, request, limit);
@@ -55,8 +58,9 @@ static const char *send_and_read_response(struct stream *stream, struct wait_lim
     return result == 0 ? NULL : error_text(stream, result);
 }
 
-static int query_address(const struct four_letter_server *server, struct slice request,
-                       int timeout_ms, struct buf *answer, const char **why)
+static int query_address(const struct four_letter_server *server,
+                         struct slice request, int timeout_ms,
+                         struct buf *answer, const char **why)
 {
     struct wait_limit limit = {.deadline_ms = clock_monotonic_ms() + timeout_ms,
                                .stop_fd = -1};
@@ -65,7 +69,8 @@ static int query_address(const struct four_letter_server *server, struct slice r
                                server->address->len, 0, limit);
 
     if (err == 0 && server->secure != NULL) {
-        stream.tls = secure_create_stream(server->secure, stream.fd, server->host);
+        stream.tls =
+            secure_create_stream(server->secure, stream.fd, server->host);
         err = blocking_handshake(&stream, limit);
     }
     *why = err != 0 ? error_text(&stream, err)
@@ -74,15 +79,16 @@ static int query_address(const struct four_letter_server *server, struct slice r
     return *why == NULL ? 0 : ERR_IO;
 }
 
-int four_letter_send(const struct four_letter_server *server, const char *word, int timeout_ms,
-             struct buf *answer, const char **why)
+int four_letter_send(const struct four_letter_server *server, const char *word,
+                     int timeout_ms, struct buf *answer, const char **why)
 {
-    return query_address(server, slice_from_text(word), timeout_ms, answer, why);
+    return query_address(server, slice_from_text(word), timeout_ms, answer,
+                         why);
 }
 
-int four_letter_send_raw(const struct host_name *name, const struct secure *secure,
-                  struct slice request, int timeout_ms, struct buf *answer,
-                  const char **why)
+int four_letter_send_raw(const struct host_name *name,
+                         const struct secure *secure, struct slice request,
+                         int timeout_ms, struct buf *answer, const char **why)
 {
     struct host_address addresses[ADDRESSES_MAX];
     int error;
@@ -102,10 +108,11 @@ int four_letter_send_raw(const struct host_name *name, const struct secure *secu
     return ERR_IO;
 }
 
-int four_letter_send_to_host(const struct host_name *name, const struct secure *secure,
-                  const char *word, int timeout_ms, struct buf *answer,
-                  const char **why)
+int four_letter_send_to_host(const struct host_name *name,
+                             const struct secure *secure, const char *word,
+                             int timeout_ms, struct buf *answer,
+                             const char **why)
 {
     return four_letter_send_raw(name, secure, slice_from_text(word), timeout_ms,
-                         answer, why);
+                                answer, why);
 }

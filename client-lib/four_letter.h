@@ -18,18 +18,19 @@ struct four_letter_server {
  * Blocks for at most timeout_ms, and may be called on any thread. On failure,
  * returns ERR_IO and sets *why to a message that is valid until this thread's
  * next call. */
-int four_letter_send(const struct four_letter_server *server, const char *word, int timeout_ms,
-             struct buf *answer, const char **why);
+int four_letter_send(const struct four_letter_server *server, const char *word,
+                     int timeout_ms, struct buf *answer, const char **why);
 
-/* Like four_letter_send(), but resolves a host name and tries its addresses until one
- * responds. */
-int four_letter_send_to_host(const struct host_name *name, const struct secure *secure,
-                  const char *word, int timeout_ms, struct buf *answer,
-                  const char **why);
-/* Like four_letter_send_to_host(), but sends arbitrary bytes. Works with any server that
- * closes the connection after responding. */
-int four_letter_send_raw(const struct host_name *name, const struct secure *secure,
-                  struct slice request, int timeout_ms, struct buf *answer,
-                  const char **why);
+/* Like four_letter_send(), but resolves a host name and tries its addresses
+ * until one responds. */
+int four_letter_send_to_host(const struct host_name *name,
+                             const struct secure *secure, const char *word,
+                             int timeout_ms, struct buf *answer,
+                             const char **why);
+/* Like four_letter_send_to_host(), but sends arbitrary bytes. Works with any
+ * server that closes the connection after responding. */
+int four_letter_send_raw(const struct host_name *name,
+                         const struct secure *secure, struct slice request,
+                         int timeout_ms, struct buf *answer, const char **why);
 
 #endif

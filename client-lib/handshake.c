@@ -28,8 +28,9 @@
  * needs a separate connection. The request asks for the minimum timeout, so
  * that the session expires quickly even if the client lacks the credentials to
  * close it. */
-static void request_stale_session(struct corral *client, struct saved_session *stale,
-                          struct zk_connect_request *request)
+static void request_stale_session(struct corral *client,
+                                  struct saved_session *stale,
+                                  struct zk_connect_request *request)
 {
     if (client->guarded.own != NULL &&
         own_sessions_peek_stale(client->guarded.own, stale)) {
@@ -106,7 +107,7 @@ void handshake_publish_session(struct corral *client)
 
     if (client->conn.phase == CONN_UP && !client->conn.link.read_only &&
         !guarded_record_session(&client->guarded, &client->session,
-                      corral_timeout_ms(client))) {
+                                corral_timeout_ms(client))) {
         client_log(client, CORRAL_LOG_WARN,
                    "state_file: %s; the next start will not know this session",
                    errno_text(errno));
@@ -156,8 +157,8 @@ void handshake_begin(struct corral *client, int64_t now_ms)
 }
 
 static void store_session(struct corral *client,
-                         const struct zk_connect_response *response,
-                         bool read_only)
+                          const struct zk_connect_response *response,
+                          bool read_only)
 {
     int timeout_ms = response->timeout;
 
@@ -274,7 +275,7 @@ void handshake_handle_reply(struct corral *client, struct slice frame)
 /* ---- credentials --------------------------------------------------------- */
 
 struct auth *handshake_store_auth(struct corral *client, struct slice frame,
-                                 const struct pending *pending)
+                                  const struct pending *pending)
 {
     struct auth *auth = MEM_NEW(struct auth);
 

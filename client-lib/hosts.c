@@ -202,7 +202,8 @@ static int parse_host(struct hosts *hosts, struct slice text,
  * extra commas. The chroot must follow the last host, or be repeated after
  * every host. A chroot after only the first host is an error, rather than a
  * znode named "app,host2". */
-static int parse_connect_string(struct hosts *hosts, struct slice text, const char **reason)
+static int parse_connect_string(struct hosts *hosts, struct slice text,
+                                const char **reason)
 {
     struct slice chroot = SLICE_LITERAL("");
     /* counts of hosts with and without a chroot */
@@ -224,8 +225,8 @@ static int parse_connect_string(struct hosts *hosts, struct slice text, const ch
             return ERR_MALFORMED;
         }
         if (slash > 0) {
-            err =
-                parse_host(hosts, trim_spaces(slice_make(part.ptr, slash)), reason);
+            err = parse_host(hosts, trim_spaces(slice_make(part.ptr, slash)),
+                             reason);
         }
         if (err == 0 && chroots > 0 &&
             (bare > 0 || !slice_equal(path, chroot))) {
@@ -326,7 +327,7 @@ static void shuffle_addresses(struct hosts *hosts)
 /* Returns true if two socket addresses are equal. Compares individual fields,
  * because the padding may differ. */
 static bool sockaddr_equal(const struct sockaddr *a, socklen_t a_len,
-                    const struct sockaddr *b, socklen_t b_len)
+                           const struct sockaddr *b, socklen_t b_len)
 {
     if (a_len != b_len || a->sa_family != b->sa_family) {
         return false;
@@ -352,14 +353,14 @@ static bool sockaddr_equal(const struct sockaddr *a, socklen_t a_len,
 
 /* Returns the index of addr in the current round, or round_count if it is not
  * there. */
-static size_t find_address(const struct hosts *hosts, const struct sockaddr *addr,
-                   socklen_t len)
+static size_t find_address(const struct hosts *hosts,
+                           const struct sockaddr *addr, socklen_t len)
 {
     size_t at = 0;
 
     while (at < hosts->round_count &&
-           !sockaddr_equal((const void *)&hosts->round[at].addr, hosts->round[at].len,
-                    addr, len)) {
+           !sockaddr_equal((const void *)&hosts->round[at].addr,
+                           hosts->round[at].len, addr, len)) {
         at++;
     }
     return at;

@@ -89,7 +89,8 @@ static void move_frames_to_outbox(struct conn *conn, struct inbox *taken)
 
 /* Returns true if sending this removal to the server would also remove the
  * watch that `set` registers for a different watcher. */
-static bool removal_affects_watch(const struct watch_action *remove, const struct watch_action *set)
+static bool removal_affects_watch(const struct watch_action *remove,
+                                  const struct watch_action *set)
 {
     return !remove->all &&
            (remove->watch.fn != set->watch.fn ||
@@ -97,26 +98,28 @@ static bool removal_affects_watch(const struct watch_action *remove, const struc
            slice_equal(slice_make(remove->path, remove->path_len),
                        slice_make(set->path, set->path_len)) &&
            watches_table_matches_kind((enum watch_table)set->what,
-                               remove->what & ~CORRAL_WATCHES_LOCAL);
+                                      remove->what & ~CORRAL_WATCHES_LOCAL);
 }
 
 /* Returns true if other watchers or pending requests still need the server-side
  * watch. */
-static bool server_watch_still_needed(const struct conn *conn, const struct watch_action *remove)
+static bool server_watch_still_needed(const struct conn *conn,
+                                      const struct watch_action *remove)
 {
     const struct outbox *outbox = &conn->outbox;
     const struct corral_watch *watch = remove->all ? NULL : &remove->watch;
     struct slice path = slice_make(remove->path, remove->path_len);
 
     if (watches_others_remain(conn->session.watches, path,
-                            remove->what & ~CORRAL_WATCHES_LOCAL, watch)) {
+                              remove->what & ~CORRAL_WATCHES_LOCAL, watch)) {
         return true;
     }
     if (outbox->extras <= 1) {
         return false;
     }
     for (size_t at = outbox->sent.head; at != outbox->sent.tail; at++) {
-        const struct watch_action *extra = request_queue_at(&outbox->sent, at)->extra;
+        const struct watch_action *extra =
+            request_queue_at(&outbox->sent, at)->extra;
 
         if (extra != NULL && extra->kind == WATCH_ACTION_SET &&
             removal_affects_watch(remove, extra)) {
@@ -130,7 +133,7 @@ static bool server_watch_still_needed(const struct conn *conn, const struct watc
  * removal to checkWatches if the server-side watch must be kept. Returns false
  * if the request must not be queued for sending. */
 static bool prepare_special_request(struct corral *client, struct pending *item,
-                         uint8_t *frame)
+                                    uint8_t *frame)
 {
     struct conn *conn = &client->conn;
 
@@ -148,7 +151,8 @@ static bool prepare_special_request(struct corral *client, struct pending *item,
     }
     if (item->extra != NULL) {
         conn->outbox.extras++;
-        if (item->extra->kind == WATCH_ACTION_REMOVE && server_watch_still_needed(conn, item->extra)) {
+        if (item->extra->kind == WATCH_ACTION_REMOVE &&
+            server_watch_still_needed(conn, item->extra)) {
             item->op = ZK_OP_CHECK_WATCHES;
             bytes_store32(frame + TYPE_AT, (uint32_t)item->op);
         }

@@ -37,7 +37,8 @@ static const char *strip_chroot(struct corral *client, struct slice path)
 static void notify_history_listeners(struct corral *client, const char *path)
 {
     LIST_EACH (&client->conn.session.history_listeners, at, after) {
-        struct history_listener *listener = LIST_ENTRY(at, struct history_listener, link);
+        struct history_listener *listener =
+            LIST_ENTRY(at, struct history_listener, link);
 
         if (strcmp(listener->path, path) == 0) {
             listener->fn(listener->arg);
@@ -53,16 +54,18 @@ static void on_event(struct corral *client, struct slice frame)
     struct corral_event event;
 
     if (client_reply_header_decode(frame, &header) != 0 ||
-        client_event_decode(slice_after(frame, ZK_REPLY_HEADER_SIZE), &wire_event) !=
-            0) {
+        client_event_decode(slice_after(frame, ZK_REPLY_HEADER_SIZE),
+                            &wire_event) != 0) {
         conn_disconnect(client, "a notification that does not parse");
         return;
     }
-    if (wire_event.type == ZK_EVENT_CHANGES && !slice_is_absent(wire_event.path)) {
+    if (wire_event.type == ZK_EVENT_CHANGES &&
+        !slice_is_absent(wire_event.path)) {
         notify_history_listeners(client, strip_chroot(client, wire_event.path));
         return;
     }
-    if (wire_event.type < CORRAL_EVENT_CREATED || wire_event.type > CORRAL_EVENT_CHILDREN ||
+    if (wire_event.type < CORRAL_EVENT_CREATED ||
+        wire_event.type > CORRAL_EVENT_CHILDREN ||
         slice_is_absent(wire_event.path)) {
         client_log(client, CORRAL_LOG_WARN, "a notification of unknown type %d",
                    (int)wire_event.type);
@@ -114,7 +117,8 @@ static void pop_auth_requests(struct corral *client)
     struct outbox *outbox = &client->conn.outbox;
 
     while (request_queue_in_flight(&outbox->sent) > 0 &&
-           request_queue_at(&outbox->sent, outbox->sent.head)->op == ZK_OP_AUTH) {
+           request_queue_at(&outbox->sent, outbox->sent.head)->op ==
+               ZK_OP_AUTH) {
         struct pending auth = request_queue_pop(&outbox->sent);
 
         client_count_completed(client, &auth);
@@ -169,9 +173,10 @@ static void set_reason(const struct pending *pending, struct slice frame,
         reason_set(REASON_NO_SPACE);
     } else if (code == CORRAL_MARSHALLING_ERROR &&
                pending->parts > ZK_MULTI_PARTS_MAX) {
-        (void)reason_bad_arguments("too many operations in one multi: %u, but the server "
-                         "accepts at most %d",
-                         pending->parts, ZK_MULTI_PARTS_MAX);
+        (void)reason_bad_arguments(
+            "too many operations in one multi: %u, but the server "
+            "accepts at most %d",
+            pending->parts, ZK_MULTI_PARTS_MAX);
     } else if (code == CORRAL_MARSHALLING_ERROR) {
         const struct client_op *op = client_op_find(pending->op);
 
@@ -186,7 +191,7 @@ static void set_reason(const struct pending *pending, struct slice frame,
 }
 
 static void on_reply(struct corral *client, struct slice frame,
-                      const struct zk_reply_header *header)
+                     const struct zk_reply_header *header)
 {
     struct conn *conn = &client->conn;
     struct session *session = &conn->session;
@@ -197,12 +202,14 @@ static void on_reply(struct corral *client, struct slice frame,
 
     pop_auth_requests(client);
     if (request_queue_in_flight(&outbox->sent) == 0 ||
-        request_queue_at(&outbox->sent, outbox->sent.head)->xid != header->xid) {
+        request_queue_at(&outbox->sent, outbox->sent.head)->xid !=
+            header->xid) {
         conn_disconnect(client, "an answer out of order");
         return;
     }
     pending = request_queue_pop(&outbox->sent);
-    pop_auth_requests(client); /* auth replies may have arrived before this one */
+    pop_auth_requests(
+        client); /* auth replies may have arrived before this one */
     conn->link.answered_ms = pending.at_ms;
     record_session_alive(client, pending.at_ms);
     if ((int64_t)header->zxid > (int64_t)session->last_zxid) {

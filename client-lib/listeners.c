@@ -19,7 +19,8 @@ void client_set_state(struct corral *client, enum corral_state state)
 
 /* Sets the reason for any error that a listener reports because of this
  * state. */
-static void set_reason_for_state(const struct corral *client, enum corral_state state)
+static void set_reason_for_state(const struct corral *client,
+                                 enum corral_state state)
 {
     if (state == CORRAL_STATE_AUTH_FAILED) {
         client_report_failure(client);

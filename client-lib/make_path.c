@@ -55,22 +55,24 @@ int corral_make_path(struct corral *client, const char *path,
                      corral_done_fn *done, void *arg)
 {
     return start_make_path(&(struct make_path_job){.client = client,
-                                  .top = 1,
-                                  .kind = CORRAL_PERSISTENT,
-                                  .done = done,
-                                  .arg = arg},
-                 path);
+                                                   .top = 1,
+                                                   .kind = CORRAL_PERSISTENT,
+                                                   .done = done,
+                                                   .arg = arg},
+                           path);
 }
 
 int make_path_within_chroot(struct corral *client, const char *path,
-                    enum corral_kind kind, corral_done_fn *done, void *arg)
+                            enum corral_kind kind, corral_done_fn *done,
+                            void *arg)
 {
     return start_make_path(
-        &(struct make_path_job){.client = client,
-                         .top = client->chroot_len > 0 ? client->chroot_len : 1,
-                         .kind = kind,
-                         .done = done,
-                         .arg = arg},
+        &(struct make_path_job){
+            .client = client,
+            .top = client->chroot_len > 0 ? client->chroot_len : 1,
+            .kind = kind,
+            .done = done,
+            .arg = arg},
         path);
 }
 
@@ -129,8 +131,7 @@ static void on_reply(void *arg, const struct corral_result *result)
          * exists. */
         job->refusal = code;
         job->looking = again = true;
-    } else if (code == CORRAL_UNIMPLEMENTED &&
-               job->kind == CORRAL_CONTAINER) {
+    } else if (code == CORRAL_UNIMPLEMENTED && job->kind == CORRAL_CONTAINER) {
         job->kind = CORRAL_PERSISTENT;
         again = true;
     }

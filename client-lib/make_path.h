@@ -8,6 +8,7 @@
 #include <corral/corral.h>
 
 int make_path_within_chroot(struct corral *client, const char *path,
-                    enum corral_kind kind, corral_done_fn *done, void *arg);
+                            enum corral_kind kind, corral_done_fn *done,
+                            void *arg);
 
 #endif

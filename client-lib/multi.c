@@ -29,16 +29,16 @@ static int read_op(const struct op_array *given, size_t i, struct corral_op *op)
 
 /* Checks that the operations are either all reads or all writes, and that their
  * number and sizes are within the limits. */
-static int validate_ops(const struct corral *client, const struct op_array *given,
-                       bool *reads)
+static int validate_ops(const struct corral *client,
+                        const struct op_array *given, bool *reads)
 {
     size_t max = client->options.request_size_max;
 
     *reads = false;
     if (given->count > ZK_MULTI_REPLY_PARTS_MAX) {
         /* The client could not decode a reply with this many results. */
-        return reason_bad_arguments("too many: %zu operations, at most %d", given->count,
-                          ZK_MULTI_REPLY_PARTS_MAX);
+        return reason_bad_arguments("too many: %zu operations, at most %d",
+                                    given->count, ZK_MULTI_REPLY_PARTS_MAX);
     }
     for (size_t i = 0; i < given->count; i++) {
         struct corral_op op;
@@ -59,8 +59,10 @@ static int validate_ops(const struct corral *client, const struct op_array *give
     return CORRAL_OK;
 }
 
-static int build_create_request(struct corral *client, const struct corral_op *op,
-                       struct client_request *request, struct part *part)
+static int build_create_request(struct corral *client,
+                                const struct corral_op *op,
+                                struct client_request *request,
+                                struct part *part)
 {
     int code = api_create_request(client, &op->create, request, &part->acl);
 
@@ -73,12 +75,14 @@ static int build_create_request(struct corral *client, const struct corral_op *o
 }
 
 static int build_check_stat_request(const struct corral_op *op,
-                           struct client_request *request, struct slice path)
+                                    struct client_request *request,
+                                    struct slice path)
 {
     const struct corral_stat *stat = op->data;
 
     if (stat == NULL || op->len != sizeof(*stat)) {
-        return reason_bad_arguments("the data of CHECK_STAT are no struct corral_stat");
+        return reason_bad_arguments(
+            "the data of CHECK_STAT are no struct corral_stat");
     }
     request->op = ZK_OP_CHECK_STAT;
     request->check_stat = (struct zk_check_stat_request){
@@ -87,7 +91,7 @@ static int build_check_stat_request(const struct corral_op *op,
 }
 
 static int build_op_request(struct corral *client, const struct corral_op *op,
-                     struct client_request *request, struct part *part)
+                            struct client_request *request, struct part *part)
 {
     bool sequential =
         op->type == CORRAL_OP_CREATE && api_is_sequential(&op->create);

@@ -86,7 +86,7 @@ void names_destroy(struct names *names)
 /* Returns true if found contains the same addresses as the previous result.
  * Ignores the order, which DNS servers rotate. */
 static bool same_addresses(const struct lookup *lookup,
-                    const struct host_address *found, size_t count)
+                           const struct host_address *found, size_t count)
 {
     size_t same = 0;
 
@@ -130,7 +130,8 @@ static bool is_resolver_failure(int error)
 
 /* Records and logs a failed lookup, but only if both address families have
  * failed, because most names have only one. */
-static void record_lookup_failure(struct names *names, struct lookup *lookup, int error)
+static void record_lookup_failure(struct names *names, struct lookup *lookup,
+                                  int error)
 {
     struct lookup *other = other_family_lookup(lookup);
     struct lookup *first = first_lookup_of_name(lookup);
@@ -150,7 +151,8 @@ static void record_lookup_failure(struct names *names, struct lookup *lookup, in
 }
 
 static void store_lookup_result(struct names *names, struct lookup *lookup,
-                 const struct host_address *found, size_t count, int error)
+                                const struct host_address *found, size_t count,
+                                int error)
 {
     if (count == 0) {
         record_lookup_failure(names, lookup, error);
@@ -190,8 +192,8 @@ static void start_queued_lookups(struct names *names)
 
             store_lookup_result(names, lookup, &found, count, error);
         } else if (names->jobs < JOBS_MAX) {
-            lookup->job =
-                find_server_by_name(names->client, lookup->host, lookup->family);
+            lookup->job = find_server_by_name(names->client, lookup->host,
+                                              lookup->family);
             if (lookup->job == NULL) {
                 store_lookup_result(names, lookup, NULL, 0, EAI_AGAIN);
                 names->reason = "no thread to resolve names";
@@ -232,8 +234,8 @@ static bool any_name_resolved(const struct names *names)
     return false;
 }
 
-void names_start_lookups(struct names *names, struct corral *client, int64_t now_ms,
-               int lookup_wait_ms)
+void names_start_lookups(struct names *names, struct corral *client,
+                         int64_t now_ms, int lookup_wait_ms)
 {
     names->client = client;
     names->deadline_ms = now_ms + lookup_wait_ms;
@@ -291,12 +293,15 @@ bool names_ready(struct names *names, int64_t now_ms)
     if (names->enough_ms == 0 && all_names_resolved(names)) {
         names->enough_ms = now_ms + OTHER_FAMILY_WAIT_MS;
     }
-    return answered || (any_name_resolved(names) && now_ms >= ready_deadline_ms(names));
+    return answered ||
+           (any_name_resolved(names) && now_ms >= ready_deadline_ms(names));
 }
 
 int64_t names_due_ms(const struct names *names)
 {
-    return names->jobs > 0 && any_name_resolved(names) ? ready_deadline_ms(names) : 0;
+    return names->jobs > 0 && any_name_resolved(names)
+               ? ready_deadline_ms(names)
+               : 0;
 }
 
 bool names_are_conclusive(const struct names *names)

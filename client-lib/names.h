@@ -19,8 +19,8 @@ void names_destroy(struct names *names); /* accepts NULL */
  * the client. Addresses that are already known can be used immediately.
  * Otherwise, names_ready() waits for the first address, and waits for the
  * remaining lookups until lookup_wait_ms after this call. */
-void names_start_lookups(struct names *names, struct corral *client, int64_t now_ms,
-               int lookup_wait_ms);
+void names_start_lookups(struct names *names, struct corral *client,
+                         int64_t now_ms, int lookup_wait_ms);
 /* Collects finished lookups, and returns true if all lookups have finished. */
 bool names_all_lookups_done(struct names *names);
 /* Collects finished lookups, and returns true if a round of connection attempts

@@ -28,7 +28,8 @@ int reason_bad_arguments(const char *format, ...)
 
 int reason_too_big(size_t size, size_t max, const char *by)
 {
-    return reason_bad_arguments(TOO_BIG "%zu bytes, at most %zu (%s)", size, max, by);
+    return reason_bad_arguments(TOO_BIG "%zu bytes, at most %zu (%s)", size,
+                                max, by);
 }
 
 int reason_null_argument(const char *argument)
@@ -39,7 +40,8 @@ int reason_null_argument(const char *argument)
 int reason_check_data(const void *data, size_t len)
 {
     return data == NULL && len > 0
-               ? reason_bad_arguments("the data is NULL, but its length is %zu", len)
+               ? reason_bad_arguments("the data is NULL, but its length is %zu",
+                                      len)
                : CORRAL_OK;
 }
 

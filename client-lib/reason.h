@@ -17,9 +17,10 @@
 
 /* Sets the reason from a printf format, which may be "", and returns
  * CORRAL_BAD_ARGUMENTS. */
-int reason_bad_arguments(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* Like reason_bad_arguments(), for a size that exceeds max. `by` names the option or
- * configuration key that sets the limit. */
+int reason_bad_arguments(const char *format, ...)
+    __attribute__((format(printf, 1, 2)));
+/* Like reason_bad_arguments(), for a size that exceeds max. `by` names the
+ * option or configuration key that sets the limit. */
 int reason_too_big(size_t size, size_t max, const char *by);
 /* Like reason_bad_arguments(), for a required argument that is NULL. */
 int reason_null_argument(const char *argument);

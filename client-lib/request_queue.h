@@ -13,8 +13,8 @@ struct pending {
     corral_done_fn *done;
     void *arg;
     struct watch_action *extra; /* watch to set or remove, or NULL; owned */
-    int64_t at_ms;       /* when queued; updated when sent */
-    uint32_t size;       /* frame size, including the length prefix */
+    int64_t at_ms;              /* when queued; updated when sent */
+    uint32_t size;              /* frame size, including the length prefix */
     int32_t xid;
     int32_t op;     /* enum zk_op */
     uint32_t parts; /* number of operations in a multi */
@@ -29,7 +29,8 @@ struct request_queue {
     size_t bytes; /* total size of the requests in flight */
 };
 
-void request_queue_finish(struct request_queue *queue); /* the queue must be empty */
+void request_queue_finish(
+    struct request_queue *queue); /* the queue must be empty */
 void request_queue_reserve(struct request_queue *queue, size_t more);
 /* Frees the buffer if the queue is empty and has grown large during a burst. */
 void request_queue_shrink(struct request_queue *queue);
@@ -44,14 +45,16 @@ static inline bool request_queue_empty(const struct request_queue *queue)
     return queue->head == queue->tail;
 }
 
-static inline struct pending *request_queue_at(const struct request_queue *queue, size_t number)
+static inline struct pending *
+request_queue_at(const struct request_queue *queue, size_t number)
 {
     return &queue->items[number & (queue->capacity - 1)];
 }
 
 /* Appends a request. The caller must have reserved space with
  * request_queue_reserve(). */
-static inline void request_queue_push(struct request_queue *queue, const struct pending *pending)
+static inline void request_queue_push(struct request_queue *queue,
+                                      const struct pending *pending)
 {
     *request_queue_at(queue, queue->tail++) = *pending;
 }
@@ -71,7 +74,8 @@ static inline struct pending request_queue_pop(struct request_queue *queue)
 }
 
 /* Marks the first unsent request as sent. */
-static inline void request_queue_mark_sent(struct request_queue *queue, int64_t now_ms)
+static inline void request_queue_mark_sent(struct request_queue *queue,
+                                           int64_t now_ms)
 {
     struct pending *next = request_queue_at(queue, queue->unsent++);
 

@@ -7,8 +7,9 @@
 /* Converts the per-operation results of a multi. A failed write multi reports
  * errors only in these results, so the first error becomes the code of the
  * whole multi. */
-static void convert_multi_results(const struct client_reply *reply, size_t chroot_len,
-                     struct arena *arena, struct corral_result *result)
+static void convert_multi_results(const struct client_reply *reply,
+                                  size_t chroot_len, struct arena *arena,
+                                  struct corral_result *result)
 {
     size_t count = reply->multi.count;
     struct corral_result *parts = ARENA_NEW(arena, struct corral_result, count);
@@ -47,7 +48,7 @@ static struct slice strip_chroot(struct slice path, size_t chroot_len)
 }
 
 const char *result_convert_path(struct slice path, size_t chroot_len,
-                        struct arena *arena)
+                                struct arena *arena)
 {
     return result_copy_string(strip_chroot(path, chroot_len), arena);
 }
@@ -70,7 +71,7 @@ struct corral_stat result_convert_stat(const struct zk_stat *stat)
 }
 
 static const struct corral_stat *copy_stat(const struct zk_stat *stat,
-                                         struct arena *arena)
+                                           struct arena *arena)
 {
     struct corral_stat *copy = ARENA_NEW(arena, struct corral_stat, 1);
 
@@ -85,7 +86,7 @@ static void set_result_data(struct slice data, struct corral_result *result)
 }
 
 static void set_result_names(const struct slice *names, size_t count,
-                     struct arena *arena, struct corral_result *result)
+                             struct arena *arena, struct corral_result *result)
 {
     const char **texts = ARENA_NEW(arena, const char *, count);
 
@@ -99,8 +100,9 @@ static void set_result_names(const struct slice *names, size_t count,
 /* Converts the paths of a getEphemerals reply, dropping those outside the
  * chroot. The server matches string prefixes, so for the chroot "/a" it also
  * returns paths below "/ab". */
-static void convert_ephemeral_paths(const struct zk_strings_response *paths, size_t chroot_len,
-                     struct arena *arena, struct corral_result *result)
+static void convert_ephemeral_paths(const struct zk_strings_response *paths,
+                                    size_t chroot_len, struct arena *arena,
+                                    struct corral_result *result)
 {
     struct slice *inside = ARENA_NEW(arena, struct slice, paths->names_count);
     size_t count = 0;
@@ -116,8 +118,8 @@ static void convert_ephemeral_paths(const struct zk_strings_response *paths, siz
     set_result_names(inside, count, arena, result);
 }
 
-const struct corral_acl *result_convert_acl(const struct zk_acl *acl, size_t count,
-                                    struct arena *arena)
+const struct corral_acl *result_convert_acl(const struct zk_acl *acl,
+                                            size_t count, struct arena *arena)
 {
     struct corral_acl *items = ARENA_NEW(arena, struct corral_acl, count);
 
@@ -132,7 +134,8 @@ const struct corral_acl *result_convert_acl(const struct zk_acl *acl, size_t cou
 }
 
 static void convert_whoami_reply(const struct zk_who_am_i_response *infos,
-                     struct arena *arena, struct corral_result *result)
+                                 struct arena *arena,
+                                 struct corral_result *result)
 {
     struct corral_acl *items =
         ARENA_NEW(arena, struct corral_acl, infos->infos_count);
@@ -148,13 +151,14 @@ static void convert_whoami_reply(const struct zk_who_am_i_response *infos,
 }
 
 static const void *copy_to_arena(const void *record, size_t size,
-                            struct arena *arena)
+                                 struct arena *arena)
 {
     return arena_copy(arena, slice_make(record, size)).ptr;
 }
 
-static void convert_find_reply(const struct zk_find_response *found, size_t chroot_len,
-                     struct arena *arena, struct corral_result *result)
+static void convert_find_reply(const struct zk_find_response *found,
+                               size_t chroot_len, struct arena *arena,
+                               struct corral_result *result)
 {
     const struct found_page page = {found->walk, found->visited,
                                     found->unreadable};
@@ -194,8 +198,9 @@ struct found_node found_node(const struct corral_result *part)
     return node;
 }
 
-static void convert_reply_body(const struct client_reply *reply, size_t chroot_len,
-                    struct arena *arena, struct corral_result *result)
+static void convert_reply_body(const struct client_reply *reply,
+                               size_t chroot_len, struct arena *arena,
+                               struct corral_result *result)
 {
     switch (reply->op) {
         case ZK_OP_GET_DATA:
@@ -211,7 +216,8 @@ static void convert_reply_body(const struct client_reply *reply, size_t chroot_l
             return;
         case ZK_OP_CREATE:
         case ZK_OP_SYNC:
-            result->path = result_convert_path(reply->path.path, chroot_len, arena);
+            result->path =
+                result_convert_path(reply->path.path, chroot_len, arena);
             return;
         case ZK_OP_CREATE2:
         case ZK_OP_CREATE_CONTAINER:
@@ -221,16 +227,17 @@ static void convert_reply_body(const struct client_reply *reply, size_t chroot_l
             result->stat = copy_stat(&reply->path_stat.stat, arena);
             return;
         case ZK_OP_GET_CHILDREN:
-            set_result_names(reply->names.names, reply->names.names_count, arena,
-                     result);
+            set_result_names(reply->names.names, reply->names.names_count,
+                             arena, result);
             return;
         case ZK_OP_GET_CHILDREN2:
-            set_result_names(reply->children2.names, reply->children2.names_count,
-                     arena, result);
+            set_result_names(reply->children2.names,
+                             reply->children2.names_count, arena, result);
             result->stat = copy_stat(&reply->children2.stat, arena);
             return;
         case ZK_OP_CHILDREN_PAGE:
-            set_result_names(reply->page.names, reply->page.names_count, arena, result);
+            set_result_names(reply->page.names, reply->page.names_count, arena,
+                             result);
             result->stat = copy_stat(&reply->page.stat, arena);
             result->number = reply->page.left;
             return;

@@ -17,10 +17,10 @@ void result_from_reply(const struct client_reply *reply, size_t chroot_len,
  * result_from_reply(). */
 const char *result_copy_string(struct slice text, struct arena *arena);
 const char *result_convert_path(struct slice path, size_t chroot_len,
-                        struct arena *arena);
+                                struct arena *arena);
 struct corral_stat result_convert_stat(const struct zk_stat *stat);
-const struct corral_acl *result_convert_acl(const struct zk_acl *acl, size_t count,
-                                    struct arena *arena);
+const struct corral_acl *result_convert_acl(const struct zk_acl *acl,
+                                            size_t count, struct arena *arena);
 /* Returns a deep copy of result in a single allocation. The caller must free it
  * with corral_result_free(). */
 struct corral_result *result_copy(const struct corral_result *result);

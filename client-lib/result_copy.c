@@ -9,8 +9,9 @@ struct copier {
     size_t used;
 };
 
-static void copy_result_fields(struct copier *copier, const struct corral_result *from,
-                 struct corral_result *to);
+static void copy_result_fields(struct copier *copier,
+                               const struct corral_result *from,
+                               struct corral_result *to);
 
 struct corral_result *result_copy(const struct corral_result *result)
 {
@@ -36,7 +37,7 @@ void corral_result_free(struct corral_result *result)
 /* Reserves size aligned bytes in the output and copies from into them. Returns
  * the copy, or NULL if from is NULL or this is the measuring pass. */
 static void *copy_bytes(struct copier *copier, const void *from, size_t size,
-                  size_t align)
+                        size_t align)
 {
     uint8_t *dest;
 
@@ -60,8 +61,8 @@ static const char *copy_string(struct copier *copier, const char *text)
 static const char *const *copy_names(struct copier *copier,
                                      const char *const *names, size_t count)
 {
-    const char **to =
-        copy_bytes(copier, names, count * sizeof(*names), _Alignof(const char *));
+    const char **to = copy_bytes(copier, names, count * sizeof(*names),
+                                 _Alignof(const char *));
 
     for (size_t i = 0; i < count; i++) {
         const char *name = copy_string(copier, names[i]);
@@ -76,8 +77,8 @@ static const char *const *copy_names(struct copier *copier,
 static const struct corral_acl *
 copy_acl(struct copier *copier, const struct corral_acl *acl, size_t count)
 {
-    struct corral_acl *to =
-        copy_bytes(copier, acl, count * sizeof(*acl), _Alignof(struct corral_acl));
+    struct corral_acl *to = copy_bytes(copier, acl, count * sizeof(*acl),
+                                       _Alignof(struct corral_acl));
 
     for (size_t i = 0; i < count; i++) {
         const char *scheme = copy_string(copier, acl[i].scheme);
@@ -96,7 +97,7 @@ static const struct corral_result *copy_parts(struct copier *copier,
                                               size_t count)
 {
     struct corral_result *to = copy_bytes(copier, parts, count * sizeof(*parts),
-                                    _Alignof(struct corral_result));
+                                          _Alignof(struct corral_result));
 
     for (size_t i = 0; i < count; i++) {
         struct corral_result measured;
@@ -107,12 +108,13 @@ static const struct corral_result *copy_parts(struct copier *copier,
     return to;
 }
 
-static void copy_result_fields(struct copier *copier, const struct corral_result *from,
-                 struct corral_result *to)
+static void copy_result_fields(struct copier *copier,
+                               const struct corral_result *from,
+                               struct corral_result *to)
 {
     *to = *from;
     to->stat = copy_bytes(copier, from->stat, sizeof(*from->stat),
-                    _Alignof(struct corral_stat));
+                          _Alignof(struct corral_stat));
     to->names = copy_names(copier, from->names, from->names_count);
     to->acl = copy_acl(copier, from->acl, from->acl_count);
     to->parts = copy_parts(copier, from->parts, from->parts_count);

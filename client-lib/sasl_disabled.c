@@ -12,8 +12,9 @@ int sasl_user_create(const struct corral_options *options,
         options->sasl_keytab == NULL) {
         return CORRAL_OK;
     }
-    return reason_bad_arguments("cannot use SASL: this libcorral was built with "
-                      "--without-sasl (use a build with SASL support)");
+    return reason_bad_arguments(
+        "cannot use SASL: this libcorral was built with "
+        "--without-sasl (use a build with SASL support)");
 }
 
 void sasl_user_destroy(struct sasl_user *user)

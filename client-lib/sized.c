@@ -18,8 +18,9 @@ int sized_copy(void *ours, size_t ours_size, const void *given, size_t size)
     memcpy(ours, given, size < ours_size ? size : ours_size);
     for (size_t i = ours_size; i < size; i++) {
         if (bytes[i] != 0) {
-            return reason_bad_arguments("a field is set that release %s does not know",
-                              corral_version());
+            return reason_bad_arguments(
+                "a field is set that release %s does not know",
+                corral_version());
         }
     }
     return CORRAL_OK;

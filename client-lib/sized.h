@@ -14,7 +14,7 @@
 
 /* Asserts that a struct has no padding after its last field, because padding
  * could be mistaken for a field added in a later release. */
-#define SIZED_ASSERT_NO_PADDING(type, last)                               \
+#define SIZED_ASSERT_NO_PADDING(type, last)                     \
     _Static_assert(sizeof(void *) != 8 ||                       \
                        SIZED_UNTIL(type, last) == sizeof(type), \
                    "the last field is another, or there is padding behind it")

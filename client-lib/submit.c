@@ -8,8 +8,9 @@
 /* The initial capacity of the inbox's item array. */
 #define FIRST_ITEMS 64
 
-static void append_inbox_item(struct inbox *inbox, const struct client_request *request,
-                     const struct completion *asked, size_t size)
+static void append_inbox_item(struct inbox *inbox,
+                              const struct client_request *request,
+                              const struct completion *asked, size_t size)
 {
     if (inbox->count == inbox->capacity) {
         inbox->items =
@@ -33,8 +34,9 @@ static void append_inbox_item(struct inbox *inbox, const struct client_request *
     }
 }
 
-static int enqueue_request_locked(struct corral *client, struct client_request *request,
-               const struct completion *asked)
+static int enqueue_request_locked(struct corral *client,
+                                  struct client_request *request,
+                                  const struct completion *asked)
 {
     const struct corral_options *options = &client->options;
     struct inbox *inbox = &client->inbox;
@@ -80,7 +82,7 @@ int client_submit(struct corral *client, struct client_request *request,
     }
     (void)pthread_mutex_lock(&client->lock);
     code = client->close.ending != ENDING_NONE ? CORRAL_CLOSING
-                                              : client_state_error(client);
+                                               : client_state_error(client);
     if (code == CORRAL_OK) {
         code = enqueue_request_locked(client, request, asked);
     } else {
@@ -104,8 +106,9 @@ int client_submit(struct corral *client, struct client_request *request,
 
 /* ---- watches attached to requests ---------------------------------------- */
 
-struct watch_action *watch_action_create(enum watch_action_kind kind, int what, struct slice path,
-                           const struct corral_watch *watch)
+struct watch_action *watch_action_create(enum watch_action_kind kind, int what,
+                                         struct slice path,
+                                         const struct corral_watch *watch)
 {
     struct watch_action *extra;
 

@@ -135,8 +135,9 @@ int corral_children_page_wait(struct corral *client, const char *path,
              corral_children_page(client, path, after, waiter_done, waiting));
 }
 
-static int submit_and_wait(struct corral *client, struct client_request *request,
-                    struct corral_result **result)
+static int submit_and_wait(struct corral *client,
+                           struct client_request *request,
+                           struct corral_result **result)
 {
     WAIT_FOR(result, client_submit(client, request,
                                    &(struct completion){.done = waiter_done,

@@ -32,7 +32,7 @@ void waiter_complete_with_code(void *arg, int code);
 /* Completes the call with a value, which may be NULL. If the waiting thread
  * does not take ownership of the value, the value is freed with discard. */
 void waiter_complete_with_value(void *arg, int code, void *value,
-                  void (*discard)(void *value));
+                                void (*discard)(void *value));
 
 /* Waits for the call to complete, releases the waiter, and returns the final
  * code. code is the return value of the asynchronous call; if it is not OK,
@@ -43,8 +43,8 @@ int waiter_end(struct waiter *waiter, int code, void **value);
  * if the caller may hold a lock that a callback needs. Returns
  * OPERATION_TIMEOUT after timeout_ms, or earlier if waiting longer could cause
  * the session to expire. This function is not a cancellation point. */
-int waiter_end_with_timeout(struct waiter *waiter, struct corral *client, int code,
-                      int timeout_ms);
+int waiter_end_with_timeout(struct waiter *waiter, struct corral *client,
+                            int code, int timeout_ms);
 /* Like waiter_end(), for a call that is completed by waiter_done(). */
 int waiter_end_result(struct waiter *waiter, int code,
                       struct corral_result **result);

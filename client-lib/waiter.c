@@ -67,7 +67,7 @@ int waiter_begin(struct waiter **waiter, const struct corral *client,
 }
 
 void waiter_complete_with_value(void *arg, int code, void *value,
-                  void (*discard)(void *value))
+                                void (*discard)(void *value))
 {
     struct waiter *waiter = arg;
 
@@ -91,9 +91,9 @@ void waiter_done(void *arg, const struct corral_result *result)
 {
     const struct waiter *waiter = arg;
 
-    waiter_complete_with_value(arg, result->code,
-                 waiter->wants_result ? result_copy(result) : NULL,
-                 discard_result);
+    waiter_complete_with_value(
+        arg, result->code, waiter->wants_result ? result_copy(result) : NULL,
+        discard_result);
 }
 
 void waiter_complete_with_code(void *arg, int code)
@@ -149,10 +149,11 @@ static int safe_wait_ms(const struct corral *client, int timeout_ms)
     return timeout_ms < max_ms ? timeout_ms : max_ms;
 }
 
-int waiter_end_with_timeout(struct waiter *waiter, struct corral *client, int code,
-                      int timeout_ms)
+int waiter_end_with_timeout(struct waiter *waiter, struct corral *client,
+                            int code, int timeout_ms)
 {
-    struct timespec until = clock_deadline_after(safe_wait_ms(client, timeout_ms));
+    struct timespec until =
+        clock_deadline_after(safe_wait_ms(client, timeout_ms));
     int err;
 
     if (code != CORRAL_OK) {

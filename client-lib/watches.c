@@ -130,14 +130,16 @@ void watches_destroy(struct watches *watches)
     }
 }
 
-static struct watched_path *find_watched_path(const struct watches *watches, struct slice path)
+static struct watched_path *find_watched_path(const struct watches *watches,
+                                              struct slice path)
 {
     struct map_link *link = map_find_bytes(&watches->paths, path);
 
     return link == NULL ? NULL : MAP_ENTRY(link, struct watched_path, link);
 }
 
-static struct watched_path *find_or_add_path(struct watches *watches, struct slice path)
+static struct watched_path *find_or_add_path(struct watches *watches,
+                                             struct slice path)
 {
     struct watched_path *at = find_watched_path(watches, path);
 
@@ -154,13 +156,15 @@ static struct watched_path *find_or_add_path(struct watches *watches, struct sli
     return at;
 }
 
-static bool same_watcher(const struct corral_watch *a, const struct corral_watch *b)
+static bool same_watcher(const struct corral_watch *a,
+                         const struct corral_watch *b)
 {
     return a->fn == b->fn && a->arg == b->arg;
 }
 
-static struct watcher *find_watcher(const struct watched_path *at, enum watch_table table,
-                               const struct corral_watch *watch)
+static struct watcher *find_watcher(const struct watched_path *at,
+                                    enum watch_table table,
+                                    const struct corral_watch *watch)
 {
     LIST_EACH (&at->watchers, link, after) {
         struct watcher *watcher = LIST_ENTRY(link, struct watcher, link);
@@ -210,7 +214,8 @@ static bool is_one_shot(enum watch_table table)
     return table == WATCH_DATA || table == WATCH_EXISTS || table == WATCH_CHILD;
 }
 
-static void add_notification(struct notification_list *round, struct watcher *watcher)
+static void add_notification(struct notification_list *round,
+                             struct watcher *watcher)
 {
     round->items = mem_grow(round->items, &round->capacity, round->count + 1,
                             sizeof(*round->items));
@@ -221,7 +226,8 @@ static void add_notification(struct notification_list *round, struct watcher *wa
     watcher->refs++;
 }
 
-static bool table_matches_event(enum watch_table table, enum corral_event_type type)
+static bool table_matches_event(enum watch_table table,
+                                enum corral_event_type type)
 {
     switch (type) {
         case CORRAL_EVENT_CREATED:
@@ -243,8 +249,9 @@ static bool table_matches_event(enum watch_table table, enum corral_event_type t
 /* Adds the recursive watches on the ancestors of path to round. Skips ancestors
  * longer than the longest recursively watched path, to bound the work for a
  * path supplied by the server. */
-static void add_ancestor_watchers(const struct watches *watches, struct slice path,
-                       struct notification_list *round)
+static void add_ancestor_watchers(const struct watches *watches,
+                                  struct slice path,
+                                  struct notification_list *round)
 {
     for (size_t at = 0; at < path.len && at <= watches->recursive_len_max;
          at++) {
@@ -253,7 +260,8 @@ static void add_ancestor_watchers(const struct watches *watches, struct slice pa
         if (path.ptr[at] != '/' || path.len == 1) {
             continue;
         }
-        above = find_watched_path(watches, slice_make(path.ptr, at == 0 ? 1 : at));
+        above =
+            find_watched_path(watches, slice_make(path.ptr, at == 0 ? 1 : at));
         if (above == NULL) {
             continue;
         }
@@ -307,15 +315,18 @@ static void mark_duplicates(struct notification_list *round)
     if (round->count < 2) {
         return;
     }
-    qsort(round->items, round->count, sizeof(*round->items), compare_by_watcher);
+    qsort(round->items, round->count, sizeof(*round->items),
+          compare_by_watcher);
     for (size_t i = 1; i < round->count; i++) {
         const struct notification *before = &round->items[i - 1];
         struct notification *notification = &round->items[i];
 
         notification->duplicate = notification->removed == before->removed &&
-                      same_watcher(&notification->watcher->watch, &before->watcher->watch);
+                                  same_watcher(&notification->watcher->watch,
+                                               &before->watcher->watch);
     }
-    qsort(round->items, round->count, sizeof(*round->items), compare_by_set_order);
+    qsort(round->items, round->count, sizeof(*round->items),
+          compare_by_set_order);
 }
 
 void watches_notify(struct watches *watches, struct slice path,
@@ -347,7 +358,8 @@ void watches_notify(struct watches *watches, struct slice path,
         const struct notification *notification = &round.items[i];
         struct watcher *watcher = notification->watcher;
 
-        if (!notification->duplicate && (notification->one_shot || watcher->at != NULL)) {
+        if (!notification->duplicate &&
+            (notification->one_shot || watcher->at != NULL)) {
             watcher->watch.fn(watcher->watch.arg, event);
         }
         unref_watcher(watcher);
@@ -414,8 +426,9 @@ static bool is_removed_by(const struct watcher *watcher, int kind,
 
 /* Returns true if path has a watch of the given kind that a removal would
  * remove (if taken is true) or would keep (if taken is false). */
-static bool has_matching_watch(const struct watches *watches, struct slice path, int kind,
-                const struct corral_watch *watch, bool taken)
+static bool has_matching_watch(const struct watches *watches, struct slice path,
+                               int kind, const struct corral_watch *watch,
+                               bool taken)
 {
     const struct watched_path *at = find_watched_path(watches, path);
 
@@ -440,7 +453,7 @@ bool watches_has(const struct watches *watches, struct slice path, int kind,
 }
 
 bool watches_others_remain(const struct watches *watches, struct slice path,
-                         int kind, const struct corral_watch *watch)
+                           int kind, const struct corral_watch *watch)
 {
     return has_matching_watch(watches, path, kind, watch, false);
 }
@@ -502,7 +515,7 @@ void watches_remove(struct watches *watches, struct slice path, int kind,
 }
 
 static void add_path_to_chunk(struct chunk *chunk, enum watch_table table,
-                      struct slice path)
+                              struct slice path)
 {
     size_t *count = &chunk->counts[table];
 
@@ -516,7 +529,7 @@ static void add_path_to_chunk(struct chunk *chunk, enum watch_table table,
 /* Encodes the chunk as one setWatches frame and resets the chunk. Empty path
  * lists need a non-NULL pointer to be encoded as empty rather than null. */
 static void encode_set_watches_chunk(struct chunk *chunk, int64_t relative_zxid,
-                        struct buf *out)
+                                     struct buf *out)
 {
     static const struct slice none;
     const struct slice *paths[WATCH_TABLES];
@@ -555,7 +568,8 @@ size_t watches_encode_set(const struct watches *watches, int64_t relative_zxid,
 
     for (struct map_link *entry = map_first(&watches->paths); entry != NULL;
          entry = map_next(&watches->paths, entry)) {
-        const struct watched_path *at = MAP_ENTRY(entry, struct watched_path, link);
+        const struct watched_path *at =
+            MAP_ENTRY(entry, struct watched_path, link);
         struct slice path = slice_make(at->text, at->len);
         bool tables[WATCH_TABLES] = {false};
 

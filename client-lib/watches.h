@@ -58,7 +58,7 @@ bool watches_has(const struct watches *watches, struct slice path, int kind,
 /* Returns true if other watches of the same kind would remain on path after
  * this removal, in which case the server-side watch must be kept. */
 bool watches_others_remain(const struct watches *watches, struct slice path,
-                         int kind, const struct corral_watch *watch);
+                           int kind, const struct corral_watch *watch);
 /* Removes and releases the matching watches. Each watcher receives one
  * *_WATCH_REMOVED event per watch type, with event_path as its path. */
 void watches_remove(struct watches *watches, struct slice path, int kind,

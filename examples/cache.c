@@ -24,11 +24,12 @@ static const char *const change_names[] = {
 };
 
 static void on_cache_change(void *arg, enum corral_cache_change change,
-                    const char *path, const void *data, size_t len,
-                    const struct corral_stat *stat)
+                            const char *path, const void *data, size_t len,
+                            const struct corral_stat *stat)
 {
     (void)arg, (void)data, (void)len, (void)stat;
-    printf("%s%s%s\n", change_names[change], path ? ": " : "", path ? path : "");
+    printf("%s%s%s\n", change_names[change], path ? ": " : "",
+           path ? path : "");
 }
 
 static int flag_is_on(const struct corral_cache *cache, const char *path)
@@ -43,7 +44,7 @@ static int flag_is_on(const struct corral_cache *cache, const char *path)
 /* Checks the flag every 10 ms and prints each change, until a signal
  * arrives. */
 static void poll_flag(const struct corral_cache *cache, const char *path,
-                 const sigset_t *signals)
+                      const sigset_t *signals)
 {
     const struct timespec piece = {.tv_nsec = 10000000};
     int before = -1;

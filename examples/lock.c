@@ -32,7 +32,8 @@ static int do_locked_work(const struct corral_claim *lock, int steps)
 }
 
 /* Runs on the client's thread as soon as the lock is lost or revoked. It only
- * prints a message, because do_locked_work() checks the lock before each step. */
+ * prints a message, because do_locked_work() checks the lock before each step.
+ */
 static void on_lock_change(void *arg, int code)
 {
     (void)arg;

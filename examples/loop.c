@@ -25,8 +25,8 @@ static void on_closed(void *arg)
     event_base_loopbreak(((struct program *)arg)->base);
 }
 
-/* Starts closing the client. The event loop must keep running until on_closed() is
- * called. */
+/* Starts closing the client. The event loop must keep running until on_closed()
+ * is called. */
 static void close_client(struct program *p)
 {
     event_del(p->timer);
@@ -64,7 +64,8 @@ static void on_read_done(void *arg, const struct corral_result *result)
         corral_set(p->client, p->path, text, (size_t)len, result->stat->version,
                    on_write_done, p);
     else
-        corral_create(p->client, p->path, text, (size_t)len, NULL, on_write_done, p);
+        corral_create(p->client, p->path, text, (size_t)len, NULL,
+                      on_write_done, p);
 }
 
 static void on_timer(evutil_socket_t fd, short what, void *arg)

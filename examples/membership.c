@@ -14,8 +14,8 @@
 #include <string.h>
 #include <unistd.h>
 
-static void on_group_change(void *arg, enum corral_member_change change, const char *name,
-                 const void *data, size_t len)
+static void on_group_change(void *arg, enum corral_member_change change,
+                            const char *name, const void *data, size_t len)
 {
     static const char *const words[] = {"joined", "left", "changed", "all"};
     (void)arg;
@@ -42,18 +42,20 @@ static void on_watch_failed(void *arg, int code)
     kill(getpid(), SIGTERM);
 }
 
-static int join_and_watch(struct corral *client, char **argv, const sigset_t *signals)
+static int join_and_watch(struct corral *client, char **argv,
+                          const sigset_t *signals)
 {
     struct corral_group *group = NULL;
     struct corral_member *member = NULL;
     int number;
-    int code = corral_member_join(client, argv[2], argv[3], argv[4],
-                                  strlen(argv[4]), on_membership_change, NULL, &member);
+    int code =
+        corral_member_join(client, argv[2], argv[3], argv[4], strlen(argv[4]),
+                           on_membership_change, NULL, &member);
     if (code == CORRAL_OK)
         code = corral_member_wait(member, 30000);
     if (code == CORRAL_OK)
-        code =
-            corral_group_subscribe(client, argv[2], on_group_change, on_watch_failed, NULL, &group);
+        code = corral_group_subscribe(client, argv[2], on_group_change,
+                                      on_watch_failed, NULL, &group);
     if (code == CORRAL_OK)
         sigwait(signals, &number);
     corral_group_destroy(group);
@@ -85,7 +87,8 @@ int main(int argc, char **argv)
     sigaddset(&signals, SIGTERM);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
     setvbuf(stdout, NULL, _IOLBF, 0);
-    struct corral_options options = {.hosts = argv[1], .listener = on_session_event};
+    struct corral_options options = {.hosts = argv[1],
+                                     .listener = on_session_event};
     int code = corral_open(&options, &client);
     if (code == CORRAL_OK) {
         code = corral_connect_wait(client, 10000);

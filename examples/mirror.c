@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 static void on_cache_change(void *arg, enum corral_cache_change change,
-                    const char *path, const void *data, size_t len,
-                    const struct corral_stat *stat)
+                            const char *path, const void *data, size_t len,
+                            const struct corral_stat *stat)
 {
     static const char *const words[] = {"added", "changed", "removed", "known",
                                         "stale"};
@@ -58,9 +58,11 @@ int main(int argc, char **argv)
         cache = NULL;
         code = corral_open(&options, &client);
         if (code == CORRAL_OK && old == NULL)
-            code = corral_cache_create(client, argv[2], on_cache_change, NULL, &cache);
+            code = corral_cache_create(client, argv[2], on_cache_change, NULL,
+                                       &cache);
         else if (code == CORRAL_OK)
-            code = corral_cache_create_from(client, old, on_cache_change, NULL, &cache);
+            code = corral_cache_create_from(client, old, on_cache_change, NULL,
+                                            &cache);
         if (code != CORRAL_OK)
             fprintf(stderr, "%s: %s\n", corral_code_text(code),
                     corral_reason());

@@ -18,7 +18,8 @@ enum { SHARES = 8 };
 /* True for each partition that this process has been asked to release. */
 static atomic_bool asked[SHARES];
 
-static void on_partition_change(void *arg, enum corral_share_change change, int share)
+static void on_partition_change(void *arg, enum corral_share_change change,
+                                int share)
 {
     static const char *const words[] = {"ours", "asked for", "lost"};
     (void)arg;
@@ -38,7 +39,8 @@ static void on_membership_ended(void *arg, int code)
 /* Performs one unit of work on each held partition in turn, until a signal
  * arrives. Partitions are released only between units of work, and ownership is
  * checked before each unit. */
-static void process_partitions(struct corral_partition *partition, const sigset_t *signals)
+static void process_partitions(struct corral_partition *partition,
+                               const sigset_t *signals)
 {
     const struct timespec pause = {.tv_nsec = 200000000};
     do {
@@ -54,8 +56,9 @@ static void process_partitions(struct corral_partition *partition, const sigset_
 
 int main(int argc, char **argv)
 {
-    struct corral_partition_options options = {
-        .count = SHARES, .changed = on_partition_change, .ended = on_membership_ended};
+    struct corral_partition_options options = {.count = SHARES,
+                                               .changed = on_partition_change,
+                                               .ended = on_membership_ended};
     struct corral_partition *partition;
     struct corral *client;
     sigset_t signals;

@@ -109,13 +109,14 @@ static void append_challenge(const struct http_request *request,
                              struct buf *out)
 {
     buf_printf(out, "WWW-Authenticate: %s realm=\"Corral\"\r\n",
-               http_header(request, CSRF_TOKEN_HEADER) == NULL ? "Basic" : "Corral");
+               http_header(request, CSRF_TOKEN_HEADER) == NULL ? "Basic"
+                                                               : "Corral");
 }
 
 /* Writes the status line and the headers. length is the size of the body, or -1
  * for a streamed body. */
-static void write_response_head(struct http_request *request, int status, const char *type,
-                  int64_t length)
+static void write_response_head(struct http_request *request, int status,
+                                const char *type, int64_t length)
 {
     struct http_conn *conn = request->conn;
     struct buf out = {0};
@@ -214,7 +215,8 @@ void http_refuse_method(struct http_request *request, const char *allowed,
     }
 }
 
-void http_begin_stream(struct http_request *request, int status, const char *type)
+void http_begin_stream(struct http_request *request, int status,
+                       const char *type)
 {
     write_response_head(request, status, type, -1);
 }

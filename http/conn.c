@@ -20,7 +20,7 @@ enum {
 static void update_socket_events(struct http_conn *conn);
 
 static void format_ip_address(const struct sockaddr_storage *address,
-                         char text[ADDRESS_TEXT_MAX])
+                              char text[ADDRESS_TEXT_MAX])
 {
     const struct sockaddr_in *four = (const void *)address;
     const struct sockaddr_in6 *six = (const void *)address;
@@ -392,8 +392,9 @@ static void update_socket_events(struct http_conn *conn)
     short events =
         (short)((!conn->ended && conn->in.len < IN_MAX ? EV_READ : 0) |
                 (has_unsent(conn) ? EV_WRITE : 0));
-    int priority =
-        conn->request != NULL && conn->request->in_handler ? HTTP_PRIORITY_LOW : HTTP_PRIORITY_HIGH;
+    int priority = conn->request != NULL && conn->request->in_handler
+                       ? HTTP_PRIORITY_LOW
+                       : HTTP_PRIORITY_HIGH;
 
     if (conn->event == NULL) {
         conn->event = event_new(conn->http->base, conn->stream.fd, EV_PERSIST,

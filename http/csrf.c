@@ -140,12 +140,12 @@ static bool is_behind_proxy(const struct csrf *csrf,
     const char *name = origin == NULL ? NULL : origin_host(origin);
 
     return !is_other_site(http_find_header(headers, "Sec-Fetch-Site")) &&
-           http_find_header(headers, CSRF_TOKEN_HEADER) != NULL && name != NULL &&
-           csrf_host_is_allowed(csrf, name);
+           http_find_header(headers, CSRF_TOKEN_HEADER) != NULL &&
+           name != NULL && csrf_host_is_allowed(csrf, name);
 }
 
 const char *csrf_check_write_request(const struct csrf *csrf,
-                        const struct http_fields *headers)
+                                     const struct http_fields *headers)
 {
     const char *origin = http_find_header(headers, "Origin");
     const char *site = http_find_header(headers, "Sec-Fetch-Site");

@@ -50,6 +50,6 @@ bool csrf_is_cross_site(const struct http_fields *headers);
 /* Checks a state-changing request. Returns NULL if it is allowed, or else the
  * error name "CROSS_SITE" or "TOKEN". */
 const char *csrf_check_write_request(const struct csrf *csrf,
-                        const struct http_fields *headers);
+                                     const struct http_fields *headers);
 
 #endif

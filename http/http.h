@@ -5,10 +5,11 @@
  * listener's thread and must not block. To do work on another thread, a handler
  * passes the work to that thread, which delivers the result with http_post().
  *
- * A request remains valid until http_answer(), http_error() or http_end_stream() frees
- * it, or until http_stop(). If the client disconnects earlier, further output
- * is discarded, but the handler must still complete the response. A handler
- * that wants to stop early can register a callback with http_on_disconnect().
+ * A request remains valid until http_answer(), http_error() or
+ * http_end_stream() frees it, or until http_stop(). If the client disconnects
+ * earlier, further output is discarded, but the handler must still complete the
+ * response. A handler that wants to stop early can register a callback with
+ * http_on_disconnect().
  *
  * Before it calls a handler, the listener enforces size limits and timeouts,
  * checks the Host header, and rejects state-changing requests from other sites
@@ -45,7 +46,8 @@ struct http_settings {
     /* The TLS context, which HTTP_PLAIN does not use. See also
      * http_set_tls(). */
     const struct tls_context *tls;
-    /* The rule by which http_certificate_id() derives an ID from a certificate. */
+    /* The rule by which http_certificate_id() derives an ID from a certificate.
+     */
     const struct tls_id_rule *ids;
     int nice;               /* increment to the thread's nice value */
     int idle_ms;            /* idle connection timeout; default 60 s */
@@ -181,17 +183,18 @@ void http_refuse_method(struct http_request *request, const char *allowed,
 void http_error(struct http_request *request, int status, const char *name,
                 const char *format, ...) __attribute__((format(printf, 4, 5)));
 
-/* Stream a response: call http_begin_stream(), then http_write() for each piece, and
- * finally http_end_stream(). The pieces are sent once the handler returns to the event
- * loop. */
-void http_begin_stream(struct http_request *request, int status, const char *type);
+/* Stream a response: call http_begin_stream(), then http_write() for each
+ * piece, and finally http_end_stream(). The pieces are sent once the handler
+ * returns to the event loop. */
+void http_begin_stream(struct http_request *request, int status,
+                       const char *type);
 void http_write(struct http_request *request, struct slice piece);
 void http_end_stream(struct http_request *request);
-/* http_unsent_bytes() returns the number of response bytes that are not yet sent. A
- * handler with a large response should pause at HTTP_UNSENT_MAX and resume in
- * its http_on_drained() callback. If there is no such callback, the client is
- * disconnected at ten times this limit. A client that reads nothing for 30 s is
- * always disconnected. */
+/* http_unsent_bytes() returns the number of response bytes that are not yet
+ * sent. A handler with a large response should pause at HTTP_UNSENT_MAX and
+ * resume in its http_on_drained() callback. If there is no such callback, the
+ * client is disconnected at ten times this limit. A client that reads nothing
+ * for 30 s is always disconnected. */
 #define HTTP_UNSENT_MAX ((size_t)256 * 1024)
 size_t http_unsent_bytes(const struct http_request *request);
 /* Sets a callback that runs whenever all pending output has been sent. */
@@ -202,7 +205,7 @@ void http_on_drained(struct http_request *request, void (*fn)(void *arg),
  * is complete. The handler must still complete the response, either then or
  * later. Pass NULL to remove the callback. */
 void http_on_disconnect(struct http_request *request, void (*fn)(void *arg),
-                  void *arg);
+                        void *arg);
 bool http_is_disconnected(const struct http_request *request);
 
 #endif

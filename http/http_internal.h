@@ -30,8 +30,8 @@ enum {
 };
 
 /* Event priorities. Connections that a handler is serving, and events that
- * handlers add, use HTTP_PRIORITY_LOW and run only when no new request is waiting.
- * This keeps health checks from queuing behind other responses. */
+ * handlers add, use HTTP_PRIORITY_LOW and run only when no new request is
+ * waiting. This keeps health checks from queuing behind other responses. */
 enum { HTTP_PRIORITY_HIGH, HTTP_PRIORITY_LOW, HTTP_PRIORITIES };
 
 struct http_route {
@@ -157,11 +157,11 @@ int http_request_parse(struct http_request *request, struct slice head,
 /* Accounts for a body of size bytes. Returns 0, or an HTTP error status if that
  * would exceed a limit. */
 int http_request_reserve_body(struct http_request *request, uint64_t size,
-                         const char **why);
+                              const char **why);
 /* Appends input to the request body. Returns the number of bytes consumed, or
  * ERR_MALFORMED. */
 ssize_t http_request_append_body(struct http_request *request,
-                               struct slice bytes);
+                                 struct slice bytes);
 bool http_request_is_complete(const struct http_request *request);
 /* Checks a complete request, and either passes it to its route's handler or
  * sends an error response. */

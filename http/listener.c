@@ -22,7 +22,8 @@ enum {
     POSTS_MAX = 64,   /* posted callbacks run per wake-up */
     SWEEP_MS = 500,   /* interval between timeout checks */
     SHUTDOWN_GRACE_MS = 1000,
-    /* Number of HTTP_PRIORITY_LOW callbacks to run before polling for new events. */
+    /* Number of HTTP_PRIORITY_LOW callbacks to run before polling for new
+       events. */
     LATER_MAX = 8,
 };
 
@@ -111,9 +112,9 @@ static bool evict_connection(struct http *http)
         struct http_conn *conn = LIST_ENTRY(at, struct http_conn, link);
         int cost = eviction_cost(conn);
 
-        if (cost >= 0 &&
-            (chosen == NULL || cost < eviction_cost(chosen) ||
-             (cost == eviction_cost(chosen) && conn->since_ms < chosen->since_ms))) {
+        if (cost >= 0 && (chosen == NULL || cost < eviction_cost(chosen) ||
+                          (cost == eviction_cost(chosen) &&
+                           conn->since_ms < chosen->since_ms))) {
             chosen = conn;
         }
     }

@@ -21,7 +21,8 @@ static size_t conn_memory_usage(const struct http_conn *conn)
 
 /* Returns the connection that uses the most memory, or NULL if there is none.
  * Stores the total usage of all connections that have not failed in *held. */
-static struct http_conn *find_largest_conn(const struct http *http, size_t *held)
+static struct http_conn *find_largest_conn(const struct http *http,
+                                           size_t *held)
 {
     int64_t now_ms = clock_monotonic_ms();
     struct http_conn *largest = NULL;
@@ -78,13 +79,15 @@ static void update_memory_usage(struct http *http, size_t *counted, size_t held)
 
 void http_account_conn_memory(struct http_conn *conn)
 {
-    update_memory_usage(conn->http, &conn->held, conn->in.capacity + conn->out.capacity);
+    update_memory_usage(conn->http, &conn->held,
+                        conn->in.capacity + conn->out.capacity);
 }
 
 void http_account_request_memory(struct http_request *request)
 {
     update_memory_usage(request->http, &request->held,
-          sizeof(*request) + request->body.capacity + request->kept);
+                        sizeof(*request) + request->body.capacity +
+                            request->kept);
 }
 
 void http_set_handler_memory(struct http_request *request, size_t bytes)

@@ -83,7 +83,8 @@ static const char *parse_query(char *text, struct http_query *query)
         if (query->count == HTTP_QUERY_MAX) {
             return "the query has more than 1000 parameters: split the request";
         }
-        if (!http_percent_decode(pair, true) || !http_percent_decode(value, true)) {
+        if (!http_percent_decode(pair, true) ||
+            !http_percent_decode(value, true)) {
             return "the query does not parse";
         }
         query->offsets[query->count].name = (uint16_t)(pair - text);
@@ -134,7 +135,8 @@ static bool has_control_chars(const char *text)
     return false;
 }
 
-static int parse_request_line(char *line, struct http_head *head, const char **why)
+static int parse_request_line(char *line, struct http_head *head,
+                              const char **why)
 {
     static const char *const methods[] = {
         [HTTP_GET] = "GET",         [HTTP_HEAD] = "HEAD",
@@ -321,7 +323,7 @@ static bool parse_chunk_size(struct slice line, uint64_t *size)
 }
 
 ssize_t http_chunks_decode(struct http_chunks *chunks, struct slice bytes,
-                         struct buf *body)
+                           struct buf *body)
 {
     size_t used = 0;
 

@@ -67,7 +67,7 @@ struct http_chunks {
 /* Decodes chunked input and appends the data to body. Returns the number of
  * bytes consumed, or ERR_MALFORMED. */
 ssize_t http_chunks_decode(struct http_chunks *chunks, struct slice bytes,
-                         struct buf *body);
+                           struct buf *body);
 
 /* Decodes %XX escapes in place, and also converts "+" to a space if plus is
  * true. Returns false if an escape is malformed or encodes a NUL. */

@@ -43,7 +43,7 @@ void http_request_destroy(struct http_request *request)
 }
 
 static int check_body_length(const struct http_request *request, uint64_t size,
-                        const char **why)
+                             const char **why)
 {
     if (size <= request->http->settings.body_max) {
         return 0;
@@ -71,7 +71,7 @@ int http_request_parse(struct http_request *request, struct slice head,
 }
 
 int http_request_reserve_body(struct http_request *request, uint64_t size,
-                         const char **why)
+                              const char **why)
 {
     struct http *http = request->http;
     int status = check_body_length(request, size, why);
@@ -89,7 +89,8 @@ int http_request_reserve_body(struct http_request *request, uint64_t size,
     return 0;
 }
 
-ssize_t http_request_append_body(struct http_request *request, struct slice bytes)
+ssize_t http_request_append_body(struct http_request *request,
+                                 struct slice bytes)
 {
     size_t left;
 
@@ -122,7 +123,8 @@ static const struct http_route *find_route(const struct http *http,
     for (size_t i = 0; i < http->routes_count; i++) {
         const struct http_route *route = &http->routes[i];
 
-        if (path_matches_route(path, route) && (best == NULL || route->len > best->len)) {
+        if (path_matches_route(path, route) &&
+            (best == NULL || route->len > best->len)) {
             best = route;
         }
     }
@@ -300,7 +302,7 @@ bool http_try_mark_long_lived(struct http_request *request)
 }
 
 void http_on_disconnect(struct http_request *request, void (*fn)(void *arg),
-                  void *arg)
+                        void *arg)
 {
     request->gone = fn;
     request->gone_arg = arg;

@@ -8,7 +8,7 @@
 #include "io/socket.h"
 
 static int wait_for_socket(const struct stream *stream, short events,
-                    struct wait_limit limit)
+                           struct wait_limit limit)
 {
     struct pollfd fds[] = {{.fd = limit.stop_fd, .events = POLLIN},
                            {.fd = stream->fd, .events = events}};
@@ -33,8 +33,9 @@ static int wait_for_socket(const struct stream *stream, short events,
 static int wait_to_retry(const struct stream *stream, short events,
                          struct wait_limit limit)
 {
-    return errno == EAGAIN || errno == EINTR ? wait_for_socket(stream, events, limit)
-                                             : ERR_IO;
+    return errno == EAGAIN || errno == EINTR
+               ? wait_for_socket(stream, events, limit)
+               : ERR_IO;
 }
 
 int blocking_connect(struct stream *stream, const void *address, socklen_t len,
@@ -60,9 +61,9 @@ int blocking_handshake(struct stream *stream, struct wait_limit limit)
     int err;
 
     while ((err = tls_handshake(stream->tls)) == ERR_BUSY) {
-        err = wait_for_socket(stream,
-                       stream_has_output(stream) ? POLLIN | POLLOUT : POLLIN,
-                       limit);
+        err = wait_for_socket(
+            stream, stream_has_output(stream) ? POLLIN | POLLOUT : POLLIN,
+            limit);
         if (err != 0) {
             return err;
         }

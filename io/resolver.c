@@ -113,7 +113,7 @@ int lookup_fd(const struct lookup *lookup)
 }
 
 bool lookup_get_result(struct lookup *lookup, int *error,
-                     const struct addrinfo **found)
+                       const struct addrinfo **found)
 {
     bool answered;
 
@@ -137,8 +137,8 @@ enum { IPV4, IPV6, FAMILIES };
 
 /* Waits until both lookups have completed, or until LATE_MS after one has
  * returned an address. Returns 0 or an EAI_* code. */
-static int wait_for_lookups(struct lookup *const asked[FAMILIES], int64_t until_ms,
-                    int stop_fd)
+static int wait_for_lookups(struct lookup *const asked[FAMILIES],
+                            int64_t until_ms, int stop_fd)
 {
     /* The initial value is the error for a lookup that could not be started. */
     int errors[FAMILIES] = {EAI_MEMORY, EAI_MEMORY};
@@ -163,7 +163,9 @@ static int wait_for_lookups(struct lookup *const asked[FAMILIES], int64_t until_
         if (waiting == 0) {
             /* Prefer reporting a failed lookup to reporting that a family has
              * no address. */
-            return has ? 0 : errors[lookup_error_is_not_found(errors[IPV4]) ? IPV6 : IPV4];
+            return has ? 0
+                       : errors[lookup_error_is_not_found(errors[IPV4]) ? IPV6
+                                                                        : IPV4];
         }
         if (has && !known) {
             known = true;

@@ -25,7 +25,7 @@ int lookup_fd(const struct lookup *lookup);
  * 0 or an EAI_* code and *found to the addresses, which remain valid until
  * lookup_end(). */
 bool lookup_get_result(struct lookup *lookup, int *error,
-                     const struct addrinfo **found);
+                       const struct addrinfo **found);
 /* Releases a lookup. If it has not completed, its result is discarded. Accepts
  * NULL. */
 void lookup_end(struct lookup *lookup);

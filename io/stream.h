@@ -53,7 +53,8 @@ static inline int stream_flush(struct stream *stream)
  * the stream is used again. */
 static inline const char *stream_error_text(const struct stream *stream)
 {
-    return stream->tls != NULL ? tls_error_message(stream->tls) : errno_text(errno);
+    return stream->tls != NULL ? tls_error_message(stream->tls)
+                               : errno_text(errno);
 }
 
 /* Ends TLS and closes the socket, unless the stream is already closed. */

@@ -32,13 +32,14 @@ void thread_start(pthread_t *thread, void *(*run)(void *arg), void *arg)
 }
 
 void thread_run_parallel(void *(*run)(void *item), void *items, size_t count,
-                 size_t size)
+                         size_t size)
 {
     pthread_t *threads = MEM_ARRAY(pthread_t, count + 1);
     size_t started = 0;
 
     while (started < count &&
-           thread_try_start(&threads[started], run, (char *)items + started * size)) {
+           thread_try_start(&threads[started], run,
+                            (char *)items + started * size)) {
         started++;
     }
     for (size_t i = started; i < count; i++) {

@@ -24,6 +24,6 @@ bool thread_try_start(pthread_t *thread, void *(*run)(void *arg), void *arg);
  * thread, and waits for all calls. If no more threads can be created, the
  * calling thread processes the remaining items. */
 void thread_run_parallel(void *(*run)(void *item), void *items, size_t count,
-                 size_t size);
+                         size_t size);
 
 #endif

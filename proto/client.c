@@ -165,7 +165,7 @@ static void write_multi_terminator(struct jute_writer *writer)
  * they are read. The abandoned arrays together are smaller than the final
  * array, and are freed with the arena. */
 static void *grow_arena_array(struct arena *arena, void *items, size_t count,
-                       size_t *capacity, size_t item_size)
+                              size_t *capacity, size_t item_size)
 {
     void *more;
 
@@ -181,7 +181,7 @@ static void *grow_arena_array(struct arena *arena, void *items, size_t count,
 }
 
 static void read_multi_requests(struct jute_reader *reader, struct arena *arena,
-                          struct client_request *multi);
+                                struct client_request *multi);
 
 /* Decodes the body of a request. All members of the union have the same
  * address, so one pointer serves for every record type. */
@@ -214,14 +214,15 @@ static void read_request(struct jute_reader *reader, struct arena *arena,
 }
 
 static void read_multi_requests(struct jute_reader *reader, struct arena *arena,
-                          struct client_request *multi)
+                                struct client_request *multi)
 {
     struct client_request *ops = NULL, *op;
     size_t count = 0, capacity = 0;
     int32_t type;
 
     while (read_next_multi_header(reader, &type)) {
-        if (!is_allowed_in_multi(multi->op, type) || count == ZK_MULTI_PARTS_MAX) {
+        if (!is_allowed_in_multi(multi->op, type) ||
+            count == ZK_MULTI_PARTS_MAX) {
             jute_reader_fail(reader);
             break;
         }
@@ -319,7 +320,7 @@ void client_request_encode(const struct client_request *request,
 }
 
 static void read_multi_results(struct jute_reader *reader, struct arena *arena,
-                         struct client_reply *multi);
+                               struct client_reply *multi);
 
 static void read_reply(struct jute_reader *reader, struct arena *arena,
                        struct client_reply *reply)
@@ -341,7 +342,7 @@ static void read_reply(struct jute_reader *reader, struct arena *arena,
 }
 
 static void read_multi_results(struct jute_reader *reader, struct arena *arena,
-                         struct client_reply *multi)
+                               struct client_reply *multi)
 {
     struct client_reply *parts = NULL, *part;
     size_t count = 0, capacity = 0;
@@ -352,7 +353,8 @@ static void read_multi_results(struct jute_reader *reader, struct arena *arena,
             jute_reader_fail(reader);
             break;
         }
-        parts = grow_arena_array(arena, parts, count, &capacity, sizeof(*parts));
+        parts =
+            grow_arena_array(arena, parts, count, &capacity, sizeof(*parts));
         part = &parts[count++];
         part->xid = multi->xid;
         part->zxid = multi->zxid;
@@ -421,7 +423,7 @@ static size_t reply_size(const struct client_reply *reply)
 }
 
 static void write_multi_results(struct jute_writer *writer,
-                          const struct client_reply *multi);
+                                const struct client_reply *multi);
 
 static void write_reply(struct jute_writer *writer,
                         const struct client_reply *reply)
@@ -442,7 +444,7 @@ static void write_reply(struct jute_writer *writer,
 }
 
 static void write_multi_results(struct jute_writer *writer,
-                          const struct client_reply *multi)
+                                const struct client_reply *multi)
 {
     for (size_t i = 0; i < multi->multi.count; i++) {
         const struct client_reply *part = &multi->multi.parts[i];

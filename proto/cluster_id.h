@@ -33,7 +33,7 @@ static inline void cluster_id_advance(uint8_t id[CLUSTER_ID_SIZE],
 /* Returns true if id belongs to a successor of the ensemble `other`. The
  * comparison allows for wraparound of the counter. */
 static inline bool cluster_id_is_successor(const uint8_t id[CLUSTER_ID_SIZE],
-                                      const uint8_t other[CLUSTER_ID_SIZE])
+                                           const uint8_t other[CLUSTER_ID_SIZE])
 {
     uint64_t steps = bytes_load64(id + CLUSTER_ID_PREFIX_SIZE) -
                      bytes_load64(other + CLUSTER_ID_PREFIX_SIZE);

@@ -45,9 +45,9 @@ struct slice fence_node_path(struct slice path, enum fence_kind kind,
     }
     for (size_t i = 0; i < path.len; i++) {
         len = append_slice(text, len,
-                  path.ptr[i] == '/'   ? SLASH
-                  : path.ptr[i] == '%' ? PERCENT
-                                       : slice_make(path.ptr + i, 1));
+                           path.ptr[i] == '/'   ? SLASH
+                           : path.ptr[i] == '%' ? PERCENT
+                                                : slice_make(path.ptr + i, 1));
     }
     return slice_make(text, len);
 }

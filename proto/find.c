@@ -44,7 +44,8 @@ static uint32_t consume_escaped_char(struct slice *pattern)
 {
     uint32_t character = consume_char(pattern);
 
-    return character == '\\' && pattern->len > 0 ? consume_char(pattern) : character;
+    return character == '\\' && pattern->len > 0 ? consume_char(pattern)
+                                                 : character;
 }
 
 /* Consumes the character set that follows a "[" in the pattern, and returns
@@ -145,8 +146,8 @@ static bool name_matches(const struct zk_find_request *request,
         !find_is_sequential(name)) {
         return false;
     }
-    return request->name.len == 0 ||
-           (name.len <= FIND_NAME_MAX && find_glob_matches(request->name, name));
+    return request->name.len == 0 || (name.len <= FIND_NAME_MAX &&
+                                      find_glob_matches(request->name, name));
 }
 
 static bool conditions_need_stat(const struct zk_find_request *request)

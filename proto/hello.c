@@ -114,8 +114,9 @@ void hello_encode(const struct hello *hello, struct buf *out)
     to.sender = hello->sender;
     to.receiver = hello->receiver;
     if (hello->has_cluster) {
-        pb_set_optional_bytes(&to.has_cluster_id, &to.cluster_id,
-               slice_make(hello->cluster_id, sizeof(hello->cluster_id)));
+        pb_set_optional_bytes(
+            &to.has_cluster_id, &to.cluster_id,
+            slice_make(hello->cluster_id, sizeof(hello->cluster_id)));
     }
     pb_set_optional_bytes(&to.has_refused, &to.refused, hello->refused);
     pb_set_optional_bytes(&to.has_nonce, &to.nonce, hello->nonce);
@@ -131,7 +132,7 @@ void hello_encode(const struct hello *hello, struct buf *out)
         hello->address.len + hello->called.len + HELLO_OPERATOR_SIZE <=
             HELLO_ADDRESS_MAX) {
         pb_set_optional_bytes(&to.has_operator_digest, &to.operator_digest,
-               hello->operator_digest);
+                              hello->operator_digest);
     }
     CHECK(validate_hello(&to) == 0);
     (void)buf_extend(out, LENGTH_SIZE + HELLO_SIZE_MIN);

@@ -20,7 +20,7 @@ bool history_request_valid(const struct zk_history_request *request)
 
 struct history_client_query
 history_client_query_copy(const struct history_client_query *query,
-                      struct arena *arena)
+                          struct arena *arena)
 {
     struct history_client_query copy = *query;
     struct zk_auth *auth = ARENA_NEW(arena, struct zk_auth, copy.auth_count);

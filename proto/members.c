@@ -52,11 +52,13 @@ static bool member_list_is_valid(const struct member_list *list)
 static bool members_are_valid(const struct members *members)
 {
     return (members->old.count == 0 || member_list_is_valid(&members->old)) &&
-           member_list_is_valid(&members->now) && members_count(members) <= MEMBERS_MAX;
+           member_list_is_valid(&members->now) &&
+           members_count(members) <= MEMBERS_MAX;
 }
 
-static void member_list_to_protobuf(const struct member_list *list, Disk__Member *storage,
-                Disk__Member **pointers)
+static void member_list_to_protobuf(const struct member_list *list,
+                                    Disk__Member *storage,
+                                    Disk__Member **pointers)
 {
     for (size_t i = 0; i < list->count; i++) {
         const struct member *member = &list->items[i];
@@ -98,8 +100,9 @@ void members_encode(const struct members *members, struct buf *out)
     mem_free(pointers);
 }
 
-static struct member_list member_list_from_protobuf(Disk__Member *const *items, size_t count,
-                              struct arena *arena)
+static struct member_list member_list_from_protobuf(Disk__Member *const *items,
+                                                    size_t count,
+                                                    struct arena *arena)
 {
     struct member *list;
 
@@ -132,7 +135,9 @@ int members_decode(struct slice payload, struct arena *arena,
     if (message == NULL) {
         return ERR_MALFORMED;
     }
-    members->old = member_list_from_protobuf(message->members->old, message->members->n_old, arena);
-    members->now = member_list_from_protobuf(message->members->now, message->members->n_now, arena);
+    members->old = member_list_from_protobuf(message->members->old,
+                                             message->members->n_old, arena);
+    members->now = member_list_from_protobuf(message->members->now,
+                                             message->members->n_now, arena);
     return members_are_valid(members) ? 0 : ERR_MALFORMED;
 }

@@ -58,7 +58,7 @@ static bool begins_with(struct slice text, const char *start)
 }
 
 const char *members_text_parse_server(struct slice line, struct arena *arena,
-                                struct member *member)
+                                      struct member *member)
 {
     struct slice key = next_field(&line, "=");
     struct server_line server = {0};
@@ -136,8 +136,8 @@ static const char *add_server(struct members_parser *parser, struct slice line)
 
 /* Parses a line of the form group.N=ID:ID:..., where key is N. Returns NULL on
  * success, or an error message. */
-static const char *parse_group_line(struct members_parser *parser, struct slice key,
-                             struct slice value)
+static const char *parse_group_line(struct members_parser *parser,
+                                    struct slice key, struct slice value)
 {
     uint64_t group, number;
 
@@ -164,8 +164,8 @@ static const char *parse_group_line(struct members_parser *parser, struct slice 
     return NULL;
 }
 
-static const char *parse_weight_line(struct members_parser *parser, struct slice key,
-                              struct slice value)
+static const char *parse_weight_line(struct members_parser *parser,
+                                     struct slice key, struct slice value)
 {
     uint64_t number, weight;
     struct member *member;
@@ -190,7 +190,7 @@ static const char *parse_weight_line(struct members_parser *parser, struct slice
  * (`servers` is true) handles only server lines, because the group and weight
  * lines of the second pass refer to the servers. */
 static const char *parse_line(struct members_parser *parser, struct slice line,
-                             bool servers)
+                              bool servers)
 {
     struct slice rest = line;
     struct slice key = next_field(&rest, "=");
@@ -214,7 +214,7 @@ static const char *parse_line(struct members_parser *parser, struct slice line,
 }
 
 const char *members_text_parse(struct slice text, struct arena *arena,
-                              struct member_list *list)
+                               struct member_list *list)
 {
     struct members_parser parser = {
         .arena = arena,
@@ -333,7 +333,8 @@ const struct member *members_find_unreachable(const struct member_list *list)
 
 /* Returns the server at the given index in display order. Server 0 has the
  * highest internal ID but is listed first. */
-static const struct member *member_in_display_order(const struct member_list *list, size_t index)
+static const struct member *
+member_in_display_order(const struct member_list *list, size_t index)
 {
     bool zero = list->items[list->count - 1].id == SERVER_ID_MAX;
 
@@ -400,7 +401,7 @@ void members_text_print(const struct member_list *list, zxid_t version,
 /* ---- Operations on lists of servers. */
 
 static bool addresses_conflict(const char *a, uint16_t port_a, const char *b,
-                         uint16_t port_b)
+                               uint16_t port_b)
 {
     return a != NULL && b != NULL && port_a != 0 && port_a == port_b &&
            strcmp(a, b) == 0 &&
@@ -408,7 +409,7 @@ static bool addresses_conflict(const char *a, uint16_t port_a, const char *b,
 }
 
 static bool server_lines_conflict(const struct server_line *a,
-                          const struct server_line *b)
+                                  const struct server_line *b)
 {
     const struct {
         const char *host;
@@ -422,7 +423,7 @@ static bool server_lines_conflict(const struct server_line *a,
 
     for (int i = 0; i < 9; i++) {
         if (addresses_conflict(as[i / 3].host, as[i / 3].port, bs[i % 3].host,
-                         bs[i % 3].port)) {
+                               bs[i % 3].port)) {
             return true;
         }
     }
@@ -430,7 +431,7 @@ static bool server_lines_conflict(const struct server_line *a,
 }
 
 bool members_address_conflicts(const struct member *member,
-                     const struct member_list *list)
+                               const struct member_list *list)
 {
     struct server_line line = {0};
     bool valid = server_line_parse(member->address, &line) == NULL;
@@ -449,8 +450,8 @@ bool members_address_conflicts(const struct member *member,
 }
 
 struct member_list members_copy_with(const struct member_list *list,
-                                const struct member *member,
-                                struct arena *arena)
+                                     const struct member *member,
+                                     struct arena *arena)
 {
     struct member *items = ARENA_NEW(arena, struct member, list->count + 1);
     size_t count = 0;
@@ -467,8 +468,8 @@ struct member_list members_copy_with(const struct member_list *list,
     return (struct member_list){items, count};
 }
 
-struct member_list members_copy_without(const struct member_list *list, uint64_t id,
-                                   struct arena *arena)
+struct member_list members_copy_without(const struct member_list *list,
+                                        uint64_t id, struct arena *arena)
 {
     struct member *items = ARENA_NEW(arena, struct member, list->count + 1);
     size_t count = 0;

@@ -16,11 +16,11 @@
  * which is not part of the text, is set to 0. Returns NULL on success, or a
  * static error message. */
 const char *members_text_parse(struct slice text, struct arena *arena,
-                              struct member_list *list);
+                               struct member_list *list);
 /* Parses a single line of the form "server.N=..." or "N=...". Returns NULL on
  * success, or a static error message. */
 const char *members_text_parse_server(struct slice line, struct arena *arena,
-                                struct member *member);
+                                      struct member *member);
 /* Makes the server an observer or a participant, and updates the role in its
  * address. The new address is allocated in the arena. */
 void members_text_set_role(struct member *member, bool observer,
@@ -47,16 +47,16 @@ bool members_have_groups(const struct member_list *list);
 /* Returns true if the server would listen on the same address as another server
  * in the list. As in ZooKeeper, wildcard and loopback addresses are ignored. */
 bool members_address_conflicts(const struct member *member,
-                     const struct member_list *list);
+                               const struct member_list *list);
 /* Returns a copy of the list with the server added, replacing any server with
  * the same ID. The array is allocated in the arena, and the addresses are
  * borrowed. */
 struct member_list members_copy_with(const struct member_list *list,
-                                const struct member *member,
-                                struct arena *arena);
+                                     const struct member *member,
+                                     struct arena *arena);
 /* Returns a copy of the list without the given server. The array is allocated
  * in the arena. */
-struct member_list members_copy_without(const struct member_list *list, uint64_t id,
-                                   struct arena *arena);
+struct member_list members_copy_without(const struct member_list *list,
+                                        uint64_t id, struct arena *arena);
 
 #endif

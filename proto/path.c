@@ -28,13 +28,13 @@ static size_t valid_char_len(const uint8_t *at, size_t left)
     }
     if (lead < 0xe0) {
         /* Reject the control characters U+0080 to U+009F. */
-        bool fine =
-            left >= 2 && is_utf8_continuation(at[1]) && (lead > 0xc2 || at[1] >= 0xa0);
+        bool fine = left >= 2 && is_utf8_continuation(at[1]) &&
+                    (lead > 0xc2 || at[1] >= 0xa0);
 
         return fine ? 2 : 0;
     }
-    if (lead >= 0xf0 || left < 3 || !is_utf8_continuation(at[1]) || !is_utf8_continuation(at[2]) ||
-        (lead == 0xe0 && at[1] < 0xa0)) {
+    if (lead >= 0xf0 || left < 3 || !is_utf8_continuation(at[1]) ||
+        !is_utf8_continuation(at[2]) || (lead == 0xe0 && at[1] < 0xa0)) {
         return 0;
     }
     uint32_t unit = (uint32_t)(lead & 0x0f) << 12 |

@@ -62,7 +62,8 @@ struct slice pb_get_optional_bytes(int has, const ProtobufCBinaryData *bytes)
     return has != 0 ? pb_bytes_to_slice(bytes) : (struct slice){0};
 }
 
-void pb_set_optional_bytes(int *has, ProtobufCBinaryData *bytes, struct slice slice)
+void pb_set_optional_bytes(int *has, ProtobufCBinaryData *bytes,
+                           struct slice slice)
 {
     *has = !slice_is_absent(slice);
     *bytes = pb_bytes_from_slice(slice);

@@ -31,8 +31,10 @@ struct slice pb_bytes_to_slice(const struct ProtobufCBinaryData *bytes);
 struct ProtobufCBinaryData pb_bytes_from_slice(struct slice slice);
 /* Convert between an optional bytes field and a slice. A missing field
  * corresponds to an absent slice, whose ptr is NULL. */
-struct slice pb_get_optional_bytes(int has, const struct ProtobufCBinaryData *bytes);
-void pb_set_optional_bytes(int *has, struct ProtobufCBinaryData *bytes, struct slice slice);
+struct slice pb_get_optional_bytes(int has,
+                                   const struct ProtobufCBinaryData *bytes);
+void pb_set_optional_bytes(int *has, struct ProtobufCBinaryData *bytes,
+                           struct slice slice);
 
 /* Returns true for the default ACL, which grants all permissions to
  * world:anyone. */

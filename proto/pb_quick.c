@@ -41,7 +41,8 @@ static uint8_t *put_sint32_field(uint8_t *to, unsigned field, int32_t value)
 {
     uint32_t bits = (uint32_t)value;
 
-    return put_varint_field(to, field, bits << 1 ^ (value < 0 ? UINT32_MAX : 0));
+    return put_varint_field(to, field,
+                            bits << 1 ^ (value < 0 ? UINT32_MAX : 0));
 }
 
 /* Writes an int32 field, which is sign-extended to 64 bits. */
@@ -277,13 +278,14 @@ static bool consume_tag(struct slice *from, uint8_t tag)
 
 /* Reads an optional fixed64 field. Returns false only if the field is present
  * and malformed. */
-static bool get_optional_fixed64(struct slice *from, unsigned field, uint64_t *value)
+static bool get_optional_fixed64(struct slice *from, unsigned field,
+                                 uint64_t *value)
 {
     return !consume_tag(from, TAG(field, FIXED)) || get_fixed64(from, value);
 }
 
 static bool get_optional_bytes(struct slice *from, unsigned field,
-                           struct slice *bytes)
+                               struct slice *bytes)
 {
     return !consume_tag(from, TAG(field, BYTES)) || get_bytes(from, bytes);
 }
@@ -316,7 +318,8 @@ static bool get_change(struct slice from, struct txn *txn)
         return false;
     }
     request_op = op;
-    if ((consume_tag(&from, TAG(2, VARINT)) && !get_sint32(&from, &request_op)) ||
+    if ((consume_tag(&from, TAG(2, VARINT)) &&
+         !get_sint32(&from, &request_op)) ||
         !consume_tag(&from, TAG(3, BYTES)) || !get_bytes(&from, &path) ||
         path.len == 0 || path.ptr[0] != '/') {
         return false;
@@ -335,17 +338,19 @@ bool pb_quick_get_txn(struct slice from, struct arena *arena, struct txn *txn)
     struct slice change;
 
     *txn = (struct txn){0};
-    if (!consume_tag(&from, TAG(1, FIXED)) || !get_fixed64(&from, &txn->session_id) ||
+    if (!consume_tag(&from, TAG(1, FIXED)) ||
+        !get_fixed64(&from, &txn->session_id) ||
         !consume_tag(&from, TAG(2, FIXED)) || !get_fixed64(&from, &time_ms) ||
         !get_optional_fixed64(&from, 3, &txn->origin_id) ||
         !get_optional_fixed64(&from, 4, &txn->origin_request) ||
-        (consume_tag(&from, TAG(5, VARINT)) && !get_sint32(&from, &txn->cxid)) ||
+        (consume_tag(&from, TAG(5, VARINT)) &&
+         !get_sint32(&from, &txn->cxid)) ||
         !consume_tag(&from, TAG(6, BYTES)) || !get_bytes(&from, &change)) {
         return false;
     }
     if (from.len > 0) {
-        if (!consume_tag(&from, TAG(9, BYTES)) || !get_bytes(&from, &txn->who) ||
-            from.len > 0) {
+        if (!consume_tag(&from, TAG(9, BYTES)) ||
+            !get_bytes(&from, &txn->who) || from.len > 0) {
             return false;
         }
         txn->who = arena_copy(arena, txn->who);
@@ -356,7 +361,8 @@ bool pb_quick_get_txn(struct slice from, struct arena *arena, struct txn *txn)
     return get_change(arena_copy(arena, change), txn);
 }
 
-static bool get_optional_int32(struct slice *from, unsigned field, int32_t *value)
+static bool get_optional_int32(struct slice *from, unsigned field,
+                               int32_t *value)
 {
     uint64_t number = 0;
 
@@ -371,7 +377,8 @@ bool pb_quick_get_znode(struct slice from, struct znode_record *record)
 {
     uint64_t ctime, mtime;
 
-    if (!consume_tag(&from, TAG(1, FIXED)) || !get_fixed64(&from, &record->czxid) ||
+    if (!consume_tag(&from, TAG(1, FIXED)) ||
+        !get_fixed64(&from, &record->czxid) ||
         !consume_tag(&from, TAG(2, FIXED)) || !get_fixed64(&from, &ctime)) {
         return false;
     }
@@ -388,7 +395,8 @@ bool pb_quick_get_znode(struct slice from, struct znode_record *record)
         !get_optional_int32(&from, 8, &record->aversion) ||
         (consume_tag(&from, TAG(9, VARINT)) &&
          !get_varint(&from, &record->sequence)) ||
-        !get_optional_fixed64(&from, 10, &record->ephemeral_owner) || from.len > 0) {
+        !get_optional_fixed64(&from, 10, &record->ephemeral_owner) ||
+        from.len > 0) {
         return false;
     }
     record->ctime_ms = (int64_t)ctime;

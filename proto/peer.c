@@ -30,7 +30,7 @@ struct payload_limits {
 };
 
 static struct payload_limits payload_limits_for_type(uint32_t type,
-                                          const struct peer_msg *msg)
+                                                     const struct peer_msg *msg)
 {
     switch (type) {
         case PEER_PROPOSE:
@@ -41,10 +41,10 @@ static struct payload_limits payload_limits_for_type(uint32_t type,
             return (struct payload_limits){1, 1, 0, 0};
         case PEER_RECLAIM:
             return (struct payload_limits){1, 1, PEER_RECLAIM_SIZE,
-                                          PEER_RECLAIM_MAX};
+                                           PEER_RECLAIM_MAX};
         case PEER_STATUS:
-            return (struct payload_limits){0, 1, (uint32_t)peer_status_entry_size(msg),
-                                          PEER_STATUS_MAX};
+            return (struct payload_limits){
+                0, 1, (uint32_t)peer_status_entry_size(msg), PEER_STATUS_MAX};
         default:
             return (struct payload_limits){0, 0, 0, 0};
     }
@@ -58,7 +58,7 @@ static bool is_batch(uint32_t type)
 /* Validates the payload sizes against the message type and the frame, before
  * any payload is allocated. */
 static int validate_payloads(const Peer__Head *head, const struct peer_msg *msg,
-                          size_t bytes)
+                             size_t bytes)
 {
     struct payload_limits rule = payload_limits_for_type(head->type, msg);
     size_t count = head->n_payload_sizes, left = bytes;
@@ -90,7 +90,7 @@ static int validate_payloads(const Peer__Head *head, const struct peer_msg *msg,
 }
 
 static void copy_payloads(const Peer__Head *head, const uint8_t *bytes,
-                         struct arena *arena, struct peer_msg *msg)
+                          struct arena *arena, struct peer_msg *msg)
 {
     size_t count = head->n_payload_sizes;
 
@@ -170,7 +170,8 @@ static void fill_payload_sizes(const struct peer_msg *msg, uint32_t *sizes)
 
 /* Fills in the three fields that precede the head: the frame length, the CRC
  * and the head length. */
-static void write_frame_prefix(const struct peer_msg *msg, uint8_t *frame, size_t head_len)
+static void write_frame_prefix(const struct peer_msg *msg, uint8_t *frame,
+                               size_t head_len)
 {
     uint8_t *summed = frame + LENGTH_SIZE + CRC_SIZE;
     size_t total = PREFIX_SIZE + head_len;
@@ -213,7 +214,8 @@ void peer_msg_encode_head(const struct peer_msg *msg, struct buf *out)
     pb_pack(&head.base, out);
     peer_body_finish(&body);
     mem_free(many);
-    write_frame_prefix(msg, out->data + begin, out->len - begin - LENGTH_SIZE - PREFIX_SIZE);
+    write_frame_prefix(msg, out->data + begin,
+                       out->len - begin - LENGTH_SIZE - PREFIX_SIZE);
 }
 
 void peer_msg_finish(struct peer_msg *msg)

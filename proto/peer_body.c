@@ -88,21 +88,22 @@ static int check_refused(const struct peer_msg *msg)
 /* Generate the put_<body>() functions, which copy the fields of msg into a
  * protobuf body and link it to head. Casting away const is safe because packing
  * only reads the arrays. */
-#define BODY(name, type)                                                       \
-    static void put_##name(struct peer_body *storage, const struct peer_msg *msg, \
-                           Peer__Head *head)                                   \
-    {                                                                          \
-        const __typeof__(msg->name) *from = &msg->name;                        \
-        Peer__##type *body = &storage->name;                                      \
-                                                                               \
-        peer__##name##__init(body);                                            \
+#define BODY(name, type)                                                 \
+    static void put_##name(struct peer_body *storage,                    \
+                           const struct peer_msg *msg, Peer__Head *head) \
+    {                                                                    \
+        const __typeof__(msg->name) *from = &msg->name;                  \
+        Peer__##type *body = &storage->name;                             \
+                                                                         \
+        peer__##name##__init(body);                                      \
         head->name = body;
 #define FIELD(name) body->name = from->name;
 #define OPTIONAL(name)                  \
     body->has_##name = from->name != 0; \
     body->name = from->name;
 #define BYTES(name) \
-    body->name = pb_bytes_from_slice(slice_make(from->name, sizeof(from->name)));
+    body->name =    \
+        pb_bytes_from_slice(slice_make(from->name, sizeof(from->name)));
 #define ZXIDS(name)                                   \
     CHECK(from->name##_count <= PEER_EPOCH_ENDS_MAX); \
     body->n_##name = from->name##_count;              \

@@ -140,7 +140,8 @@ void record_put_session(struct buf *list, const struct session_record *record)
 
     disk__session__init(&message);
     message.timeout_ms = record->timeout_ms;
-    message.password = pb_bytes_from_slice(slice_make(record->password, PASSWORD_SIZE));
+    message.password =
+        pb_bytes_from_slice(slice_make(record->password, PASSWORD_SIZE));
     message.zxid = record->zxid;
     put_session_key(put_header(list, SESSION_KEY_SIZE, 0), record->id);
     put_message(list, SESSION_KEY_SIZE, &message.base);
@@ -221,7 +222,8 @@ void record_put_raw(struct buf *list, struct slice key, struct slice sealed)
     buf_append(list, sealed);
 }
 
-int record_verify_value(struct slice key, struct slice sealed, struct slice *value)
+int record_verify_value(struct slice key, struct slice sealed,
+                        struct slice *value)
 {
     uint32_t crc;
 
@@ -281,7 +283,8 @@ int record_get_session(const struct record_entry *entry,
     const Disk__Session *message;
     int err = ERR_CORRUPT;
 
-    if (!entry_has_type(entry, KEY_SESSION) || entry->key.len != SESSION_KEY_SIZE) {
+    if (!entry_has_type(entry, KEY_SESSION) ||
+        entry->key.len != SESSION_KEY_SIZE) {
         return ERR_CORRUPT;
     }
     arena = arena_create(256);

@@ -71,7 +71,8 @@ int record_next(struct slice *list, struct record_entry *entry);
 void record_put_raw(struct buf *list, struct slice key, struct slice sealed);
 /* Verifies the CRC at the end of `sealed`, and sets *value to the bytes before
  * it. Returns ERR_CORRUPT if the CRC does not match. */
-int record_verify_value(struct slice key, struct slice sealed, struct slice *value);
+int record_verify_value(struct slice key, struct slice sealed,
+                        struct slice *value);
 
 /* Decodes a znode record. Returns ERR_CORRUPT if the entry is invalid or is a
  * deletion. The path, data and ACL point into the entry or the arena. The

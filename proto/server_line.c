@@ -57,7 +57,8 @@ static bool consume_host(struct slice *s, struct slice *host)
 
 /* Parses [CLIENT_HOST:]CLIENT_PORT. Returns NULL on success, or an error
  * message. */
-static const char *parse_client_address(struct slice part, struct server_line *line)
+static const char *parse_client_address(struct slice part,
+                                        struct server_line *line)
 {
     struct slice name;
     bool has_host = part.len > 0 && memchr(part.ptr, ':', part.len) != NULL;
@@ -98,7 +99,8 @@ static bool is_role(struct slice text, const char *role)
 
 /* Parses HOST:QUORUM_PORT:ELECTION_PORT[:ROLE]. Returns NULL on success, or an
  * error message. */
-static const char *parse_peer_address(struct slice part, struct server_line *line)
+static const char *parse_peer_address(struct slice part,
+                                      struct server_line *line)
 {
     struct slice host, role;
 
@@ -126,7 +128,8 @@ static const char *parse_peer_address(struct slice part, struct server_line *lin
 const char *server_line_parse(struct slice text, struct server_line *line)
 {
     struct slice part = parse_field(&text, ';');
-    const char *error = part.len == 0 ? "it is empty" : parse_peer_address(part, line);
+    const char *error =
+        part.len == 0 ? "it is empty" : parse_peer_address(part, line);
 
     if (error != NULL || text.len == 0) {
         return error;

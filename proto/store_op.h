@@ -58,7 +58,11 @@ static inline bool store_op_is_barrier(enum store_op_type type)
 
 /* The component that requested an operation. Each owner numbers its operations
  * from 1. */
-enum store_owner { STORE_FOR_ZAB, STORE_FOR_REPLICA, STORE_FOR_OBSERVER_MASTER };
+enum store_owner {
+    STORE_FOR_ZAB,
+    STORE_FOR_REPLICA,
+    STORE_FOR_OBSERVER_MASTER
+};
 
 /* A membership record (see proto/members.h) as it is stored in the log. */
 struct store_members {

@@ -27,7 +27,7 @@ static uint64_t consume_varint(struct slice *rest)
  * number is `first` or `second`, and returns that field. Sets `erased` in the
  * result if the number is `second`. */
 static struct stored_value find_bytes_field(struct slice *rest, unsigned first,
-                                      unsigned second)
+                                            unsigned second)
 {
     while (rest->len > 0) {
         const uint8_t *begin = rest->ptr;

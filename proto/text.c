@@ -102,7 +102,8 @@ static void append_txn_fields(const struct txn *txn, struct buf *out)
         buf_printf(out, " timeout=%" PRId32, txn->create_session.timeout_ms);
     } else if (txn->op == ZK_OP_MULTI) {
         buf_append_text(out, " [");
-        for (size_t i = 0; append_multi_separator(out, i, txn->multi.count); i++) {
+        for (size_t i = 0; append_multi_separator(out, i, txn->multi.count);
+             i++) {
             append_op(out, txn->multi.ops[i].op);
             append_txn_fields(&txn->multi.ops[i], out);
         }

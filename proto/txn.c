@@ -38,7 +38,7 @@ static bool owner_is_valid(uint64_t owner)
 }
 
 static int decode_create(const Disk__Change *change, struct arena *arena,
-                      struct txn *txn)
+                         struct txn *txn)
 {
     if (!owner_is_valid(change->ephemeral_owner)) {
         return ERR_MALFORMED;
@@ -111,7 +111,7 @@ struct slice txn_path(const struct txn *txn)
 /* Decodes one change into txn. nested is true if the change is part of a multi.
  * The caller must have zeroed txn, apart from the header fields. */
 static int decode_change(const Disk__Change *change, bool nested,
-                      struct arena *arena, struct txn *txn)
+                         struct arena *arena, struct txn *txn)
 {
     int32_t request_op =
         change->has_request_op ? change->request_op : change->op;
@@ -132,7 +132,8 @@ static int decode_change(const Disk__Change *change, bool nested,
         return decode_path(change, &txn->check.path);
     }
     if (txn->op == ZK_OP_SET_DATA && change->has_version) {
-        txn->set_data.data = pb_get_optional_bytes(change->has_data, &change->data);
+        txn->set_data.data =
+            pb_get_optional_bytes(change->has_data, &change->data);
         txn->set_data.version = change->version;
         return decode_path(change, &txn->set_data.path);
     }
@@ -146,7 +147,7 @@ static int decode_change(const Disk__Change *change, bool nested,
 }
 
 static int decode_multi(const Disk__Txn *message, struct arena *arena,
-                     struct txn *txn)
+                        struct txn *txn)
 {
     struct txn *ops = ARENA_NEW(arena, struct txn, message->n_parts);
 
@@ -224,7 +225,7 @@ static void put_version(Disk__Change *change, int32_t version)
 }
 
 static void fill_change_acl(Disk__Change *change, const struct zk_acl *acl,
-                           size_t count, struct pb_acls *acls)
+                            size_t count, struct pb_acls *acls)
 {
     if (pb_acl_is_open(acl, count)) {
         return;
@@ -236,7 +237,7 @@ static void fill_change_acl(Disk__Change *change, const struct zk_acl *acl,
 }
 
 static void fill_change(Disk__Change *change, const struct txn *txn,
-                       struct pb_acls *acls)
+                        struct pb_acls *acls)
 {
     disk__change__init(change);
     change->op = txn->op;
@@ -244,7 +245,8 @@ static void fill_change(Disk__Change *change, const struct txn *txn,
     change->request_op = txn->request_op;
     if (txn->op == ZK_OP_CREATE) {
         put_path(change, txn->create.path);
-        pb_set_optional_bytes(&change->has_data, &change->data, txn->create.data);
+        pb_set_optional_bytes(&change->has_data, &change->data,
+                              txn->create.data);
         CHECK(owner_is_valid(txn->create.ephemeral_owner));
         change->has_ephemeral_owner = txn->create.ephemeral_owner != 0;
         change->ephemeral_owner = txn->create.ephemeral_owner;
@@ -255,7 +257,8 @@ static void fill_change(Disk__Change *change, const struct txn *txn,
         put_path(change, txn->remove.path);
     } else if (txn->op == ZK_OP_SET_DATA) {
         put_path(change, txn->set_data.path);
-        pb_set_optional_bytes(&change->has_data, &change->data, txn->set_data.data);
+        pb_set_optional_bytes(&change->has_data, &change->data,
+                              txn->set_data.data);
         put_version(change, txn->set_data.version);
     } else if (txn->op == ZK_OP_SET_ACL) {
         put_path(change, txn->set_acl.path);
@@ -267,9 +270,9 @@ static void fill_change(Disk__Change *change, const struct txn *txn,
         change->has_timeout_ms = true;
         change->timeout_ms = txn->create_session.timeout_ms;
         change->has_password = true;
-        change->password =
-            pb_bytes_from_slice(slice_make(txn->create_session.password,
-                                sizeof(txn->create_session.password)));
+        change->password = pb_bytes_from_slice(
+            slice_make(txn->create_session.password,
+                       sizeof(txn->create_session.password)));
     }
 }
 

@@ -68,8 +68,8 @@ struct replica_effect *effect_push(struct replica *r,
 }
 
 __attribute__((format(printf, 3, 0))) static void
-format_log_text(struct replica *r, struct replica_effect *effect, const char *format,
-         va_list args)
+format_log_text(struct replica *r, struct replica_effect *effect,
+                const char *format, va_list args)
 {
     char text[LOG_TEXT_MAX];
     int len = vsnprintf(text, sizeof(text), format, args);

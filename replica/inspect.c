@@ -71,9 +71,9 @@ void inspect_server(const struct replica *replica,
         .read_only = replica->service.read_only,
         .standalone = replica->standalone,
         .disk_low = replica->server.disk_low,
-        .limits_open =
-            tree_quotas_count(replica->tree) > 0 &&
-            prep_anyone_may_set_quotas(replica->tree, replica->config.administrators),
+        .limits_open = tree_quotas_count(replica->tree) > 0 &&
+                       prep_anyone_may_set_quotas(
+                           replica->tree, replica->config.administrators),
         .fences = replica->fences.table->enforced,
         .epoch = zab_epoch(replica->zab),
         .epoch_accepted = zab_epoch_accepted(replica->zab),
@@ -146,7 +146,8 @@ bool inspect_learner(const struct replica *replica, size_t index,
     return true;
 }
 
-void inspect_not_serving_reason(const struct replica *replica, char *text, size_t size)
+void inspect_not_serving_reason(const struct replica *replica, char *text,
+                                size_t size)
 {
     CHECK(size > 0);
     text[0] = '\0';

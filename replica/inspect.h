@@ -129,7 +129,8 @@ enum zk_code inspect_may_administer(const struct replica *replica,
 
 /* Writes a sentence to text that explains why this server is not serving. The
  * text is empty if the server is serving or is about to. */
-void inspect_not_serving_reason(const struct replica *replica, char *text, size_t size);
+void inspect_not_serving_reason(const struct replica *replica, char *text,
+                                size_t size);
 /* Returns true if no leader is known and some voter is not connected to this
  * server. */
 bool inspect_misses_voters(const struct replica *replica);

@@ -50,7 +50,8 @@ static void config_copy(struct replica *r, const struct replica_config *config)
     }
 }
 
-static uint64_t seed_from_entropy(const struct replica_config *config, unsigned which)
+static uint64_t seed_from_entropy(const struct replica_config *config,
+                                  unsigned which)
 {
     return bytes_load64(config->entropy + (size_t)8 * which);
 }
@@ -58,8 +59,8 @@ static uint64_t seed_from_entropy(const struct replica_config *config, unsigned 
 /* Allocates and initializes a replica. Takes ownership of zab, tree and
  * sessions. */
 static struct replica *create_replica(const struct replica_config *config,
-                              struct zab *zab, struct tree *tree,
-                              struct session_table *sessions)
+                                      struct zab *zab, struct tree *tree,
+                                      struct session_table *sessions)
 {
     struct replica *r = MEM_NEW(struct replica);
 
@@ -72,7 +73,8 @@ static struct replica *create_replica(const struct replica_config *config,
     long_lists_init(r);
     r->prep = prep_create(r->tree, seed_from_entropy(config, 1));
     r->sessions = sessions;
-    r->locals = session_table_create(seed_from_entropy(config, 1), config->tick_ms);
+    r->locals =
+        session_table_create(seed_from_entropy(config, 1), config->tick_ms);
     r->watches = watch_table_create(seed_from_entropy(config, 2));
     r->arena = arena_create(ARENA_SIZE);
     ring_init(&r->proposals.barriers, sizeof(struct barrier));
@@ -104,7 +106,8 @@ struct replica *replica_create(const struct replica_config *config,
                                const struct durable_state *durable)
 {
     struct replica *r = create_replica(
-        config, zab_create(&config->zab, durable), tree_create(seed_from_entropy(config, 0)),
+        config, zab_create(&config->zab, durable),
+        tree_create(seed_from_entropy(config, 0)),
         session_table_create(seed_from_entropy(config, 1), config->tick_ms));
 
     r->checkpoint.zxid = durable->zxid_checkpoint;
@@ -183,7 +186,8 @@ void replica_destroy(struct replica *r)
     mem_free(r);
 }
 
-static void handle_conn_input(struct replica *r, const struct replica_input *input)
+static void handle_conn_input(struct replica *r,
+                              const struct replica_input *input)
 {
     struct conn *conn = conn_find(r, input->conn_id);
 
@@ -242,7 +246,7 @@ static void handle_tick(struct replica *r, uint32_t ticks_late)
  * learners exchange these, but messages can still arrive from a learner whose
  * link zab has just dropped. */
 static void handle_replica_message(struct replica *r,
-                             const struct replica_input *input)
+                                   const struct replica_input *input)
 {
     enum zab_role role = zab_role(r->zab);
 
@@ -251,7 +255,7 @@ static void handle_replica_message(struct replica *r,
             from_learner_handle_message(r, input->peer_id, input->message);
         } else {
             peer_drop_link(r, input->link, input->peer_id,
-                        "a request before the learner was synced");
+                           "a request before the learner was synced");
         }
     } else if (input->link == PEER_LINK_LEADER &&
                (role == ZAB_FOLLOWING || role == ZAB_OBSERVING) &&
@@ -259,11 +263,12 @@ static void handle_replica_message(struct replica *r,
         from_leader_handle_message(r, input->message);
     } else if (input->link == PEER_LINK_ELECTION) {
         peer_drop_link(r, input->link, input->peer_id,
-                    "a request on the election link");
+                       "a request on the election link");
     }
 }
 
-static void handle_peer_input(struct replica *r, const struct replica_input *input)
+static void handle_peer_input(struct replica *r,
+                              const struct replica_input *input)
 {
     struct zab_input in = {.link = input->link, .peer_id = input->peer_id};
 
@@ -303,8 +308,8 @@ static void handle_peer_input(struct replica *r, const struct replica_input *inp
     if (input->type != REPLICA_PEER_MESSAGE &&
         input->link == PEER_LINK_LEARNER) {
         members_set_peer_version(r, input->peer_id,
-                             input->type == REPLICA_PEER_UP ? input->version
-                                                            : 0);
+                                 input->type == REPLICA_PEER_UP ? input->version
+                                                                : 0);
         if (!slice_is_absent(input->called)) {
             members_set_own_host(r, input->called);
         }
@@ -312,7 +317,8 @@ static void handle_peer_input(struct replica *r, const struct replica_input *inp
     r->conns.inboxes_wake = any_inbox_has_frames(r);
 }
 
-static void handle_own_store_result(struct replica *r, const struct store_result *result)
+static void handle_own_store_result(struct replica *r,
+                                    const struct store_result *result)
 {
     switch (result->type) {
         case STORE_READ_SNAP:
@@ -328,7 +334,8 @@ static void handle_own_store_result(struct replica *r, const struct store_result
     }
 }
 
-static void handle_store_result(struct replica *r, const struct store_result *result)
+static void handle_store_result(struct replica *r,
+                                const struct store_result *result)
 {
     if (result->err != 0 && result->err != ERR_NOT_FOUND) {
         replica_fatal(r, "reason=\"the disk failed: %s\" op=%d",
@@ -340,8 +347,8 @@ static void handle_store_result(struct replica *r, const struct store_result *re
         return;
     }
     if (result->owner == STORE_FOR_OBSERVER_MASTER) {
-        observer_master_on_disk_event(r,
-                  &(struct zab_input){.type = ZAB_IN_RESULT, .result = result});
+        observer_master_on_disk_event(
+            r, &(struct zab_input){.type = ZAB_IN_RESULT, .result = result});
         return;
     }
     switch (result->type) {
@@ -350,7 +357,7 @@ static void handle_store_result(struct replica *r, const struct store_result *re
         case STORE_TRUNCATE:
             write_timing_synced(r, result->seq);
             replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_STORED,
-                                               .stored_seq = result->seq});
+                                                    .stored_seq = result->seq});
             break;
         case STORE_SNAP_BEGIN:
         case STORE_SNAP_CHUNK:
@@ -364,7 +371,7 @@ static void handle_store_result(struct replica *r, const struct store_result *re
                 session_reset_all_authors(r->sessions);
             }
             replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_RESULT,
-                                               .result = result});
+                                                    .result = result});
             break;
         case STORE_PURGE:
         case STORE_CHECKPOINT:
@@ -386,8 +393,9 @@ static void dispatch_input(struct replica *r, const struct replica_input *input)
         case REPLICA_TICK:
             if (input->oracle != r->server.oracle) {
                 r->server.oracle = input->oracle;
-                replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_ORACLE,
-                                                   .oracle = r->server.oracle});
+                replica_step_zab(
+                    r, &(struct zab_input){.type = ZAB_IN_ORACLE,
+                                           .oracle = r->server.oracle});
             }
             handle_tick(r, input->ticks_late);
             break;

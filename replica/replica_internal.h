@@ -232,8 +232,9 @@ const char *quote_for_log(struct replica *r, struct slice text);
 
 /* Looks up a znode without checking permissions. Sets *node to NULL on
  * failure. */
-static inline enum zk_code read_lookup_znode(const struct replica *r, struct slice path,
-                                     const struct znode **node)
+static inline enum zk_code read_lookup_znode(const struct replica *r,
+                                             struct slice path,
+                                             const struct znode **node)
 {
     *node = NULL;
     if (slice_is_absent(path)) {
@@ -256,7 +257,7 @@ static inline bool read_allowed(const struct replica *r,
 /* Returns true if the subtree ACLs allow the client to read the path, and
  * counts a denial. */
 static inline bool fence_authorize_read(struct replica *r, struct conn *conn,
-                                     struct slice path)
+                                        struct slice path)
 {
     return !fences_exist(r->fences.table) ||
            fence_pass_covers(r->fences.table, conn->fence_pass, path) ||

@@ -8,9 +8,10 @@ bool scheduler_has_work(const struct replica *r)
            r->job.type != JOB_NONE || r->conns.inboxes_wake ||
            (r->ordered_replies.count > 0 && from_leader_reply_due(r)) ||
            (r->learners.requests.count > 0 && from_learners_due(r)) ||
-           role_due(r) || members_finalize_due(r) || r->conns.unwatched.count > 0 ||
-           !list_empty(&r->conns.job_waiters) || linear_round_due(r) ||
-           admin_query_due(r) || r->scheduler.cleanup_due ||
+           role_due(r) || members_finalize_due(r) ||
+           r->conns.unwatched.count > 0 || !list_empty(&r->conns.job_waiters) ||
+           linear_round_due(r) || admin_query_due(r) ||
+           r->scheduler.cleanup_due ||
            (r->checkpoint.dirty_since_ms != 0 && checkpoint_due(r));
 }
 
@@ -69,7 +70,8 @@ static bool can_process_queued_effect(const struct replica *r)
 static bool committed_work_is_ready(const struct replica *r)
 {
     return job_allows_delivery(r) &&
-           (can_process_queued_effect(r) || from_leader_reply_due(r) || checkpoint_due(r));
+           (can_process_queued_effect(r) || from_leader_reply_due(r) ||
+            checkpoint_due(r));
 }
 
 /* Runs the next piece of work for TASK_COMMITTED. A reply from the leader

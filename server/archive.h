@@ -20,6 +20,7 @@ struct archive_counts {
     /* segments skipped as corrupt, or after prolonged archive failures */
     uint64_t lost;
 };
-void archive_get_counts(struct archive_counts *counts); /* callable on any thread */
+void archive_get_counts(
+    struct archive_counts *counts); /* callable on any thread */
 
 #endif

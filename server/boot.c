@@ -78,7 +78,8 @@ static int64_t learner_timeout_ms(const struct config *config)
 /* Builds the member list for a migration, in which the ZooKeeper ensemble is
  * the only voter and this server is an observer. The caller must free the
  * result. */
-static struct member *make_migration_members(const struct config *config, size_t *count)
+static struct member *make_migration_members(const struct config *config,
+                                             size_t *count)
 {
     uint64_t leader_id = migrate_leader_id(config->my_id);
     struct member *members = MEM_ARRAY(struct member, 2);
@@ -155,7 +156,7 @@ static struct slice slice_or_null(const char *text)
 }
 
 static void fill_replica_config(const struct config *config,
-                         struct replica_config *replica)
+                                struct replica_config *replica)
 {
     replica->tick_ms = config->tick_ms;
     replica->session_timeout_ms_min = config->session_timeout_ms_min;
@@ -250,9 +251,10 @@ static int open_store(const struct config *config, struct store **store)
 
     if (!config->data_dir_autocreate && access(config->data_dir, F_OK) != 0) {
         return log_start_failure("the data directory does not exist, and "
-                            "datadir.autocreate is off");
+                                 "datadir.autocreate is off");
     }
-    if (zookeeper_data_find(config->data_dir, config->log_dir, &zookeeper_message)) {
+    if (zookeeper_data_find(config->data_dir, config->log_dir,
+                            &zookeeper_message)) {
         err = log_start_failure(buf_text(&zookeeper_message));
         buf_finish(&zookeeper_message);
         return err;
@@ -284,8 +286,9 @@ int boot_open(struct config *config, struct restart_state *previous,
     if (err != 0) {
         return err;
     }
-    cluster_id = previous->store == NULL ? store_durable_state(*store)->cluster_id
-                                     : previous->cluster_id;
+    cluster_id = previous->store == NULL
+                     ? store_durable_state(*store)->cluster_id
+                     : previous->cluster_id;
     if (config->sources_count == 0 && cluster_is_following(cluster_id)) {
         store_close(*store);
         return log_start_failure(
@@ -307,7 +310,8 @@ int boot_open(struct config *config, struct restart_state *previous,
     settings.zab.members = members;
     fill_zab_config(config, &settings.zab);
     fill_replica_config(config, &settings);
-    settings.data_is_new = members_data_id_is_new(store_durable_state(*store)->data_id);
+    settings.data_is_new =
+        members_data_id_is_new(store_durable_state(*store)->data_id);
     settings.checkpoint_log_bytes = store_segment_size(*store);
     config_format_members(config, &members_text);
     settings.members_text = buf_bytes(&members_text);
@@ -318,10 +322,10 @@ int boot_open(struct config *config, struct restart_state *previous,
     operator_create_password(config->data_dir, &password);
     settings.operator_password =
         password.len > 0 ? buf_bytes(&password) : (struct slice){NULL, 0};
-    *replica =
-        previous->store != NULL
-            ? replica_create_migrated(&settings, previous->replica, previous->cluster_id)
-            : replica_create(&settings, store_durable_state(*store));
+    *replica = previous->store != NULL
+                   ? replica_create_migrated(&settings, previous->replica,
+                                             previous->cluster_id)
+                   : replica_create(&settings, store_durable_state(*store));
     replica_destroy(previous->replica);
     *previous = (struct restart_state){0};
     buf_finish(&members_text);

@@ -30,16 +30,17 @@ static void *loader_thread_main(void *arg)
     struct certificate_load *load = arg;
 
     load->err = config_tls_create_context(load->config, true, &load->accepts,
-                                      &load->why);
+                                          &load->why);
     if (load->err == 0 && load->wants_dials) {
-        load->err = config_tls_create_context(load->config, false,
-                                          &load->dials, &load->why);
+        load->err = config_tls_create_context(load->config, false, &load->dials,
+                                              &load->why);
     }
     atomic_store(&load->done, true);
     return NULL;
 }
 
-struct certificate_load *certificates_start_load(const struct config_tls *config, bool dials)
+struct certificate_load *
+certificates_start_load(const struct config_tls *config, bool dials)
 {
     struct certificate_load *load = MEM_NEW(struct certificate_load);
 
@@ -54,8 +55,9 @@ bool certificates_are_loaded(const struct certificate_load *load)
     return atomic_load(&load->done);
 }
 
-int certificates_finish_load(struct certificate_load *load, struct tls_context **accepts,
-                     struct tls_context **dials, struct buf *why)
+int certificates_finish_load(struct certificate_load *load,
+                             struct tls_context **accepts,
+                             struct tls_context **dials, struct buf *why)
 {
     int err;
 
@@ -73,8 +75,8 @@ int certificates_finish_load(struct certificate_load *load, struct tls_context *
     return err;
 }
 
-bool certificate_check_expiry(const struct tls_context *context, const char *key,
-                        int64_t *due_ms, int64_t now_ms)
+bool certificate_check_expiry(const struct tls_context *context,
+                              const char *key, int64_t *due_ms, int64_t now_ms)
 {
     int days;
 

@@ -23,7 +23,8 @@ void deferred_timer_init(struct deferred_timer *timer, struct event_base *base)
     CHECK(event_assign(&timer->event, base, -1, 0, on_timer, timer) == 0);
 }
 
-void deferred_timer_set(struct deferred_timer *timer, int64_t at_ms, int64_t now_ms)
+void deferred_timer_set(struct deferred_timer *timer, int64_t at_ms,
+                        int64_t now_ms)
 {
     struct timeval left = {0, 0};
 

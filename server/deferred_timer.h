@@ -16,7 +16,8 @@ struct deferred_timer {
 void deferred_timer_init(struct deferred_timer *timer, struct event_base *base);
 /* Sets the timer to fire at the monotonic time at_ms. A time of 0 cancels the
  * timer. */
-void deferred_timer_set(struct deferred_timer *timer, int64_t at_ms, int64_t now_ms);
+void deferred_timer_set(struct deferred_timer *timer, int64_t at_ms,
+                        int64_t now_ms);
 /* Returns true if the timer has fired since the last call. */
 bool deferred_timer_consume(struct deferred_timer *timer);
 

@@ -32,9 +32,9 @@
 /* The longest time that a background operation on the disk thread yields to log
  * operations. */
 #define BACKGROUND_WAIT_MS 50
-/* The idle time after which store_run_idle_tasks() is called. Under load, the free space
- * is checked at this interval, and whenever store_space_is_stale() returns
- * true. */
+/* The idle time after which store_run_idle_tasks() is called. Under load, the
+ * free space is checked at this interval, and whenever store_space_is_stale()
+ * returns true. */
 #define IDLE_MS 100
 
 /* The smallest change in free disk space that is reported. Crossing the reserve
@@ -46,7 +46,7 @@
 
 struct queued_op {
     struct store_op op;
-    uint64_t order;   /* sequence number in order of submission */
+    uint64_t order;       /* sequence number in order of submission */
     int64_t submitted_ms; /* monotonic time of submission */
 };
 
@@ -100,14 +100,16 @@ struct shared_part {
 /* The fields of struct disk that only the disk thread uses. */
 struct disk_thread_part {
     bool checkpointer_busy; /* the result of checkpointer_op is still pending */
-    struct ring log_queue, background_queue, incoming; /* elements are struct queued_op */
+    struct ring log_queue, background_queue,
+        incoming; /* elements are struct queued_op */
     struct store_op *ops;
     struct store_result *results;
     size_t ops_capacity, results_capacity;
     size_t fences; /* number of fence operations in both queues */
     uint64_t next_order;
     int64_t space_checked_ms; /* time of the last free space check */
-    int64_t tidied_ms; /* time of the last store_run_idle_tasks() or store_do_maintenance() */
+    int64_t tidied_ms;        /* time of the last store_run_idle_tasks() or
+                                 store_do_maintenance() */
 };
 
 struct disk {
@@ -158,8 +160,8 @@ static size_t drop_superseded_results(struct disk *disk, size_t count)
 }
 
 /* Does nothing, because the event only has to wake the event loop, which calls
- * disk_collect_results() after each sleep. The eventfd is edge-triggered, so it never
- * needs to be read. */
+ * disk_collect_results() after each sleep. The eventfd is edge-triggered, so it
+ * never needs to be read. */
 static void on_wakeup(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
@@ -167,7 +169,8 @@ static void on_wakeup(evutil_socket_t fd, short what, void *arg)
     (void)arg;
 }
 
-bool disk_prepare_loop_sleep(struct disk *disk, disk_appended_fn *appended, void *arg)
+bool disk_prepare_loop_sleep(struct disk *disk, disk_appended_fn *appended,
+                             void *arg)
 {
     bool may;
 
@@ -215,7 +218,8 @@ void disk_collect_results(struct disk *disk)
     disk->loop.queued -= disk->loop.collected.count;
     count = disk->loop.collected.count;
     disk->loop.collected.count = 0;
-    disk->done(disk->arg, disk->loop.passed, drop_superseded_results(disk, count));
+    disk->done(disk->arg, disk->loop.passed,
+               drop_superseded_results(disk, count));
 }
 
 /* Unlocks the mutex and wakes the disk thread if it is sleeping. */
@@ -285,8 +289,8 @@ static void exit_if_failed(const struct disk *disk, bool failed)
 /* Passes results to the event loop thread and wakes it if necessary. log_ms is
  * the duration of the log batch, or -1 for other operations. */
 static void post_results(struct disk *disk, const struct store_op *ops,
-                   const struct store_result *results, size_t count,
-                   int64_t log_ms)
+                         const struct store_result *results, size_t count,
+                         int64_t log_ms)
 {
     struct completed_ops *completed = &disk->shared.completed;
     uint64_t one = 1;
@@ -302,8 +306,8 @@ static void post_results(struct disk *disk, const struct store_op *ops,
         disk->shared.slowest_ms = log_ms;
     }
     completed->items =
-        mem_grow(completed->items, &completed->capacity, completed->count + count,
-                 sizeof(*completed->items));
+        mem_grow(completed->items, &completed->capacity,
+                 completed->count + count, sizeof(*completed->items));
     for (size_t i = 0; i < count; i++) {
         completed->items[completed->count++] =
             (struct completed_op){results[i], ops[i].payload};
@@ -329,7 +333,8 @@ static void finish_checkpoint_op(struct disk *disk)
     store_finish_checkpoint(disk->store, &disk->checkpointer_op,
                             &disk->checkpointer_result);
     atomic_fetch_add(&disk->pulses[DISK_LOG].moves, 1);
-    post_results(disk, &disk->checkpointer_op, &disk->checkpointer_result, 1, -1);
+    post_results(disk, &disk->checkpointer_op, &disk->checkpointer_result, 1,
+                 -1);
 }
 
 /* Runs the next count operations of the queue in a single store_run() call. */
@@ -351,7 +356,7 @@ static void run_batch(struct disk *disk, struct ring *queue, size_t count)
     store_run(disk->store, disk->own.ops, count, disk->own.results);
     atomic_fetch_add(&disk->pulses[DISK_LOG].moves, 1);
     post_results(disk, disk->own.ops, disk->own.results, count,
-           is_log ? clock_monotonic_ms() - began_ms : -1);
+                 is_log ? clock_monotonic_ms() - began_ms : -1);
 }
 
 /* Returns the number of operations at the head of the queue that were submitted
@@ -374,7 +379,8 @@ static size_t count_ready_ops(const struct ring *queue, uint64_t fence)
  * UINT64_MAX if there is none. */
 static uint64_t oldest_fence_order(const struct disk *disk)
 {
-    const struct ring *queues[] = {&disk->own.log_queue, &disk->own.background_queue};
+    const struct ring *queues[] = {&disk->own.log_queue,
+                                   &disk->own.background_queue};
     uint64_t fence = UINT64_MAX;
 
     for (size_t i = 0; i < 2 && disk->own.fences > 0; i++) {
@@ -395,7 +401,8 @@ static void start_checkpoint_op(struct disk *disk)
 {
     CHECK(!disk->own.checkpointer_busy);
     disk->own.checkpointer_busy = true;
-    disk->checkpointer_op = ((struct queued_op *)ring_at(&disk->own.background_queue, 0))->op;
+    disk->checkpointer_op =
+        ((struct queued_op *)ring_at(&disk->own.background_queue, 0))->op;
     ring_pop(&disk->own.background_queue);
     CHECK(pthread_mutex_lock(&disk->shared.mutex) == 0);
     CHECK(disk->shared.checkpointer_state == CHECKPOINTER_IDLE);
@@ -415,8 +422,8 @@ static bool run_background_op(struct disk *disk, bool log_ran)
     }
     if (store_is_checkpoint_op(oldest->op.type)) {
         start_checkpoint_op(disk);
-    } else if (!log_ran ||
-               clock_monotonic_ms() - oldest->submitted_ms >= BACKGROUND_WAIT_MS) {
+    } else if (!log_ran || clock_monotonic_ms() - oldest->submitted_ms >=
+                               BACKGROUND_WAIT_MS) {
         run_batch(disk, &disk->own.background_queue, 1);
     }
     return true;
@@ -447,9 +454,10 @@ static bool run_ready_ops(struct disk *disk)
     disk->own.fences--;
     first = ring_first(&disk->own.log_queue);
     run_batch(disk,
-             first != NULL && first->order == fence ? &disk->own.log_queue
-                                                    : &disk->own.background_queue,
-             1);
+              first != NULL && first->order == fence
+                  ? &disk->own.log_queue
+                  : &disk->own.background_queue,
+              1);
     return true;
 }
 
@@ -460,8 +468,8 @@ static void sort_into_queues(struct disk *disk)
 
     while ((taken = ring_first(&disk->own.incoming)) != NULL) {
         bool is_log = store_op_is_log(taken->op.type);
-        struct queued_op *item =
-            ring_push(is_log ? &disk->own.log_queue : &disk->own.background_queue);
+        struct queued_op *item = ring_push(
+            is_log ? &disk->own.log_queue : &disk->own.background_queue);
 
         *item = *taken;
         item->order = disk->own.next_order++;
@@ -481,7 +489,8 @@ static void check_free_space(struct disk *disk, bool idle)
     atomic_fetch_add(&disk->pulses[DISK_LOG].moves, 1);
     if (idle || (!disk->own.checkpointer_busy &&
                  now_ms - disk->own.tidied_ms >= IDLE_MS)) {
-        err = idle ? store_run_idle_tasks(disk->store) : store_do_maintenance(disk->store);
+        err = idle ? store_run_idle_tasks(disk->store)
+                   : store_do_maintenance(disk->store);
         disk->own.tidied_ms = now_ms;
     }
     exit_if_failed(disk, err != 0);
@@ -564,7 +573,8 @@ static void *disk_thread_main(void *arg)
             stop_checkpointer(disk);
             return NULL;
         }
-        if (idle || clock_monotonic_ms() - disk->own.space_checked_ms >= IDLE_MS ||
+        if (idle ||
+            clock_monotonic_ms() - disk->own.space_checked_ms >= IDLE_MS ||
             store_space_is_stale(disk->store)) {
             check_free_space(disk, idle);
         }
@@ -689,7 +699,7 @@ size_t disk_queued(struct disk *disk)
 }
 
 void disk_get_progress(struct disk *disk, enum disk_thread thread,
-                struct disk_progress *pulse)
+                       struct disk_progress *pulse)
 {
     pulse->tid = atomic_load(&disk->pulses[thread].tid);
     pulse->moves = atomic_load(&disk->pulses[thread].moves);

@@ -16,8 +16,8 @@ struct event_base;
 typedef void disk_done_fn(void *arg, struct store_result *results,
                           size_t count);
 
-/* Starts the disk threads and takes ownership of the store. disk_collect_results() passes
- * results to the done callback. */
+/* Starts the disk threads and takes ownership of the store.
+ * disk_collect_results() passes results to the done callback. */
 struct disk *disk_start(struct event_base *base, struct store *store,
                         disk_done_fn *done, void *arg);
 /* Completes all submitted operations, joins the threads, frees disk and returns
@@ -38,9 +38,10 @@ void disk_submit(struct disk *disk, const struct store_op *ops, size_t count);
 typedef bool disk_appended_fn(void *arg, zxid_t zxid);
 /* Announces that the event loop is about to sleep. Returns false if results are
  * waiting, in which case the loop must not sleep. The appended callback may be
- * called until the next disk_collect_results(). If it is NULL, every result wakes the
- * loop. */
-bool disk_prepare_loop_sleep(struct disk *disk, disk_appended_fn *appended, void *arg);
+ * called until the next disk_collect_results(). If it is NULL, every result
+ * wakes the loop. */
+bool disk_prepare_loop_sleep(struct disk *disk, disk_appended_fn *appended,
+                             void *arg);
 /* Passes the completed results to the done callback. The event loop must call
  * this function after each sleep. */
 void disk_collect_results(struct disk *disk);
@@ -62,7 +63,7 @@ struct disk_progress {
 /* Samples the progress of a disk thread, for the watchdog. Any thread may call
  * this function. */
 void disk_get_progress(struct disk *disk, enum disk_thread thread,
-                struct disk_progress *pulse);
+                       struct disk_progress *pulse);
 /* Returns the number of operations whose results have not been collected. */
 size_t disk_queued(struct disk *disk);
 /* Returns the store. The caller may use it only for store_stats(). */

@@ -18,7 +18,7 @@ static bool send_early_ack(void *peers, zxid_t zxid)
 }
 
 bool early_ack_prepare_sleep(struct disk *disk, const struct replica *replica,
-                  struct net_peer *peers)
+                             struct net_peer *peers)
 {
     struct peer_msg ack;
 

@@ -14,6 +14,6 @@ struct replica;
  * this function before the event loop sleeps. peers may be NULL. Returns false
  * if results are waiting, in which case the loop must not sleep. */
 bool early_ack_prepare_sleep(struct disk *disk, const struct replica *replica,
-                  struct net_peer *peers);
+                             struct net_peer *peers);
 
 #endif

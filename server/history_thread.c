@@ -35,7 +35,8 @@ enum {
      * event loop sends the error if the history thread is waiting for a disk or
      * a CPU. */
     QUERY_TIMEOUT_MS = 700,
-    TIMEOUT_CHECK_MS = 250,  /* interval of the event loop's check for timeouts */
+    TIMEOUT_CHECK_MS =
+        250,           /* interval of the event loop's check for timeouts */
     STORE_WAIT_MS = 5, /* retry delay while the store starts a new chapter */
     NICENESS = 10,
     ARENA_SIZE = 512,
@@ -53,7 +54,7 @@ struct history_message {
     struct list link;
     enum message_type type;
     struct history_client_query question; /* MESSAGE_NOTIFY uses only conn_id */
-    struct arena *arena;              /* owns the memory of the query */
+    struct arena *arena;                  /* owns the memory of the query */
     /* The number of bytes counted in pending_bytes. */
     size_t size;
     int64_t submitted_ms;
@@ -107,8 +108,8 @@ static void refuse_as_busy(struct history_thread *thread,
                            struct history_message *message)
 {
     history_reject_query(question, ZK_HISTORY_BUSY,
-                   "the history is being indexed, or has many questions",
-                   &message->bytes);
+                         "the history is being indexed, or has many questions",
+                         &message->bytes);
     mailbox_put(&thread->replies, &message->link);
 }
 
@@ -165,13 +166,14 @@ static void publish_status(struct history_thread *thread)
 /* Runs a query and sends its reply to the event loop. A query that must wait
  * for more indexing goes to the back of the queue, so that other queries can
  * run in the meantime. */
-static void run_query(struct history_thread *thread, struct history_message *message,
-                   int64_t now_ms)
+static void run_query(struct history_thread *thread,
+                      struct history_message *message, int64_t now_ms)
 {
     if (refuse_if_overdue(thread, message, now_ms)) {
         return;
     }
-    if (!history_answer_query(thread->history, &message->question, &message->bytes)) {
+    if (!history_answer_query(thread->history, &message->question,
+                              &message->bytes)) {
         mailbox_put(&thread->queries, &message->link);
         publish_status(thread);
         if (thread->status.state != HISTORY_ON) {
@@ -204,7 +206,8 @@ static void *history_thread_main(void *arg)
         now_ms = advance_history(thread);
         if (now_ms - notified_ms >= NOTIFY_INTERVAL_MS) {
             notified_ms = now_ms;
-            has_subscribers = history_notify_subscribers(thread->history, queue_notification, thread);
+            has_subscribers = history_notify_subscribers(
+                thread->history, queue_notification, thread);
             publish_status(thread);
         }
         if (message != NULL) {
@@ -219,7 +222,8 @@ static void *history_thread_main(void *arg)
         worked_ms = now_ms;
         if (!history_do_background_work(thread->history) && message == NULL) {
             (void)poll(&queries, 1, /* errors just cause another pass */
-                       has_subscribers ? (int)(notified_ms + NOTIFY_INTERVAL_MS - now_ms)
+                       has_subscribers
+                           ? (int)(notified_ms + NOTIFY_INTERVAL_MS - now_ms)
                        : atomic_load(&thread->store->files_open) ? FILES_OPEN_MS
                                                                  : IDLE_MS);
         }
@@ -325,7 +329,8 @@ struct history_thread *history_thread_start(struct event_base *base,
     thread->history = history_open(&options);
     history_status(thread->history, &thread->status);
     mailbox_init(&thread->queries);
-    CHECK(evtimer_assign(&thread->overdue, base, on_timeout_check, thread) == 0);
+    CHECK(evtimer_assign(&thread->overdue, base, on_timeout_check, thread) ==
+          0);
     if (!thread_try_start(&thread->thread, history_thread_main, thread)) {
         history_close(thread->history);
         thread->history = NULL;
@@ -336,7 +341,8 @@ struct history_thread *history_thread_start(struct event_base *base,
                       "and restart the server"};
         /* Stop retaining files, because no thread would enforce the limits. */
         atomic_store(&options.store->on, false);
-        log_single_field(LOG_WARN, "history_paused", "reason", thread->status.reason);
+        log_single_field(LOG_WARN, "history_paused", "reason",
+                         thread->status.reason);
     }
     return thread;
 }
@@ -405,7 +411,7 @@ void history_thread_advance(struct history_thread *thread,
 }
 
 static bool has_memory_for_query(const struct history_thread *thread,
-                     const struct history_client_query *question)
+                                 const struct history_client_query *question)
 {
     return thread->pending_bytes < (question->frame.len > LARGE_QUERY_BYTES
                                         ? PENDING_BYTES_MAX / 2
@@ -413,7 +419,7 @@ static bool has_memory_for_query(const struct history_thread *thread,
 }
 
 void history_thread_submit(struct history_thread *thread,
-                        const struct history_client_query *question)
+                           const struct history_client_query *question)
 {
     struct history_message *message = message_create(MESSAGE_QUERY);
 
@@ -421,7 +427,7 @@ void history_thread_submit(struct history_thread *thread,
     thread->unanswered++;
     if (thread->history == NULL) {
         history_reject_query(question, ZK_HISTORY_OFF, thread->status.reason,
-                       &message->bytes);
+                             &message->bytes);
         mailbox_put(&thread->replies, &message->link);
         return;
     }

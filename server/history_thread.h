@@ -34,7 +34,7 @@ void history_thread_advance(struct history_thread *thread,
 /* Queues a copy of the query. Exactly one REPLICA_HISTORY_ANSWER input
  * follows. */
 void history_thread_submit(struct history_thread *thread,
-                        const struct history_client_query *question);
+                           const struct history_client_query *question);
 void history_thread_status(struct history_thread *thread,
                            struct history_status *status);
 

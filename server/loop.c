@@ -220,11 +220,13 @@ static void on_tick(evutil_socket_t fd, short what, void *arg)
         loop->suspend.tick_due_ms += (int64_t)input.ticks_late * TICK_MS;
     }
     loop->suspend.tick_due_ms += TICK_MS;
-    input.oracle = oracle_poll(&loop->oracle, loop->config->oracle_path, now_ms);
+    input.oracle =
+        oracle_poll(&loop->oracle, loop->config->oracle_path, now_ms);
     loop_input(loop, &input);
     report_disk_space(loop);
     if (loop->peers != NULL || loop->config->joins) {
-        waiting_update(&loop->waiting, loop->replica, loop->peers, loop->now_ms);
+        waiting_update(&loop->waiting, loop->replica, loop->peers,
+                       loop->now_ms);
     }
     service_status_update(&loop->service_status, loop->replica, loop->peers,
                           loop->migrate != NULL, loop->now_ms);
@@ -275,7 +277,7 @@ int loop_create(struct config *config, struct restart_state *restart_state,
             made->members_file = members_open(made->replica, config);
             err = net_peer_open(made->base, config, made, &made->peers);
             members_refresh(made->replica, config, made->base, made,
-                           &made->peers);
+                            &made->peers);
         }
     }
     if (err == 0 && config->sasl.file != NULL) {
@@ -328,7 +330,8 @@ static void start_handover(struct loop *loop)
 static void stop_if_handed_over(struct loop *loop)
 {
     struct inspect_server server;
-    int64_t took_ms = clock_monotonic_ms() - loop->shutdown.handing_over_since_ms;
+    int64_t took_ms =
+        clock_monotonic_ms() - loop->shutdown.handing_over_since_ms;
 
     inspect_server(loop->replica, &server);
     if (took_ms > HAND_OVER_MS_MAX ||
@@ -354,11 +357,13 @@ static void run_one_wakeup(struct loop *loop)
         web_work(loop->web);
         end_timed_section(loop);
     }
-    busy = busy || !early_ack_prepare_sleep(loop->disk, loop->replica, loop->peers);
+    busy = busy ||
+           !early_ack_prepare_sleep(loop->disk, loop->replica, loop->peers);
     CHECK(event_base_loop(loop->base,
                           EVLOOP_ONCE | (busy ? EVLOOP_NONBLOCK : 0)) >= 0);
     disk_collect_results(loop->disk);
-    if (deferred_timer_consume(&loop->deferred_timer) || replica_has_work(loop->replica)) {
+    if (deferred_timer_consume(&loop->deferred_timer) ||
+        replica_has_work(loop->replica)) {
         struct replica_input input = {.type = REPLICA_CONTINUE};
 
         loop_input(loop, &input);
@@ -367,7 +372,8 @@ static void run_one_wakeup(struct loop *loop)
         end_timed_section(loop);
     }
     loop_run_effects(loop);
-    deferred_timer_set(&loop->deferred_timer, replica_due_ms(loop->replica), loop->now_ms);
+    deferred_timer_set(&loop->deferred_timer, replica_due_ms(loop->replica),
+                       loop->now_ms);
     if (loop->shutdown.handing_over_since_ms != 0) {
         stop_if_handed_over(loop);
     } else if (loop->shutdown.started_ms != 0) {
@@ -418,10 +424,11 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
     loop_input(loop, &first); /* start without waiting for the first tick */
     loop_run_effects(loop);
     loop->web = web_start(loop->base, loop->config, loop, loop->clients);
-    loop->watchdog = watchdog_start(loop->disk, watchdog_timeout_ms(loop->config),
-                                    loop->config->ensemble);
+    loop->watchdog = watchdog_start(
+        loop->disk, watchdog_timeout_ms(loop->config), loop->config->ensemble);
     for (size_t i = 0; i < net_client_threads(loop->clients); i++) {
-        watchdog_add_client_thread(loop->watchdog, net_client_pulse(loop->clients, i));
+        watchdog_add_client_thread(loop->watchdog,
+                                   net_client_pulse(loop->clients, i));
     }
     while (!loop->shutdown.stopping && loop->failure == 0) {
         run_one_wakeup(loop);
@@ -473,8 +480,8 @@ bool loop_is_backlogged(const struct loop *loop)
 
 bool loop_budget_exhausted(struct loop *loop)
 {
-    return loop_peer_budget_exhausted(loop) || loop->wakeup.frames >= FRAMES_MAX ||
-           recently_resumed(loop);
+    return loop_peer_budget_exhausted(loop) ||
+           loop->wakeup.frames >= FRAMES_MAX || recently_resumed(loop);
 }
 
 bool loop_budget_half_used(struct loop *loop)
@@ -578,7 +585,7 @@ static void run_effect(struct loop *loop, struct replica_effect *e)
             break;
         case REPLICA_MEMBERS:
             members_refresh(loop->replica, loop->config, loop->base, loop,
-                           &loop->peers);
+                            &loop->peers);
             members_file_write(loop->members_file, loop->replica, loop->config);
             break;
         case REPLICA_STORE:

@@ -22,9 +22,10 @@ struct sockaddr_storage;
 int loop_create(struct config *config, struct restart_state *restart_state,
                 struct loop **loop);
 void loop_destroy(struct loop *loop); /* accepts NULL */
-/* loop_run() runs the loop until loop_request_stop() stops it. It returns 0 after a
- * clean stop, or an ERR_* value after a logged failure. It calls ready once,
- * when the first client can be served. page is the URL of the web console, or
+/* loop_run() runs the loop until loop_request_stop() stops it. It returns 0
+ * after a clean stop, or an ERR_* value after a logged failure. It calls ready
+ * once, when the first client can be served. page is the URL of the web
+ * console, or
  * "" if there is none. */
 typedef void loop_ready_fn(void *arg, uint16_t port, const char *page);
 int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg);

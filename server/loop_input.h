@@ -61,7 +61,7 @@ void loop_stop_as_replaced(struct loop *loop);
 /* Runs a command sent by 'corral migrate'. On failure, returns an ERR_* value
  * and writes the reason to why. */
 int loop_run_migrate_command(struct loop *loop, struct slice order,
-                       char why[LOOP_WHY_SIZE]);
+                             char why[LOOP_WHY_SIZE]);
 /* Assigns this server's data to the cluster with the given id and restarts the
  * loop. The server then either joins its own ensemble or follows ZooKeeper. */
 void loop_join_cluster(struct loop *loop, const uint8_t *id);

@@ -77,7 +77,7 @@ uint32_t loop_migration_attempt(const struct loop *loop)
 }
 
 int loop_run_migrate_command(struct loop *loop, struct slice order,
-                       char why[LOOP_WHY_SIZE])
+                             char why[LOOP_WHY_SIZE])
 {
     return migrate_order(loop, loop->migrate, order, why);
 }

@@ -253,9 +253,10 @@ static int handle_option(int option, struct options *options)
 
 /* Returns the name of an option on the command line that requires
  * --new-ensemble, or NULL if there is no such option. */
-static const char *find_recovery_option(const struct new_ensemble_options *options)
+static const char *
+find_recovery_option(const struct new_ensemble_options *options)
 {
-    return options->assume_yes            ? "--yes"
+    return options->assume_yes      ? "--yes"
            : options->keep_sessions ? "--keep-sessions"
            : options->min_zxid != 0 ? "--min-zxid"
                                     : NULL;
@@ -320,7 +321,8 @@ static int parse_command_line(int argc, char **argv, struct options *options)
         return usage_error("not with --ephemeral, whose data are in memory",
                            "--data-dir");
     }
-    if (!options->new_ensemble && find_recovery_option(&options->recovery) != NULL) {
+    if (!options->new_ensemble &&
+        find_recovery_option(&options->recovery) != NULL) {
         return usage_error("only with --new-ensemble",
                            find_recovery_option(&options->recovery));
     }
@@ -343,7 +345,8 @@ static void replace_text(char **text, const char *with)
 
 /* Applies the command-line options, which take precedence over the
  * configuration file. */
-static void apply_option_overrides(struct config *config, const struct options *options)
+static void apply_option_overrides(struct config *config,
+                                   const struct options *options)
 {
     if (options->data_dir != NULL) {
         bool same = config->log_dir == NULL || config->data_dir == NULL ||
@@ -458,7 +461,7 @@ struct service {
 /* Appends an example command for first-time users. The command runs the corral
  * program in the same directory as corrald. */
 static void append_example_command(const struct service *service, uint16_t port,
-                             struct buf *text)
+                                   struct buf *text)
 {
     const char *slash = strrchr(service->program, '/');
     int len = slash == NULL ? 0 : (int)(slash + 1 - service->program);
@@ -540,7 +543,8 @@ static int run_server(struct service *service)
     archive_start(&service->config);
     while (again) {
         err = loop_create(&service->config, &restart_state, &loop);
-        audit_write_server_event("serverStart", err == 0 ? "success" : "failure");
+        audit_write_server_event("serverStart",
+                                 err == 0 ? "success" : "failure");
         again = err == 0;
         if (err == 0) {
             err = loop_run(loop, announce_ready, service);
@@ -568,8 +572,10 @@ static void print_config_check(const struct config *config)
 {
     struct buf text = {0}, zookeeper_message = {0};
 
-    if (zookeeper_data_find(config->data_dir, config->log_dir, &zookeeper_message)) {
-        log_single_field(LOG_WARN, "config", "text", buf_text(&zookeeper_message));
+    if (zookeeper_data_find(config->data_dir, config->log_dir,
+                            &zookeeper_message)) {
+        log_single_field(LOG_WARN, "config", "text",
+                         buf_text(&zookeeper_message));
     }
     buf_finish(&zookeeper_message);
     config_print(config, &text);
@@ -600,7 +606,8 @@ static int load_config(const struct options *options, struct config *config)
     return -1;
 }
 
-static int set_up_ephemeral_mode(struct options *options, struct service *service)
+static int set_up_ephemeral_mode(struct options *options,
+                                 struct service *service)
 {
     if (!options->ephemeral) {
         return 0;
@@ -635,7 +642,8 @@ static int export_data(const char *to, const struct import_location *from,
     return status;
 }
 
-static int run_import_or_export(const struct options *options, const struct config *config)
+static int run_import_or_export(const struct options *options,
+                                const struct config *config)
 {
     const struct import_location ours = {
         .data_dir = config->data_dir,
@@ -663,7 +671,7 @@ static int run_import_or_export(const struct options *options, const struct conf
 /* Implements --import-first, which imports any ZooKeeper data in dataDir before
  * the first start. Returns false after printing the reason for a failure. */
 static bool import_before_first_start(const struct options *options,
-                         const struct config *config)
+                                      const struct config *config)
 {
     struct options import = *options;
     struct buf newer = {0};
@@ -684,7 +692,8 @@ static bool import_before_first_start(const struct options *options,
     if (!zookeeper_data_is_used(config->data_dir, config->log_dir)) {
         import.import_log = "none";
     }
-    return run_import_or_export(&import, config) == EXIT_SUCCESS && fflush(stdout) == 0;
+    return run_import_or_export(&import, config) == EXIT_SUCCESS &&
+           fflush(stdout) == 0;
 }
 
 int main(int argc, char **argv)
@@ -703,7 +712,8 @@ int main(int argc, char **argv)
     tune_malloc();
     log_set_sink(buffer_log_line, &held);
     log_set_flush(print_buffered_log);
-    status = check_hash_algorithms() && set_up_ephemeral_mode(&options, &service) == 0
+    status = check_hash_algorithms() &&
+                     set_up_ephemeral_mode(&options, &service) == 0
                  ? load_config(&options, &service.config)
                  : EXIT_FAILURE;
     if (status < 0 && options.new_ensemble) {
@@ -720,7 +730,8 @@ int main(int argc, char **argv)
     } else if (status < 0 &&
                (options.import_from != NULL || options.export_to != NULL)) {
         status = run_import_or_export(&options, &service.config);
-    } else if (status < 0 && !import_before_first_start(&options, &service.config)) {
+    } else if (status < 0 &&
+               !import_before_first_start(&options, &service.config)) {
         status = EXIT_FAILURE;
     } else if (status < 0) {
         notify_init();
@@ -729,8 +740,9 @@ int main(int argc, char **argv)
         if (service.config.log_file != NULL) {
             service.terminal = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3);
         }
-        status = start_logging(&service.config, &held) == 0 ? run_server(&service)
-                                                        : EXIT_FAILURE;
+        status = start_logging(&service.config, &held) == 0
+                     ? run_server(&service)
+                     : EXIT_FAILURE;
     } else {
         log_flush();
     }

@@ -23,7 +23,8 @@ struct member_addresses {
 
 /* Determines each member's address from the stored membership, falling back to
  * the configuration. */
-static void resolve_server_lines(struct member_addresses *table, const struct config *config)
+static void resolve_server_lines(struct member_addresses *table,
+                                 const struct config *config)
 {
     for (size_t i = 0; i < table->count; i++) {
         const struct inspect_member *member = &table->members[i];
@@ -45,7 +46,7 @@ static void resolve_server_lines(struct member_addresses *table, const struct co
 
 /* Returns true if the server line matches a current member's id and address. */
 static bool matches_current_member(const struct member_addresses *table,
-                        const struct server_line *line)
+                                   const struct server_line *line)
 {
     struct buf ours = {0}, theirs = {0};
     bool same = false;
@@ -67,7 +68,7 @@ static bool matches_current_member(const struct member_addresses *table,
  * lines. This server's own line is exempt, because other servers may need a
  * different address to reach it. */
 static void warn_about_ignored_edits(const struct member_addresses *table,
-                          const struct config *config)
+                                     const struct config *config)
 {
     struct buf names = {0};
     struct log_line line;
@@ -75,7 +76,8 @@ static void warn_about_ignored_edits(const struct member_addresses *table,
     for (size_t i = 0; i < config->servers_count; i++) {
         const struct server_line *server = &config->servers[i];
 
-        if (server->id != config->my_id && !matches_current_member(table, server)) {
+        if (server->id != config->my_id &&
+            !matches_current_member(table, server)) {
             buf_printf(&names, "%sserver.%" PRIu64, names.len > 0 ? ", " : "",
                        server_number(server->id));
         }
@@ -94,8 +96,9 @@ static void warn_about_ignored_edits(const struct member_addresses *table,
 /* Replaces the server lines in config with the current members, sorted by id
  * instead of by slot. This server keeps its own line after it is removed,
  * because the other servers must be able to reach it to add it again. */
-static void update_config_members(const struct member_addresses *table, const struct replica *replica,
-                      struct config *config)
+static void update_config_members(const struct member_addresses *table,
+                                  const struct replica *replica,
+                                  struct config *config)
 {
     struct server_line *lines = MEM_ARRAY(struct server_line, table->count + 1);
     struct slice text;
@@ -119,7 +122,8 @@ static void update_config_members(const struct member_addresses *table, const st
     config_members_set(config, lines, count, zxid);
 }
 
-static void update_peer_links(const struct member_addresses *table, struct net_peer *peers)
+static void update_peer_links(const struct member_addresses *table,
+                              struct net_peer *peers)
 {
     struct net_peer_member members[INSPECT_MEMBERS_MAX];
 
@@ -138,8 +142,9 @@ static void update_peer_links(const struct member_addresses *table, struct net_p
 
 /* Reads the replica's members and applies them to peers and config. `begins` is
  * true at startup, when config still holds the contents of its files. */
-static void apply_membership(const struct replica *replica, struct config *config,
-                       struct net_peer *peers, bool begins)
+static void apply_membership(const struct replica *replica,
+                             struct config *config, struct net_peer *peers,
+                             bool begins)
 {
     struct arena *arena = arena_create(4096);
     struct member_addresses *table = MEM_NEW(struct member_addresses);
@@ -170,8 +175,8 @@ struct members_file *members_open(const struct replica *replica,
 }
 
 void members_refresh(const struct replica *replica, struct config *config,
-                    struct event_base *base, struct loop *loop,
-                    struct net_peer **peers)
+                     struct event_base *base, struct loop *loop,
+                     struct net_peer **peers)
 {
     if (config->follows_sources) {
         return;

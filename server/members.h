@@ -22,8 +22,8 @@ struct members_file *members_open(const struct replica *replica,
  * when a standalone server gains its first peer. Does nothing during a
  * migration from ZooKeeper. */
 void members_refresh(const struct replica *replica, struct config *config,
-                    struct event_base *base, struct loop *loop,
-                    struct net_peer **peers);
+                     struct event_base *base, struct loop *loop,
+                     struct net_peer **peers);
 
 /* Creates the writer of the dynamicConfigFile. config must still be as it was
  * read, so call this function before members_refresh(). */

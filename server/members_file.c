@@ -39,7 +39,7 @@ struct members_file {
     pthread_t thread;
     bool started, busy;
     struct members_write_job *next; /* the latest pending write, or NULL */
-    uint64_t zxid;    /* version of the last membership that was submitted */
+    uint64_t zxid; /* version of the last membership that was submitted */
 };
 
 static void job_free(struct members_write_job *job)
@@ -73,7 +73,7 @@ static int write_and_sync(int fd, const struct buf *bytes)
 /* Atomically replaces the file at path, copying the owner and mode from `like`.
  * Returns 0 or an errno value. */
 static int replace_file(const char *path, const struct buf *bytes,
-                   const struct stat *like)
+                        const struct stat *like)
 {
     char *temporary = text_printf("%s.corral-tmp", path);
     int fd, err;
@@ -109,7 +109,7 @@ static int read_file(const char *path, struct buf *bytes, struct stat *status)
 }
 
 static int create_file_if_missing(const char *path, const struct buf *bytes,
-                  const struct stat *like)
+                                  const struct stat *like)
 {
     return access(path, F_OK) == 0 ? 0 : replace_file(path, bytes, like);
 }
@@ -117,8 +117,8 @@ static int create_file_if_missing(const char *path, const struct buf *bytes,
 /* Writes the dynamic file, a backup of zoo.cfg and myid, and only then the new
  * zoo.cfg, which depends on them. All files get the permissions of zoo.cfg,
  * because it may contain passwords. */
-static int write_config_files(const struct members_write_job *job, const char *config_file,
-                       const char *dynamic)
+static int write_config_files(const struct members_write_job *job,
+                              const char *config_file, const char *dynamic)
 {
     struct buf before = {0}, text = {0}, after = {0}, my_id = {0};
     char *backup = text_printf("%s.bak", config_file);
@@ -152,7 +152,8 @@ static int write_config_files(const struct members_write_job *job, const char *c
     return err;
 }
 
-/* Returns true if the file exists and write_members_to_data_dir() did not write it. */
+/* Returns true if the file exists and write_members_to_data_dir() did not write
+ * it. */
 static bool is_foreign_file(const char *kept_file)
 {
     struct buf bytes = {0};
@@ -246,7 +247,8 @@ static void *writer_thread_main(void *arg)
 
 /* Queues the job, replacing any job that has not started, and starts the writer
  * thread if it is not running. */
-static void submit_write_job(struct members_file *file, struct members_write_job *job)
+static void submit_write_job(struct members_file *file,
+                             struct members_write_job *job)
 {
     bool idle;
 
@@ -270,8 +272,9 @@ static void submit_write_job(struct members_file *file, struct members_write_job
  * removed, its own line is added, so that it can restart and wait to be added
  * again. With hierarchical quorums, it belongs to no group and gets weight
  * 0. */
-static void format_dynamic_config(struct slice text, const struct server_line *self,
-                        struct buf *out)
+static void format_dynamic_config(struct slice text,
+                                  const struct server_line *self,
+                                  struct buf *out)
 {
     const uint8_t *version = memmem(text.ptr, text.len, "version=", 8);
     struct buf key = {0};

@@ -12,13 +12,14 @@ void recent_syncs_add(struct recent_syncs *syncs, int64_t took_ms,
     syncs->last_ms = now_ms;
 }
 
-int64_t recent_syncs_average_ms(const struct recent_syncs *syncs, int64_t now_ms)
+int64_t recent_syncs_average_ms(const struct recent_syncs *syncs,
+                                int64_t now_ms)
 {
     return now_ms - syncs->last_ms > MINUTE_MS ? 0 : (int64_t)syncs->average_ms;
 }
 
 void recent_count_sample(struct recent_count *recent, uint64_t count,
-                       int64_t now_ms)
+                         int64_t now_ms)
 {
     int64_t minute = now_ms / MINUTE_MS + 1;
 

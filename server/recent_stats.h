@@ -16,7 +16,8 @@ void recent_syncs_add(struct recent_syncs *syncs, int64_t took_ms,
                       int64_t now_ms);
 /* Returns the average in whole milliseconds, or 0 if there has been no sync in
  * the last minute. */
-int64_t recent_syncs_average_ms(const struct recent_syncs *syncs, int64_t now_ms);
+int64_t recent_syncs_average_ms(const struct recent_syncs *syncs,
+                                int64_t now_ms);
 
 #define RECENT_MINUTES 10
 
@@ -29,7 +30,7 @@ struct recent_count {
 /* Records the counter's value for each minute that has begun since the last
  * call. */
 void recent_count_sample(struct recent_count *recent, uint64_t count,
-                       int64_t now_ms);
+                         int64_t now_ms);
 /* Returns the counter's growth within the window. count is its current value,
  * which must not be less than the last sample. */
 uint64_t recent_count_get(const struct recent_count *recent, uint64_t count);

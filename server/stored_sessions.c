@@ -55,7 +55,8 @@ static int scan_transactions(struct slice list, struct map *sessions)
             break;
         }
         if (txn.op == ZK_OP_CREATE_SESSION || txn.op == ZK_OP_CLOSE_SESSION) {
-            set_session_open(sessions, txn.session_id, txn.op == ZK_OP_CREATE_SESSION);
+            set_session_open(sessions, txn.session_id,
+                             txn.op == ZK_OP_CREATE_SESSION);
         }
     }
     arena_destroy(arena);
@@ -64,7 +65,8 @@ static int scan_transactions(struct slice list, struct map *sessions)
 
 /* Reads the entire checkpoint, or the entire log after op.zxid, and updates the
  * set of open sessions. */
-static int scan_for_sessions(struct store *store, struct store_op op, struct map *sessions)
+static int scan_for_sessions(struct store *store, struct store_op op,
+                             struct map *sessions)
 {
     struct store_result result = {0};
     int err = 0;
@@ -87,8 +89,9 @@ static int scan_for_sessions(struct store *store, struct store_op op, struct map
 
 /* Appends a closeSession transaction for each session. All transactions are
  * submitted in one call, so that the log is synced only once. */
-static int append_close_session_txns(struct store *store, const struct map *sessions,
-                         int64_t time_ms, zxid_t *last)
+static int append_close_session_txns(struct store *store,
+                                     const struct map *sessions,
+                                     int64_t time_ms, zxid_t *last)
 {
     size_t count = 0;
     struct store_op *ops = MEM_ARRAY(struct store_op, map_count(sessions));
@@ -130,12 +133,13 @@ int stored_sessions_close(struct store *store, int64_t time_ms, zxid_t *last,
     int err;
 
     map_init(&sessions, (uint64_t)time_ms);
-    err = scan_for_sessions(store, (struct store_op){.type = STORE_READ_SNAP}, &sessions);
+    err = scan_for_sessions(store, (struct store_op){.type = STORE_READ_SNAP},
+                            &sessions);
     if (err == 0 && store_durable_state(store)->zxid_last > checkpoint) {
-        err =
-            scan_for_sessions(store,
-                 (struct store_op){.type = STORE_READ_LOG, .zxid = checkpoint},
-                 &sessions);
+        err = scan_for_sessions(
+            store,
+            (struct store_op){.type = STORE_READ_LOG, .zxid = checkpoint},
+            &sessions);
     }
     *count = map_count(&sessions);
     if (err == 0 && *count > 0) {

@@ -45,8 +45,9 @@ struct web {
     struct http *main, *metrics; /* each is NULL unless it is open */
     /* the TLS settings used to load the certificates */
     struct config_tls certificates;
-    struct certificate_load *certificate_load; /* the certificate load in progress, or NULL */
-    bool reload_again;              /* another SIGHUP arrived during the load */
+    struct certificate_load
+        *certificate_load; /* the certificate load in progress, or NULL */
+    bool reload_again;     /* another SIGHUP arrived during the load */
     struct tls_context *tls;
     /* derives client identities from certificates; NULL uses the subject */
     struct tls_id_rule *ids;
@@ -89,7 +90,8 @@ static const char *admin_address(const struct config_admin *admin)
  * for the client port and in Java. */
 static const char *address_to_bind(const char *address)
 {
-    return address != NULL && config_is_wildcard_address(address) ? NULL : address;
+    return address != NULL && config_is_wildcard_address(address) ? NULL
+                                                                  : address;
 }
 
 static bool uses_tls(const struct config_admin *admin)
@@ -98,7 +100,7 @@ static bool uses_tls(const struct config_admin *admin)
 }
 
 static void log_listener_error(enum log_level level, const char *key,
-                       const struct buf *why)
+                               const struct buf *why)
 {
     struct log_line line;
 
@@ -130,7 +132,8 @@ static void finish_certificate_load(struct web *web)
     struct tls_context *made = NULL, *none;
     struct buf why = {0};
 
-    if (certificates_finish_load(web->certificate_load, &made, &none, &why) != 0) {
+    if (certificates_finish_load(web->certificate_load, &made, &none, &why) !=
+        0) {
         log_listener_error(LOG_WARN, "admin.portUnification", &why);
     } else {
         if (web->main != NULL) {
@@ -170,11 +173,12 @@ static void open_admin_listener(struct web *web)
     }
     if (!uses_tls(admin) || web->tls != NULL) {
         settings.tls = web->tls;
-        (void)config_tls_create_id_rule(&web->config->client_ids, &web->ids, &why);
+        (void)config_tls_create_id_rule(&web->config->client_ids, &web->ids,
+                                        &why);
         settings.ids = web->ids;
         if (http_open(&settings, &web->main, &why) != 0) {
             log_listener_error(admin->port_given ? LOG_WARN : LOG_INFO,
-                       "admin.serverPort", &why);
+                               "admin.serverPort", &why);
         }
     }
     buf_finish(&why);
@@ -197,7 +201,8 @@ static void open_metrics_listener(struct web *web)
     buf_finish(&why);
 }
 
-static void log_listener_opened(const char *what, const char *address, uint16_t port)
+static void log_listener_opened(const char *what, const char *address,
+                                uint16_t port)
 {
     struct log_line line;
 
@@ -212,10 +217,11 @@ static void set_console_url(struct web *web, const char *address)
 {
     bool six = strchr(address, ':') != NULL;
 
-    (void)snprintf(
-        web->page, sizeof(web->page), six ? "%s://[%s]:%u/" : "%s://%s:%u/",
-        web->config->admin.https_only ? "https" : "http",
-        config_is_wildcard_address(address) ? "localhost" : address, http_port(web->main));
+    (void)snprintf(web->page, sizeof(web->page),
+                   six ? "%s://[%s]:%u/" : "%s://%s:%u/",
+                   web->config->admin.https_only ? "https" : "http",
+                   config_is_wildcard_address(address) ? "localhost" : address,
+                   http_port(web->main));
 }
 
 static void ignore_log(void *arg, enum corral_log_level level, const char *line)
@@ -228,7 +234,8 @@ static void ignore_log(void *arg, enum corral_log_level level, const char *line)
 /* Configures /v1/ensemble to connect with this server's own certificate, for
  * use when there is no plaintext client port. If another server rejects the
  * certificate, the response reports that. */
-static void set_client_tls_options(struct web *web, struct corral_options *options)
+static void set_client_tls_options(struct web *web,
+                                   struct corral_options *options)
 {
     const struct config_tls *tls = &web->config->client_tls;
     const struct config_store *own = tls->client_key_store.file != NULL
@@ -269,7 +276,9 @@ static void set_up_api(struct web *web, const struct net_client *clients)
     if (!plain) {
         set_client_tls_options(web, &options);
     }
-    address = address == NULL || config_is_wildcard_address(address) ? "127.0.0.1" : address;
+    address = address == NULL || config_is_wildcard_address(address)
+                  ? "127.0.0.1"
+                  : address;
     (void)snprintf(web->clients, sizeof(web->clients),
                    strchr(address, ':') != NULL ? "[%s]:%u" : "%s:%u", address,
                    client_port);
@@ -303,12 +312,14 @@ static void start_listeners(struct web *web, const struct net_client *clients)
                         admin->url != NULL ? admin->url : "/commands");
         console_add_route(web->main);
         set_up_api(web, clients);
-        log_listener_opened("admin", admin_address(admin), http_port(web->main));
+        log_listener_opened("admin", admin_address(admin),
+                            http_port(web->main));
         http_start(web->main);
     }
     if (web->metrics != NULL) {
         admin_web_route_metrics(web->admin, web->metrics);
-        log_listener_opened("metrics", admin->metrics_address, http_port(web->metrics));
+        log_listener_opened("metrics", admin->metrics_address,
+                            http_port(web->metrics));
         http_start(web->metrics);
     }
 }
@@ -384,9 +395,9 @@ const char *web_console_url(const struct web *web)
 
 bool web_has_work(const struct web *web)
 {
-    return web != NULL &&
-           (admin_web_has_work(web->admin) ||
-            (web->certificate_load != NULL && certificates_are_loaded(web->certificate_load)));
+    return web != NULL && (admin_web_has_work(web->admin) ||
+                           (web->certificate_load != NULL &&
+                            certificates_are_loaded(web->certificate_load)));
 }
 
 void web_work(struct web *web)
@@ -395,7 +406,8 @@ void web_work(struct web *web)
         return;
     }
     admin_web_work(web->admin);
-    if (web->certificate_load != NULL && certificates_are_loaded(web->certificate_load)) {
+    if (web->certificate_load != NULL &&
+        certificates_are_loaded(web->certificate_load)) {
         finish_certificate_load(web);
         if (web->reload_again) {
             web->reload_again = false;

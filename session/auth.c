@@ -40,8 +40,8 @@ size_t auth_list_bytes(const struct auth_list *list)
     return bytes;
 }
 
-static bool auth_list_contains(const struct auth_list *list, struct slice scheme,
-                     struct slice id)
+static bool auth_list_contains(const struct auth_list *list,
+                               struct slice scheme, struct slice id)
 {
     for (size_t i = 0; i < list->count; i++) {
         if (slice_equal(list->items[i].scheme, scheme) &&
@@ -164,8 +164,8 @@ bool auth_is_operator(const struct auth_policy *policy, struct slice id)
 }
 
 static enum zk_code handle_digest_auth(struct auth_list *list,
-                                  struct slice credentials,
-                                  const struct auth_policy *policy)
+                                       struct slice credentials,
+                                       const struct auth_policy *policy)
 {
     uint8_t text[CREDENTIALS_LEN_MAX + 1 + SHA1_BASE64_SIZE + 1];
     struct slice id;
@@ -175,7 +175,8 @@ static enum zk_code handle_digest_auth(struct auth_list *list,
         return ZK_AUTH_FAILED;
     }
     id = slice_make(text, write_digest_id(credentials, text));
-    super = matches_superuser_id(id, policy->super_digest) || auth_is_operator(policy, id);
+    super = matches_superuser_id(id, policy->super_digest) ||
+            auth_is_operator(policy, id);
     if (!super && !policy->digest_enabled) {
         return ZK_AUTH_FAILED;
     }
@@ -210,13 +211,14 @@ bool auth_name_list_contains(struct slice names, struct slice name)
  * and the server may have a comma-separated list of names. */
 static enum zk_code handle_ensemble_auth(struct slice name, struct slice names)
 {
-    return name.len == 0 || auth_name_list_contains(names, name) ? ZK_OK
-                                                         : ZK_AUTH_FAILED;
+    return name.len == 0 || auth_name_list_contains(names, name)
+               ? ZK_OK
+               : ZK_AUTH_FAILED;
 }
 
 enum zk_code auth_handle_packet(struct auth_list *list,
-                         const struct zk_auth_request *request,
-                         const struct auth_policy *policy)
+                                const struct zk_auth_request *request,
+                                const struct auth_policy *policy)
 {
     if (slice_equal(request->scheme, SLICE_LITERAL("digest"))) {
         return handle_digest_auth(list, request->auth, policy);
@@ -268,7 +270,8 @@ struct author_text {
 
 static void author_append(struct author_text *author, struct slice piece)
 {
-    author->full = author->full || piece.len > sizeof(author->bytes) - author->len;
+    author->full =
+        author->full || piece.len > sizeof(author->bytes) - author->len;
     if (!author->full && piece.len > 0) {
         memcpy(author->bytes + author->len, piece.ptr, piece.len);
         author->len += piece.len;
@@ -300,9 +303,11 @@ static void author_append_escaped(struct author_text *author, struct slice text)
     }
 }
 
-static void author_append_identity(struct author_text *author, const struct zk_auth *id)
+static void author_append_identity(struct author_text *author,
+                                   const struct zk_auth *id)
 {
-    author_append(author, author->names++ == 0 ? SLICE_LITERAL(" ") : SLICE_LITERAL(","));
+    author_append(author, author->names++ == 0 ? SLICE_LITERAL(" ")
+                                               : SLICE_LITERAL(","));
     author_append_escaped(author, id->scheme);
     author_append(author, SLICE_LITERAL(":"));
     author_append_escaped(author, auth_user(id));
@@ -311,7 +316,7 @@ static void author_append_identity(struct author_text *author, const struct zk_a
 /* Lists digest users last, because a client can choose those names freely and
  * could otherwise push verified names past the length limit. */
 struct slice auth_format_author(const struct zk_auth *ids, size_t count,
-                      struct arena *arena)
+                                struct arena *arena)
 {
     struct author_text author = {0};
 

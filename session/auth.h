@@ -30,8 +30,8 @@ const struct zk_auth *auth_copy(const struct zk_auth *ids, size_t count,
 void auth_add_address(struct auth_list *list, struct slice address);
 
 /* Adds the "x509" identities from a client certificate. `ids` contains one or
- * more names separated by UTF8_INVALID_BYTE. Also adds the "super" identity if one of
- * the names equals super_id, whose ptr is NULL if no superuser is
+ * more names separated by UTF8_INVALID_BYTE. Also adds the "super" identity if
+ * one of the names equals super_id, whose ptr is NULL if no superuser is
  * configured. */
 void auth_add_certificate(struct auth_list *list, struct slice ids,
                           struct slice super_id);
@@ -56,8 +56,8 @@ struct auth_policy {
  * must send the reply and close the connection. Credentials are never
  * logged. */
 enum zk_code auth_handle_packet(struct auth_list *list,
-                         const struct zk_auth_request *request,
-                         const struct auth_policy *policy);
+                                const struct zk_auth_request *request,
+                                const struct auth_policy *policy);
 
 /* Returns true if the digest ID belongs to an operator. */
 bool auth_is_operator(const struct auth_policy *policy, struct slice id);
@@ -79,7 +79,7 @@ const struct zk_auth *auth_primary_id(const struct zk_auth *ids, size_t count);
  * signs, control characters and invalid UTF-8 bytes are escaped as %XX. Text
  * that is too long is truncated at a character boundary. */
 struct slice auth_format_author(const struct zk_auth *ids, size_t count,
-                      struct arena *arena);
+                                struct arena *arena);
 
 /* Converts "user:password" to the digest ID "user:<base64>", which contains the
  * SHA-1 hash of the whole input. The result is allocated in the arena. */

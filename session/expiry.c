@@ -72,14 +72,16 @@ static void insert_sorted(struct expiry *expiry, struct expiry_bucket *bucket)
 {
     struct list *at = expiry->by_time.prev;
 
-    while (at != &expiry->by_time && bucket_from_link(at)->at_ms > bucket->at_ms) {
+    while (at != &expiry->by_time &&
+           bucket_from_link(at)->at_ms > bucket->at_ms) {
         at = at->prev;
     }
     list_push_front(at, &bucket->by_time);
 }
 
 /* Returns the bucket for a deadline, creating it if necessary. */
-static struct expiry_bucket *find_or_create_bucket(struct expiry *expiry, int64_t at_ms)
+static struct expiry_bucket *find_or_create_bucket(struct expiry *expiry,
+                                                   int64_t at_ms)
 {
     struct map_link *link = map_find_number(&expiry->buckets, (uint64_t)at_ms);
     struct expiry_bucket *bucket;
@@ -111,7 +113,8 @@ void session_touch(struct session_table *table, struct session *session,
         /* The deadline is negative if shift_ms exceeds the clock value. */
         remainder_ms += expiry->bucket_ms;
     }
-    at_ms = remainder_ms == 0 ? wanted : wanted + expiry->bucket_ms - remainder_ms;
+    at_ms =
+        remainder_ms == 0 ? wanted : wanted + expiry->bucket_ms - remainder_ms;
     if (session->bucket != NULL && session->bucket->at_ms == at_ms) {
         return;
     }
@@ -161,8 +164,8 @@ int64_t session_deadline_ms(const struct session *session)
     return bucket == NULL ? 0 : bucket->at_ms + bucket->expiry->shift_ms;
 }
 
-size_t session_find_expired(struct session_table *table, int64_t now_ms, size_t max,
-                       struct arena *arena, uint64_t **ids)
+size_t session_find_expired(struct session_table *table, int64_t now_ms,
+                            size_t max, struct arena *arena, uint64_t **ids)
 {
     struct expiry *expiry = &table->expiry;
     size_t count = 0, capacity = 0;
@@ -187,7 +190,8 @@ size_t session_find_expired(struct session_table *table, int64_t now_ms, size_t 
             if (count == max) {
                 return count;
             }
-            (*ids)[count++] = session_id(LIST_ENTRY(at, struct session, bucket_link));
+            (*ids)[count++] =
+                session_id(LIST_ENTRY(at, struct session, bucket_link));
         }
     }
     return count;

@@ -18,7 +18,8 @@ uint64_t session_id_make(uint64_t server_id, zxid_t zxid)
 
 uint64_t session_id_make_local(uint64_t server_id, uint64_t number)
 {
-    return session_id_make(server_id, 0) | LOCAL_SESSION_BIT | (number & (LOCAL_SESSION_BIT - 1));
+    return session_id_make(server_id, 0) | LOCAL_SESSION_BIT |
+           (number & (LOCAL_SESSION_BIT - 1));
 }
 
 /* Also accepts IDs whose epoch bits are zero, which is how earlier releases

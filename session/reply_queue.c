@@ -48,7 +48,8 @@ bool reply_queue_empty(const struct reply_queue *queue)
     return queue->first == queue->end;
 }
 
-static struct reply_queue_item *item_at(const struct reply_queue *queue, uint64_t position)
+static struct reply_queue_item *item_at(const struct reply_queue *queue,
+                                        uint64_t position)
 {
     return &queue->items[position % queue->capacity];
 }
@@ -108,7 +109,8 @@ static void push_item(struct reply_queue *queue, struct reply_queue_item item)
 
     if (count == queue->capacity) {
         size_t capacity = queue->capacity < 8 ? 8 : queue->capacity * 2;
-        struct reply_queue_item *items = MEM_ARRAY(struct reply_queue_item, capacity);
+        struct reply_queue_item *items =
+            MEM_ARRAY(struct reply_queue_item, capacity);
 
         for (uint64_t at = queue->first; at < queue->end; at++) {
             items[at % capacity] = *item_at(queue, at);
@@ -126,8 +128,9 @@ static void push_item(struct reply_queue *queue, struct reply_queue_item item)
 void reply_queue_push_waiting(struct reply_queue *queue,
                               uint64_t origin_request)
 {
-    push_item(queue, (struct reply_queue_item){.type = REPLY_QUEUE_WAITING,
-                              .origin_request = origin_request});
+    push_item(queue,
+              (struct reply_queue_item){.type = REPLY_QUEUE_WAITING,
+                                        .origin_request = origin_request});
 }
 
 static void account_bytes(struct reply_queue *queue, const struct blob *bytes)
@@ -141,7 +144,8 @@ static void account_bytes(struct reply_queue *queue, const struct blob *bytes)
 void reply_queue_push_frame(struct reply_queue *queue, struct blob *frame)
 {
     CHECK(frame != NULL);
-    push_item(queue, (struct reply_queue_item){.type = REPLY_QUEUE_FRAME, .bytes = frame});
+    push_item(queue, (struct reply_queue_item){.type = REPLY_QUEUE_FRAME,
+                                               .bytes = frame});
     queue->frames++;
     account_bytes(queue, frame);
 }
@@ -149,7 +153,8 @@ void reply_queue_push_frame(struct reply_queue *queue, struct blob *frame)
 void reply_queue_push_reply(struct reply_queue *queue, struct blob *packet)
 {
     CHECK(packet != NULL);
-    push_item(queue, (struct reply_queue_item){.type = REPLY_QUEUE_REPLY, .bytes = packet});
+    push_item(queue, (struct reply_queue_item){.type = REPLY_QUEUE_REPLY,
+                                               .bytes = packet});
     account_bytes(queue, packet);
 }
 
@@ -168,8 +173,8 @@ bool reply_queue_head(const struct reply_queue *queue,
     return true;
 }
 
-static bool item_awaits_request(const struct reply_queue *queue, uint64_t position,
-                      uint64_t origin_request)
+static bool item_awaits_request(const struct reply_queue *queue,
+                                uint64_t position, uint64_t origin_request)
 {
     const struct reply_queue_item *item;
 
@@ -209,7 +214,7 @@ static bool find_waiting(const struct reply_queue *queue,
 }
 
 bool reply_queue_set_reply(struct reply_queue *queue, uint64_t origin_request,
-                        struct blob *packet)
+                           struct blob *packet)
 {
     uint64_t position;
 

@@ -61,6 +61,6 @@ void reply_queue_pop(struct reply_queue *queue);
  * either case. Usually runs in constant time, because it checks the head
  * first. */
 bool reply_queue_set_reply(struct reply_queue *queue, uint64_t origin_request,
-                        struct blob *packet);
+                           struct blob *packet);
 
 #endif

@@ -95,7 +95,8 @@ uint64_t session_attachment(const struct session *session);
  * is included once per window of zxids, and again after the owner or the
  * identities change. Comparing ids_count is sufficient, because a connection
  * never loses identities. Leader only. */
-bool session_must_record_author(struct session *session, zxid_t zxid, size_t ids_count);
+bool session_must_record_author(struct session *session, zxid_t zxid,
+                                size_t ids_count);
 /* Makes the session's next transaction include its author. */
 void session_reset_author(struct session *session);
 void session_reset_all_authors(struct session_table *table);
@@ -117,14 +118,14 @@ int64_t session_deadline_ms(const struct session *session);
 /* Finds up to max expired sessions, earliest first, and returns their number.
  * Sets *ids to an array allocated in the arena. A session is reported again by
  * each call until it is removed, touched or marked as closing. */
-size_t session_find_expired(struct session_table *table, int64_t now_ms, size_t max,
-                       struct arena *arena, uint64_t **ids);
+size_t session_find_expired(struct session_table *table, int64_t now_ms,
+                            size_t max, struct arena *arena, uint64_t **ids);
 
 /* Appends up to max checkpoint records for added and removed sessions to
  * `list`, and marks those sessions as clean. Returns false if more changes
  * remain. znode/tree.h has the equivalent for znodes. */
 bool session_encode_dirty(struct session_table *table, size_t max,
-                        struct buf *list);
+                          struct buf *list);
 size_t session_dirty_count(const struct session_table *table);
 /* Removes all sessions in preparation for loading a checkpoint. */
 void session_load_begin(struct session_table *table);

@@ -82,7 +82,7 @@ static uint64_t hash_session(const struct session *session)
 }
 
 static struct session *insert_session(struct session_table *table,
-                           const struct session_record *record)
+                                      const struct session_record *record)
 {
     struct session *session = MEM_NEW(struct session);
 
@@ -201,7 +201,8 @@ void session_set_owner(struct session *session, uint64_t server_id,
     session_reset_author(session);
 }
 
-bool session_must_record_author(struct session *session, zxid_t zxid, size_t ids_count)
+bool session_must_record_author(struct session *session, zxid_t zxid,
+                                size_t ids_count)
 {
     /* Pack both values into one word. The window takes the upper 50 bits, and a
      * connection has at most a few hundred identities. */
@@ -238,7 +239,7 @@ uint64_t session_attachment(const struct session *session)
 }
 
 bool session_encode_dirty(struct session_table *table, size_t max,
-                        struct buf *list)
+                          struct buf *list)
 {
     size_t taken = 0;
 

@@ -153,7 +153,8 @@ static int copy_records(struct archive_job *job)
     return err;
 }
 
-static void format_archive_name(char *name, size_t size, zxid_t first, zxid_t last)
+static void format_archive_name(char *name, size_t size, zxid_t first,
+                                zxid_t last)
 {
     (void)snprintf(name, size, "log.%016" PRIx64 "-%016" PRIx64, first, last);
 }
@@ -162,7 +163,8 @@ static void format_archive_name(char *name, size_t size, zxid_t first, zxid_t la
  * which this ensemble was created. A new ensemble inherits the last segments of
  * its predecessor. If the predecessor has already archived them, its backups
  * depend on those files, so they must not be overwritten. */
-static bool archived_by_old_ensemble(const struct archive_job *job, const char *path)
+static bool archived_by_old_ensemble(const struct archive_job *job,
+                                     const char *path)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     uint8_t bytes[BACKUP_HEAD_SIZE];
@@ -185,7 +187,8 @@ static bool archived_by_old_ensemble(const struct archive_job *job, const char *
  * Replacing an existing file is safe: servers that share an archive may split
  * the log at different points, but files with the same name contain the same
  * transactions. */
-static int install_archive_file(const struct archive *archive, struct archive_job *job)
+static int install_archive_file(const struct archive *archive,
+                                struct archive_job *job)
 {
     char to[STORE_PATH_SIZE];
     char name[64];
@@ -297,8 +300,8 @@ int archive_expire(struct archive *archive, int64_t before_s)
         char path[STORE_PATH_SIZE];
 
         store_fs_join_path(path, archive->dir, name);
-        if (is_archive_file_name(name) && file_mtime_ms(path) / 1000 < before_s &&
-            unlink(path) == 0) {
+        if (is_archive_file_name(name) &&
+            file_mtime_ms(path) / 1000 < before_s && unlink(path) == 0) {
             count++;
         }
     }

@@ -54,7 +54,8 @@ void changes_sort(struct changes *changes)
             .deleted = slice_is_absent(entry.value),
         };
     }
-    qsort(changes->entries, changes->count, sizeof(*changes->entries), compare_entries);
+    qsort(changes->entries, changes->count, sizeof(*changes->entries),
+          compare_entries);
     for (size_t i = 0; i < changes->count; i++) {
         if (kept == 0 || !slice_equal(changes->entries[i].key,
                                       changes->entries[kept - 1].key)) {

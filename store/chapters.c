@@ -186,7 +186,8 @@ int chapters_list(const char *dir, struct chapter_head **heads, size_t *count)
 
 /* Returns the zxid in the name of the newest retained segment of this log's
  * generation, or 0 if there is no such segment. */
-static zxid_t last_retained_segment(const struct chapters *chapters, const struct log *log)
+static zxid_t last_retained_segment(const struct chapters *chapters,
+                                    const struct log *log)
 {
     DIR *listing = opendir(chapters->log_dir);
     const char *name;
@@ -208,7 +209,8 @@ static zxid_t last_retained_segment(const struct chapters *chapters, const struc
  * operator restores an older copy of the data directory but keeps the history.
  * The history is then invalid, because its zxids may be reused. */
 static bool history_is_ahead_of_log(const struct chapters *chapters,
-                     const struct chapter_head *last, const struct log *log)
+                                    const struct chapter_head *last,
+                                    const struct log *log)
 {
     return last->generation > log->generation ||
            (last->generation == log->generation && last->base > log->last) ||
@@ -221,10 +223,12 @@ static bool history_is_ahead_of_log(const struct chapters *chapters,
  * retaining them. If any segments were retained, the history thread reads them
  * immediately and detects such a gap itself. */
 static bool history_continues_into_log(const struct chapters *chapters,
-                         const struct chapter_head *last, const struct log *log)
+                                       const struct chapter_head *last,
+                                       const struct log *log)
 {
     return last->generation == log->generation &&
-           (last->base >= log->floor || last_retained_segment(chapters, log) != 0);
+           (last->base >= log->floor ||
+            last_retained_segment(chapters, log) != 0);
 }
 
 void chapters_init(struct chapters *chapters, const char *data_dir,
@@ -255,8 +259,9 @@ void chapters_open(struct chapters *chapters, const struct state *state,
         chapters->last_number = last->number;
         chapters->last_base = last->base;
     } else {
-        chapters_remove_all(chapters, "the chapter belongs to other data, or to a "
-                                  "later state of this data");
+        chapters_remove_all(chapters,
+                            "the chapter belongs to other data, or to a "
+                            "later state of this data");
         last = NULL;
     }
     /* Leave enough space to recreate a released reserve file, which requires
@@ -266,8 +271,8 @@ void chapters_open(struct chapters *chapters, const struct state *state,
     chapters->segment_size = log->segment_size;
     atomic_store(&chapters->on, true);
     atomic_store(&chapters->generation, state->generation);
-    atomic_store(&chapters->wanted,
-                 last == NULL || !history_continues_into_log(chapters, last, log));
+    atomic_store(&chapters->wanted, last == NULL || !history_continues_into_log(
+                                                        chapters, last, log));
     mem_free(heads);
 }
 
@@ -275,7 +280,7 @@ void chapters_open(struct chapters *chapters, const struct state *state,
  * files is unsuitable, because deltas and a running merge can make the files
  * several times larger than the tree. */
 void chapters_update_sizes(struct chapters *chapters,
-                     const struct checkpoint *checkpoint)
+                           const struct checkpoint *checkpoint)
 {
     const struct checkpoint_files *live = &checkpoint->live;
     uint64_t limit = atomic_load(&chapters->chapter_bytes);
@@ -370,7 +375,7 @@ static const char *create_chapter(struct chapters *chapters,
 }
 
 void chapters_begin_new(struct chapters *chapters, const struct state *state,
-                    const struct checkpoint_files *live, bool replaces)
+                        const struct checkpoint_files *live, bool replaces)
 {
     struct chapter_head head = {.salt = state->salt,
                                 .data_id = state->data_id,
@@ -404,11 +409,12 @@ static const char *link_segment(struct chapters *chapters, const char *path)
             return CHAPTERS_NO_SPACE;
         }
     }
-    return link_into_dir(chapters->log_dir, path) ? NULL : describe_link_error(true);
+    return link_into_dir(chapters->log_dir, path) ? NULL
+                                                  : describe_link_error(true);
 }
 
 void chapters_retain_segment(struct chapters *chapters, const char *path,
-                           zxid_t before, zxid_t last)
+                             zxid_t before, zxid_t last)
 {
     bool on = atomic_load(&chapters->on);
     const char *failure = on ? link_segment(chapters, path) : NULL;

@@ -113,22 +113,22 @@ void chapters_open(struct chapters *chapters, const struct state *state,
                    const struct log *log, uint64_t data_reserve,
                    uint64_t log_reserve);
 /* Publishes the checkpoint's size, and requests a new chapter if the current
- * chapter has reached target_chapter_size. Must not be called while a checkpoint
- * operation is running. */
+ * chapter has reached target_chapter_size. Must not be called while a
+ * checkpoint operation is running. */
 void chapters_update_sizes(struct chapters *chapters,
-                     const struct checkpoint *checkpoint);
+                           const struct checkpoint *checkpoint);
 /* Returns true if a new chapter has been requested and a checkpoint at the zxid
  * `base` is recent enough to begin it. */
 bool chapters_want_new_chapter(const struct chapters *chapters, zxid_t base);
 /* Begins a new chapter with the checkpoint files in `live` as its base. Must
  * not be called while a checkpoint operation is running. */
 void chapters_begin_new(struct chapters *chapters, const struct state *state,
-                    const struct checkpoint_files *live, bool replaces);
+                        const struct checkpoint_files *live, bool replaces);
 /* Retains a finished log segment that contains the zxids after `before` up to
  * and including `last`. Both are 0 for a segment left over from an earlier
  * generation. */
 void chapters_retain_segment(struct chapters *chapters, const char *path,
-                           zxid_t before, zxid_t last);
+                             zxid_t before, zxid_t last);
 
 /* ---- Functions that both the disk thread and the history thread call. */
 
@@ -154,8 +154,8 @@ void chapters_remove_all(const struct chapters *chapters, const char *reason);
 /* Deletes the oldest chapter and the segments that only it needs. Returns false
  * if there was nothing to delete. */
 bool chapters_drop_oldest(struct chapters *chapters);
-/* Implements volume.reclaim_space. Either deletes the oldest chapter, or waits for
- * the history thread to close the files of a chapter that was deleted
+/* Implements volume.reclaim_space. Either deletes the oldest chapter, or waits
+ * for the history thread to close the files of a chapter that was deleted
  * earlier. */
 bool chapters_reclaim_space(void *arg);
 /* Deletes the files and the directory of a chapter. */
@@ -170,6 +170,6 @@ void chapter_remove_database(const char *dir);
 bool chapters_remove_segment(const char *path, uint32_t generation);
 /* Logs that a chapter is being deleted. last is 0 if it is unknown. */
 void chapter_log_deletion(enum log_level level, const char *dir, zxid_t first,
-                      zxid_t last, const char *reason);
+                          zxid_t last, const char *reason);
 
 #endif

@@ -136,7 +136,8 @@ void chapter_remove_leftovers(const char *dir)
 bool chapters_remove_segment(const char *path, uint32_t generation)
 {
     uint8_t header[LOG_HEADER_SIZE];
-    int fd = has_file_type(path, S_IFREG) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    int fd =
+        has_file_type(path, S_IFREG) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
     bool ours = fd >= 0 && read(fd, header, sizeof(header)) == sizeof(header) &&
                 (bytes_load32(header + 4) == LOG_MAGIC ||
                  (generation != 0 && bytes_load32(header + 40) == generation));
@@ -148,7 +149,8 @@ bool chapters_remove_segment(const char *path, uint32_t generation)
 }
 
 /* Returns the first zxid of the segment in which the chapter's log begins. */
-static zxid_t first_needed_segment(const char *dir, const struct chapter_head *head)
+static zxid_t first_needed_segment(const char *dir,
+                                   const struct chapter_head *head)
 {
     DIR *listing = opendir(dir);
     zxid_t needed = 0, first;
@@ -196,7 +198,7 @@ static bool remove_segments(const struct chapters *chapters,
 }
 
 void chapter_log_deletion(enum log_level level, const char *dir, zxid_t first,
-                      zxid_t last, const char *reason)
+                          zxid_t last, const char *reason)
 {
     struct log_line line;
     char zxid[24];
@@ -215,21 +217,22 @@ void chapter_log_deletion(enum log_level level, const char *dir, zxid_t first,
 
 /* Deletes heads[0], which is followed by count - 1 newer chapters. */
 static void delete_first_chapter(const struct chapters *chapters,
-                       const struct chapter_head *heads, size_t count,
-                       const char *reason)
+                                 const struct chapter_head *heads, size_t count,
+                                 const char *reason)
 {
     char path[STORE_PATH_SIZE];
 
     chapter_path(chapters->data_dir, heads[0].number, path);
     chapter_log_deletion(LOG_WARN, path, heads[0].base,
-                     count > 1 ? heads[1].base : 0, reason);
+                         count > 1 ? heads[1].base : 0, reason);
     chapter_remove(path);
 }
 
 /* Returns true if the file begins with the CRC of its remaining bytes. */
 static bool has_valid_checksum(const char *path)
 {
-    int fd = has_file_type(path, S_IFREG) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    int fd =
+        has_file_type(path, S_IFREG) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
     uint8_t stored[4], bytes[4096];
     uint32_t crc = 0;
     ssize_t len;

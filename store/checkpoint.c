@@ -101,7 +101,8 @@ static bool should_flush(struct checkpoint *checkpoint)
     uint64_t bytes = flush_threshold(checkpoint);
 
     txns = txns > TXNS_MIN ? txns : TXNS_MIN;
-    if (checkpoint->flush_requested || checkpoint_is_mostly_obsolete(checkpoint) ||
+    if (checkpoint->flush_requested ||
+        checkpoint_is_mostly_obsolete(checkpoint) ||
         checkpoint->marker.zxid - checkpoint->live.marker.zxid >= txns) {
         return true;
     }

@@ -151,7 +151,7 @@ zxid_t checkpoint_durable_zxid(const struct checkpoint *checkpoint);
 /* Replaces the first `count` runs with the run into which they were merged, and
  * deletes their files. Takes ownership of `run`. */
 int checkpoint_replace_runs(struct checkpoint_files *part, struct store_fs *fs,
-                       size_t count, struct run *run);
+                            size_t count, struct run *run);
 /* Verifies the checksums of all runs in dir. Sets *exists to true if the
  * directory contains any runs. */
 int checkpoint_verify(struct store_fs *fs, const char *dir, bool *exists);
@@ -159,9 +159,10 @@ int checkpoint_verify(struct store_fs *fs, const char *dir, bool *exists);
  * members->payload to NULL if there is none. The caller must release the
  * payload. */
 int checkpoint_read_members(const struct checkpoint_files *part,
-                       struct store_fs *fs, struct store_members *members);
+                            struct store_fs *fs, struct store_members *members);
 /* Deletes all files in part->dir except the current runs. */
-int checkpoint_remove_stray_files(const struct checkpoint_files *part, struct store_fs *fs);
+int checkpoint_remove_stray_files(const struct checkpoint_files *part,
+                                  struct store_fs *fs);
 /* Durably deletes all runs in dir, and leaves other files in place. */
 int checkpoint_remove_runs(struct store_fs *fs, const char *dir);
 
@@ -181,12 +182,13 @@ void checkpoint_merge_abort(struct checkpoint *checkpoint);
  * any previously staged snapshot. */
 int checkpoint_stage_begin(struct checkpoint *checkpoint);
 /* Starts receiving a snapshot into the given directory, which must exist. */
-int checkpoint_stage_begin_in_dir(struct checkpoint *checkpoint, const char *dir,
-                          uint32_t generation);
+int checkpoint_stage_begin_in_dir(struct checkpoint *checkpoint,
+                                  const char *dir, uint32_t generation);
 /* Adds a chunk of records to the staged snapshot. Returns ERR_CORRUPT if a
  * record fails its checksum, or ERR_NOT_FOUND if no snapshot is being
  * staged. */
-int checkpoint_stage_records(struct checkpoint *checkpoint, struct slice records);
+int checkpoint_stage_records(struct checkpoint *checkpoint,
+                             struct slice records);
 /* Makes the staged snapshot durable. Returns ERR_CORRUPT if the zxid in the
  * snapshot's marker record differs from zxid. */
 int checkpoint_stage_end(struct checkpoint *checkpoint, zxid_t zxid);
@@ -200,7 +202,7 @@ int checkpoint_collect_garbage(struct checkpoint *checkpoint);
 /* Writes the path of a generation's checkpoint directory to dir. The directory
  * need not exist. */
 void checkpoint_dir_path(const struct store_fs *fs, uint32_t generation,
-                     char *dir);
+                         char *dir);
 /* Returns true if name is the name of a checkpoint directory. */
 bool checkpoint_is_dir_name(const char *name);
 

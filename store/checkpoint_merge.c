@@ -31,7 +31,8 @@ bool checkpoint_is_mostly_obsolete(const struct checkpoint *checkpoint)
 
 /* Returns true if the deltas are large enough to be merged, and the result is
  * certain to fit into the available disk space. */
-static bool merge_is_due(const struct checkpoint_files *live, uint64_t free_space)
+static bool merge_is_due(const struct checkpoint_files *live,
+                         uint64_t free_space)
 {
     uint64_t deltas = 0;
 
@@ -60,8 +61,8 @@ static int begin_merge(struct checkpoint *checkpoint, bool sparse)
     err = run_write_begin(&merge->to, checkpoint->fs, live->dir, RUN_BASE,
                           live->runs[live->count - 1]->number, size);
     return err != 0 ? err
-                    : run_merge_open(&merge->from, checkpoint->fs,
-                                     live->runs, live->count);
+                    : run_merge_open(&merge->from, checkpoint->fs, live->runs,
+                                     live->count);
 }
 
 void checkpoint_merge_abort(struct checkpoint *checkpoint)
@@ -90,7 +91,7 @@ static int finish_merge(struct checkpoint *checkpoint)
     checkpoint->merge_failed = 0;
     checkpoint_merge_abort(checkpoint);
     return checkpoint_replace_runs(&checkpoint->live, checkpoint->fs, count,
-                              run);
+                                   run);
 }
 
 int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes)
@@ -102,10 +103,11 @@ int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes)
     if (merge->count == 0) {
         /* Require at least one delta, because merging only a base would produce
          * a file with the same name as its input. */
-        bool sparse =
-            checkpoint->live.count > 1 && checkpoint_is_mostly_obsolete(checkpoint);
+        bool sparse = checkpoint->live.count > 1 &&
+                      checkpoint_is_mostly_obsolete(checkpoint);
 
-        if (!sparse && !merge_is_due(&checkpoint->live, checkpoint->merge_space)) {
+        if (!sparse &&
+            !merge_is_due(&checkpoint->live, checkpoint->merge_space)) {
             return 0;
         }
         err = begin_merge(checkpoint, sparse);

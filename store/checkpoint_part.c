@@ -24,7 +24,8 @@ struct run_names {
  * One-byte keys sort before all others, so only the start of each run is
  * read. */
 static int read_metadata_entry(const struct checkpoint_files *part,
-                        struct store_fs *fs, uint8_t first, struct buf *raw)
+                               struct store_fs *fs, uint8_t first,
+                               struct buf *raw)
 {
     int err = 0;
 
@@ -53,8 +54,8 @@ int checkpoint_read_marker(struct checkpoint_files *part, struct store_fs *fs)
     if (err == 0 && list.len > 0 &&
         (record_next(&list, &entry) != 0 ||
          record_get_marker(&entry, &part->marker) != 0)) {
-        err = store_fs_report_corruption(fs, part->dir, 0,
-                            "the checkpoint's marker does not parse");
+        err = store_fs_report_corruption(
+            fs, part->dir, 0, "the checkpoint's marker does not parse");
     }
     buf_finish(&raw);
     return err;
@@ -99,7 +100,8 @@ static int list_runs(struct store_fs *fs, const char *dir,
     if (names->count == 0) {
         return 0;
     }
-    qsort(names->items, names->count, sizeof(struct run_name), compare_run_names);
+    qsort(names->items, names->count, sizeof(struct run_name),
+          compare_run_names);
     for (size_t i = 0; i < names->count; i++) {
         base = names->items[i].kind == RUN_BASE ? i : base;
     }
@@ -109,13 +111,13 @@ static int list_runs(struct store_fs *fs, const char *dir,
     if (names->items[0].kind != RUN_BASE) {
         store_fs_join_path(path, dir, "base.*");
         return store_fs_report_corruption(fs, path, 0,
-                             "the checkpoint's base is missing");
+                                          "the checkpoint's base is missing");
     }
     for (size_t i = 1; i < names->count; i++) {
         if (names->items[i].number != names->items[i - 1].number + 1) {
             run_path(dir, RUN_DELTA, names->items[i - 1].number + 1, path);
-            return store_fs_report_corruption(fs, path, 0,
-                                 "a file of the checkpoint is missing");
+            return store_fs_report_corruption(
+                fs, path, 0, "a file of the checkpoint is missing");
         }
     }
     return 0;
@@ -161,8 +163,8 @@ int checkpoint_verify(struct store_fs *fs, const char *dir, bool *exists)
                        (first_err == 0 || fs->found != NULL);
          i++) {
         struct run *run;
-        int err = run_open(fs, dir, names.items[i].kind,
-                           names.items[i].number, &run);
+        int err =
+            run_open(fs, dir, names.items[i].kind, names.items[i].number, &run);
 
         if (err == 0) {
             err = run_verify(fs, run);
@@ -175,7 +177,7 @@ int checkpoint_verify(struct store_fs *fs, const char *dir, bool *exists)
 }
 
 int checkpoint_read_members(const struct checkpoint_files *part,
-                       struct store_fs *fs, struct store_members *members)
+                            struct store_fs *fs, struct store_members *members)
 {
     struct arena *arena = arena_create(1024);
     struct kept_members kept;
@@ -189,9 +191,10 @@ int checkpoint_read_members(const struct checkpoint_files *part,
     if (err == 0 && list.len > 0) {
         if (record_next(&list, &entry) != 0 ||
             record_get_members(&entry, arena, &kept) != 0) {
-            err = store_fs_report_corruption(fs, part->dir, 0,
-                                "the checkpoint's record of members does not "
-                                "parse");
+            err = store_fs_report_corruption(
+                fs, part->dir, 0,
+                "the checkpoint's record of members does not "
+                "parse");
         } else {
             members->zxid = kept.zxid;
             members->payload = blob_copy(kept.payload);
@@ -208,9 +211,9 @@ int checkpoint_write_run(struct checkpoint_files *part, struct store_fs *fs,
     bool first = number == 1;
     struct run_writer writer;
     struct run *run = NULL;
-    int err = run_write_begin(&writer, fs, part->dir,
-                              first ? RUN_BASE : RUN_DELTA, number,
-                              changes->list.len);
+    int err =
+        run_write_begin(&writer, fs, part->dir, first ? RUN_BASE : RUN_DELTA,
+                        number, changes->list.len);
 
     changes_sort(changes);
     for (size_t i = 0; i < changes->count && err == 0; i++) {
@@ -241,7 +244,7 @@ zxid_t checkpoint_durable_zxid(const struct checkpoint *checkpoint)
 }
 
 int checkpoint_replace_runs(struct checkpoint_files *part, struct store_fs *fs,
-                       size_t count, struct run *run)
+                            size_t count, struct run *run)
 {
     int err = 0;
 
@@ -257,7 +260,8 @@ int checkpoint_replace_runs(struct checkpoint_files *part, struct store_fs *fs,
     return err;
 }
 
-static bool is_current_run(const struct checkpoint_files *part, const char *name)
+static bool is_current_run(const struct checkpoint_files *part,
+                           const char *name)
 {
     for (size_t i = 0; i < part->count; i++) {
         if (strcmp(strrchr(part->runs[i]->path, '/') + 1, name) == 0) {
@@ -267,7 +271,8 @@ static bool is_current_run(const struct checkpoint_files *part, const char *name
     return false;
 }
 
-int checkpoint_remove_stray_files(const struct checkpoint_files *part, struct store_fs *fs)
+int checkpoint_remove_stray_files(const struct checkpoint_files *part,
+                                  struct store_fs *fs)
 {
     DIR *listing = opendir(part->dir);
     const char *name;

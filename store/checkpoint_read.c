@@ -6,8 +6,8 @@
 #include "base/mem.h"
 #include "store/checkpoint.h"
 
-static struct checkpoint_reader *find_reader(struct checkpoint *checkpoint,
-                                      enum store_owner owner, uint64_t id)
+static struct checkpoint_reader *
+find_reader(struct checkpoint *checkpoint, enum store_owner owner, uint64_t id)
 {
     for (size_t i = 0; i < checkpoint->readers_count; i++) {
         struct checkpoint_reader *reader = &checkpoint->readers[i];
@@ -31,7 +31,7 @@ static int skip_marker(struct checkpoint_reader *reader)
 /* Creates a reader and appends the marker record to list. The marker is sent
  * first because it contains the number of records that follow. */
 static int open_reader(struct checkpoint *checkpoint, const struct store_op *op,
-                 struct buf *list, struct checkpoint_reader **reader)
+                       struct buf *list, struct checkpoint_reader **reader)
 {
     const struct checkpoint_files *live = &checkpoint->live;
     struct checkpoint_reader *made;
@@ -45,12 +45,12 @@ static int open_reader(struct checkpoint *checkpoint, const struct store_op *op,
         .owner = op->owner, .id = op->reader_id, .marker = live->marker};
     *reader = made;
     record_put_marker(list, &live->marker);
-    err = run_merge_open(&made->merge, checkpoint->fs, live->runs,
-                         live->count);
+    err = run_merge_open(&made->merge, checkpoint->fs, live->runs, live->count);
     return err != 0 ? err : skip_marker(made);
 }
 
-static void close_reader(struct checkpoint *checkpoint, struct checkpoint_reader *reader)
+static void close_reader(struct checkpoint *checkpoint,
+                         struct checkpoint_reader *reader)
 {
     run_merge_close(&reader->merge);
     checkpoint->readers_count--;

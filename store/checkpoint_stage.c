@@ -43,7 +43,7 @@ bool checkpoint_is_dir_name(const char *name)
 }
 
 static void generation_dir_path(const struct store_fs *fs, uint32_t generation,
-                      char *dir)
+                                char *dir)
 {
     char name[NAME_SIZE];
 
@@ -54,7 +54,7 @@ static void generation_dir_path(const struct store_fs *fs, uint32_t generation,
 /* Falls back to the directory without a number, which holds a server's first
  * generation. */
 void checkpoint_dir_path(const struct store_fs *fs, uint32_t generation,
-                     char *dir)
+                         char *dir)
 {
     generation_dir_path(fs, generation, dir);
     if (access(dir, F_OK) != 0) {
@@ -62,8 +62,8 @@ void checkpoint_dir_path(const struct store_fs *fs, uint32_t generation,
     }
 }
 
-int checkpoint_stage_begin_in_dir(struct checkpoint *checkpoint, const char *dir,
-                          uint32_t generation)
+int checkpoint_stage_begin_in_dir(struct checkpoint *checkpoint,
+                                  const char *dir, uint32_t generation)
 {
     struct checkpoint_files *next = &checkpoint->next;
     struct checkpoint_stage *stage = &checkpoint->stage;
@@ -71,12 +71,12 @@ int checkpoint_stage_begin_in_dir(struct checkpoint *checkpoint, const char *dir
     *next = (struct checkpoint_files){.open = true, .generation = generation};
     memcpy(next->dir, dir, strlen(dir) + 1);
     stage->number = 1;
-    return run_write_begin(&stage->base, checkpoint->fs, dir, RUN_BASE, 1,
-                           0);
+    return run_write_begin(&stage->base, checkpoint->fs, dir, RUN_BASE, 1, 0);
 }
 
 /* Finds the highest generation that is in use or has a directory. */
-static int find_highest_generation(const struct checkpoint *checkpoint, uint32_t *generation)
+static int find_highest_generation(const struct checkpoint *checkpoint,
+                                   uint32_t *generation)
 {
     const char *dir = checkpoint->fs->data_dir;
     DIR *listing = opendir(dir);
@@ -121,15 +121,16 @@ int checkpoint_stage_begin(struct checkpoint *checkpoint)
     }
     generation_dir_path(checkpoint->fs, generation + 1, dir);
     err = file_make_dir(checkpoint->fs, dir);
-    return err != 0 ? err
-                    : checkpoint_stage_begin_in_dir(checkpoint, dir, generation + 1);
+    return err != 0
+               ? err
+               : checkpoint_stage_begin_in_dir(checkpoint, dir, generation + 1);
 }
 
 /* Writes an entry to the base if its key is in order, and otherwise buffers it
  * for a delta. Deltas override the base, so after one key has arrived out of
  * order, all later entries must be buffered as well. */
-static int stage_entry(struct checkpoint *checkpoint, const struct record_entry *entry,
-               struct slice raw)
+static int stage_entry(struct checkpoint *checkpoint,
+                       const struct record_entry *entry, struct slice raw)
 {
     struct checkpoint_stage *stage = &checkpoint->stage;
     bool next = !slice_is_absent(entry->value) &&
@@ -159,7 +160,8 @@ static int write_staged_delta(struct checkpoint *checkpoint)
 
 /* Writes most records directly to the base, because other servers send all but
  * the first few records in key order. */
-int checkpoint_stage_records(struct checkpoint *checkpoint, struct slice records)
+int checkpoint_stage_records(struct checkpoint *checkpoint,
+                             struct slice records)
 {
     struct checkpoint_stage *stage = &checkpoint->stage;
     struct record_entry entry;
@@ -178,7 +180,7 @@ int checkpoint_stage_records(struct checkpoint *checkpoint, struct slice records
             return ERR_CORRUPT;
         }
         err = stage_entry(checkpoint, &entry,
-                  slice_make(begin, (size_t)(records.ptr - begin)));
+                          slice_make(begin, (size_t)(records.ptr - begin)));
         begin = records.ptr;
     }
     if (err == ERR_NOT_FOUND && stage->changes.list.len >= CHANGES_MAX) {

@@ -61,7 +61,8 @@ void store_run_checkpoint(struct store *store, const struct store_op *op,
                                        blob_bytes(op->payload));
             break;
         case STORE_SNAP_CHUNK:
-            result->err = checkpoint_stage_records(checkpoint, blob_bytes(op->payload));
+            result->err =
+                checkpoint_stage_records(checkpoint, blob_bytes(op->payload));
             break;
         case STORE_READ_SNAP:
             result->err = read_snapshot(store, op, result);
@@ -82,16 +83,18 @@ void store_run_checkpoint(struct store *store, const struct store_op *op,
 
 int store_check_snapshot_space(struct store *store, int err)
 {
-    return err == ERR_BUSY ? store_report_disk_full(store, "write a snapshot in",
-                                            store->fs.data_dir)
-                           : err;
+    return err == ERR_BUSY
+               ? store_report_disk_full(store, "write a snapshot in",
+                                        store->fs.data_dir)
+               : err;
 }
 
 /* Handles an operation that failed because the disk was full. Releases the
  * reserved space and retries the operation, except that a snapshot chunk fails
  * immediately. */
-static void retry_after_disk_full(struct store *store, const struct store_op *op,
-                  struct store_result *result)
+static void retry_after_disk_full(struct store *store,
+                                  const struct store_op *op,
+                                  struct store_result *result)
 {
     if (op->type == STORE_SNAP_CHUNK) {
         result->err = store_check_snapshot_space(store, ERR_BUSY);
@@ -105,7 +108,7 @@ static void retry_after_disk_full(struct store *store, const struct store_op *op
     }
     if (result->err == ERR_BUSY) {
         result->err = store_report_disk_full(store, "write the checkpoint in",
-                                     store->checkpoint_dir);
+                                             store->checkpoint_dir);
     }
 }
 
@@ -126,7 +129,8 @@ void store_update_merge_space(struct store *store, uint64_t free_bytes)
     const struct reserve *reserve = &store->reserves[0];
 
     store->checkpoint.merge_space = reserve_spare_bytes(reserve, free_bytes);
-    store->checkpoint.merge_space_transient = reserve_transient_bytes(reserve, free_bytes);
+    store->checkpoint.merge_space_transient =
+        reserve_transient_bytes(reserve, free_bytes);
 }
 
 /* Begins no chapter while the server is recovering, because its empty tree was
@@ -135,10 +139,10 @@ void store_begin_chapter_if_due(struct store *store)
 {
     chapters_update_sizes(&store->chapters, &store->checkpoint);
     if ((store->state.flags & STATE_RECOVERING) == 0 &&
-        chapters_want_new_chapter(&store->chapters,
-                      checkpoint_durable_zxid(&store->checkpoint))) {
-        chapters_begin_new(&store->chapters, &store->state, &store->checkpoint.live,
-                       false);
+        chapters_want_new_chapter(
+            &store->chapters, checkpoint_durable_zxid(&store->checkpoint))) {
+        chapters_begin_new(&store->chapters, &store->state,
+                           &store->checkpoint.live, false);
     }
 }
 
@@ -154,12 +158,14 @@ void store_finish_checkpoint(struct store *store, const struct store_op *op,
         result->err = store_handle_corruption(store, result->err);
     }
     if (op->type == STORE_CHECKPOINT) {
-        store_update_merge_space(store, reserve_disk_free_bytes(&store->reserves[0]));
+        store_update_merge_space(store,
+                                 reserve_disk_free_bytes(&store->reserves[0]));
     }
     store->log.checkpoint = checkpoint_durable_zxid(checkpoint);
     store_begin_chapter_if_due(store);
     checkpoint->flush_requested =
-        log_count_segments_after(&store->log, store->log.checkpoint) > SEGMENTS_MAX ||
+        log_count_segments_after(&store->log, store->log.checkpoint) >
+            SEGMENTS_MAX ||
         chapters_want_new_chapter(&store->chapters, checkpoint->marker.zxid);
     store->failed = store->failed || result->err == ERR_IO;
 }

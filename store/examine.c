@@ -24,10 +24,9 @@ static int verify_checkpoint(struct store *store)
             ? 0
             : checkpoint_verify(&store->fs, store->checkpoint_dir, &exists);
 
-    return err != 0 || exists
-               ? err
-               : leveldb_scan(&store->fs, store->checkpoint_dir,
-                              &store->leveldb);
+    return err != 0 || exists ? err
+                              : leveldb_scan(&store->fs, store->checkpoint_dir,
+                                             &store->leveldb);
 }
 
 /* Reports corruption if the log ends before the batch that the state files
@@ -90,7 +89,8 @@ static int check_server_id(struct store *store)
         /* Data without a server ID comes from a standalone server, but only in
          * the current format. Older releases did not record the ID even in an
          * ensemble. */
-        if (store->state.format == STATE_FORMAT && !state_is_unused(&store->state)) {
+        if (store->state.format == STATE_FORMAT &&
+            !state_is_unused(&store->state)) {
             store->state.flags |= STATE_STANDALONE;
         }
         store->state.server_id = id;
@@ -111,7 +111,8 @@ static int check_server_id(struct store *store)
 
 /* Reports each corrupt state file. A normal start instead repairs one corrupt
  * file from the other copy. */
-static int report_corrupt_state_files(struct store *store, const struct state_found *found)
+static int report_corrupt_state_files(struct store *store,
+                                      const struct state_found *found)
 {
     int err = 0;
 
@@ -120,9 +121,9 @@ static int report_corrupt_state_files(struct store *store, const struct state_fo
 
         if (found->slots[i] == STATE_BAD) {
             store_fs_join_path(path, store->fs.data_dir,
-                        i == 0 ? "state.0" : "state.1");
+                               i == 0 ? "state.0" : "state.1");
             err = store_fs_report_corruption(&store->fs, path, 0,
-                                "state file fails its checksum");
+                                             "state file fails its checksum");
         }
     }
     return err;
@@ -135,8 +136,9 @@ static int report_pending_quarantine(struct store *store)
     char path[STORE_PATH_SIZE];
 
     store_fs_join_path(path, store->fs.data_dir, "state.0");
-    return store_fs_report_corruption(&store->fs, path, 0,
-                         "damage was found beside it, and is being set aside");
+    return store_fs_report_corruption(
+        &store->fs, path, 0,
+        "damage was found beside it, and is being set aside");
 }
 
 static bool has_data_files(const struct store *store)
@@ -166,8 +168,9 @@ static int handle_missing_state(struct store *store)
 
     if (has_data_files(store)) {
         store_fs_join_path(path, store->fs.data_dir, "state.0");
-        return store_fs_report_corruption(&store->fs, path, 0,
-                             "state files are missing or empty beside data");
+        return store_fs_report_corruption(
+            &store->fs, path, 0,
+            "state files are missing or empty beside data");
     }
     store->fresh = true;
     err = state_init_new(&store->fs, &store->state);
@@ -217,7 +220,7 @@ int store_verify_files(struct store *store)
         return err;
     }
     checkpoint_dir_path(&store->fs, store->state.generation,
-                    store->checkpoint_dir);
+                        store->checkpoint_dir);
     next = log_scan(&store->log, &store->fs, &store->state);
     err = more_serious_error(err, next);
     if (err == 0) {
@@ -244,7 +247,8 @@ int store_open_checkpoint(struct store *store)
         err = old_checkpoint_convert(&store->fs, store->checkpoint_dir, dir,
                                      store->state.generation);
         if (err == ERR_BUSY) {
-            err = store_report_disk_full(store, "write the checkpoint anew in", dir);
+            err = store_report_disk_full(store, "write the checkpoint anew in",
+                                         dir);
         }
     }
     return err != 0 ? err
@@ -265,14 +269,15 @@ static int report_stale_checkpoint(struct store *store, zxid_t known)
                    "checkpoint is at 0x%" PRIx64 ", 0x%" PRIx64 " was durable",
                    store->checkpoint.marker.zxid, known);
     if (scan->log.torn) {
-        return store_fs_report_corruption(&store->fs, scan->log.path, scan->log.offset,
-                             what);
+        return store_fs_report_corruption(&store->fs, scan->log.path,
+                                          scan->log.offset, what);
     }
     if (scan->manifest.torn) {
         return store_fs_report_corruption(&store->fs, scan->manifest.path,
-                             scan->manifest.offset, what);
+                                          scan->manifest.offset, what);
     }
-    return store_fs_report_corruption(&store->fs, store->checkpoint_dir, 0, what);
+    return store_fs_report_corruption(&store->fs, store->checkpoint_dir, 0,
+                                      what);
 }
 
 int store_check_consistency(struct store *store)

@@ -102,11 +102,13 @@ static int prewrite_zeros(struct log *log, struct segment *last)
     return err;
 }
 
-void log_add_index_entry(struct segment *segment, zxid_t before, uint64_t offset)
+void log_add_index_entry(struct segment *segment, zxid_t before,
+                         uint64_t offset)
 {
     size_t count = segment->index_count;
 
-    if (count > 0 && offset - segment->index[count - 1].offset < INDEX_INTERVAL) {
+    if (count > 0 &&
+        offset - segment->index[count - 1].offset < INDEX_INTERVAL) {
         return;
     }
     segment->index = mem_grow(segment->index, &segment->index_capacity,
@@ -125,8 +127,8 @@ int log_commit(struct log *log)
     }
     err = prewrite_zeros(log, last);
     if (err == 0) {
-        err = file_write(log->fs, log->fd, log->path,
-                         buf_bytes(&log->staging), last->end);
+        err = file_write(log->fs, log->fd, log->path, buf_bytes(&log->staging),
+                         last->end);
     }
     if (err == 0) {
         err = file_sync(log->fs, log->fd, log->path);
@@ -196,9 +198,11 @@ static int switch_segment(struct log *log, zxid_t first, uint64_t size)
     int err;
 
     if (log->next_fd < 0 || log->next_size < size) {
-        err = preallocate_segment(log, size > log->segment_size ? size : log->segment_size);
+        err = preallocate_segment(
+            log, size > log->segment_size ? size : log->segment_size);
         if (err == ERR_BUSY) {
-            err = preallocate_segment(log, size > SEGMENT_SMALL ? size : SEGMENT_SMALL);
+            err = preallocate_segment(
+                log, size > SEGMENT_SMALL ? size : SEGMENT_SMALL);
             log->disk_full = true;
         }
         if (err != 0) {
@@ -234,7 +238,8 @@ static int ensure_record_fits(struct log *log, zxid_t zxid, size_t size)
             return err;
         }
     }
-    if (last != NULL && log->fd >= 0 && !segment_is_older_than(log, log->archive_ms) &&
+    if (last != NULL && log->fd >= 0 &&
+        !segment_is_older_than(log, log->archive_ms) &&
         last->end + log->staging.len + need <= last->size) {
         return 0;
     }
@@ -324,7 +329,8 @@ int log_preallocate_segment(struct log *log)
 /* Truncates the segment after the last record whose zxid is at most zxid. The
  * tail of the file is deallocated and allocated again, so that no valid record
  * remains after the new end. */
-static int truncate_segment(struct log *log, struct segment *segment, zxid_t zxid)
+static int truncate_segment(struct log *log, struct segment *segment,
+                            zxid_t zxid)
 {
     struct log_walk walk;
     enum log_item item = LOG_BATCH;
@@ -352,7 +358,8 @@ static int truncate_segment(struct log *log, struct segment *segment, zxid_t zxi
     if (item == LOG_FAILED) {
         err = ERR_IO;
     } else if (item == LOG_BAD) {
-        err = store_fs_report_corruption(log->fs, log->path, walk.item, walk.reason);
+        err = store_fs_report_corruption(log->fs, log->path, walk.item,
+                                         walk.reason);
     }
     log_walk_close(&walk);
     if (err != 0) {
@@ -436,8 +443,8 @@ static void retain_for_history(struct log *log, const struct segment *segment)
 
     log_segment_path(log, segment, path);
     chapters_retain_segment(log->chapters, path, segment->before,
-                          segment == last_segment(log) ? log->last
-                                                       : segment[1].before);
+                            segment == last_segment(log) ? log->last
+                                                         : segment[1].before);
 }
 
 /* Removes a segment from the log after linking it into the history. If

@@ -107,8 +107,8 @@ bool log_parse_name(const char *name, uint32_t *generation, zxid_t *first);
 
 /* ---- log_scan.c */
 /* Verifies all segments of the current generation without modifying them.
- * Returns ERR_CORRUPT after reporting corruption with store_fs_report_corruption(), or
- * ERR_IO. */
+ * Returns ERR_CORRUPT after reporting corruption with
+ * store_fs_report_corruption(), or ERR_IO. */
 int log_scan(struct log *log, struct store_fs *fs, const struct state *state);
 /* Opens the last segment for appending, after a successful log_scan(). Also
  * truncates a torn tail, deletes leftover files, and syncs the existing
@@ -118,14 +118,16 @@ int log_open(struct log *log, uint64_t segment_size);
 int log_collect_garbage(struct log *log);
 /* Adds a batch header to the segment's sparse index, unless the previous index
  * entry is nearby. */
-void log_add_index_entry(struct segment *segment, zxid_t before, uint64_t offset);
+void log_add_index_entry(struct segment *segment, zxid_t before,
+                         uint64_t offset);
 /* Writes the path of a segment in dir to path, which must have space for
  * STORE_PATH_SIZE bytes. */
 void log_segment_path_in_dir(const char *dir, uint32_t generation, zxid_t first,
-                 char *path);
+                             char *path);
 /* Writes the segment's path to path, which must have space for STORE_PATH_SIZE
  * bytes. */
-void log_segment_path(const struct log *log, const struct segment *segment, char *path);
+void log_segment_path(const struct log *log, const struct segment *segment,
+                      char *path);
 struct segment *log_push_segment(struct log *log, zxid_t first);
 void log_pop_segment(struct log *log);
 

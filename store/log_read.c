@@ -28,8 +28,8 @@ static void resume_at_cursor(const struct log *log,
 }
 
 /* Returns the last index entry that precedes all records after zxid. */
-static const struct log_index_entry *find_index_entry(const struct segment *segment,
-                                         zxid_t zxid)
+static const struct log_index_entry *
+find_index_entry(const struct segment *segment, zxid_t zxid)
 {
     size_t low = 0;
     size_t high = segment->index_count;
@@ -86,7 +86,8 @@ static int read_segment(struct log *log, const struct segment *segment,
         } else if (item == LOG_END) {
             break;
         } else if (item == LOG_BAD) {
-            err = store_fs_report_corruption(log->fs, path, walk.item, walk.reason);
+            err = store_fs_report_corruption(log->fs, path, walk.item,
+                                             walk.reason);
         } else if (item == LOG_FAILED) {
             err = ERR_IO;
         }

@@ -63,7 +63,7 @@ static int list_segments(struct log *log)
 }
 
 static void handle_batch_header(struct log *log, struct segment *segment,
-                       const struct log_walk *walk)
+                                const struct log_walk *walk)
 {
     const struct log_header *header = &walk->header;
 
@@ -112,8 +112,9 @@ static void handle_record(struct log *log, zxid_t zxid, struct slice payload)
  * here. After corruption, returns ERR_CORRUPT, unless all corruption is to be
  * reported (volume->found is set). In that mode, a result of 0 means that the
  * walk has moved to the next valid batch. */
-static int classify_segment_end(struct log *log, size_t index, struct log_walk *walk,
-                    enum log_item item, uint64_t end)
+static int classify_segment_end(struct log *log, size_t index,
+                                struct log_walk *walk, enum log_item item,
+                                uint64_t end)
 {
     bool is_last = index + 1 == log->count;
     uint64_t at = walk->item;
@@ -130,9 +131,9 @@ static int classify_segment_end(struct log *log, size_t index, struct log_walk *
         /* This is corruption and not a torn write, because the item is complete
          * or is followed by data that was written after the item had been
          * synced. */
-        (void)store_fs_report_corruption(log->fs, walk->path, at,
-                            end == 0 && item == LOG_END ? "empty, but not last"
-                                                        : reason);
+        (void)store_fs_report_corruption(
+            log->fs, walk->path, at,
+            end == 0 && item == LOG_END ? "empty, but not last" : reason);
         walk->linked = false;
         if (log->fs->found == NULL) {
             return ERR_CORRUPT;
@@ -142,10 +143,11 @@ static int classify_segment_end(struct log *log, size_t index, struct log_walk *
     if (is_last && end == 0) {
         log->drop_last = true;
         store_fs_report_note(log->fs, walk->path, at,
-                    "segment without a whole record");
+                             "segment without a whole record");
     } else if (is_last && dirty) {
         log->cut_at = end;
-        store_fs_report_note(log->fs, walk->path, at, "torn tail of the last batch");
+        store_fs_report_note(log->fs, walk->path, at,
+                             "torn tail of the last batch");
     }
     return ERR_NOT_FOUND;
 }
@@ -167,8 +169,9 @@ static int scan_items(struct log *log, size_t index, struct log_walk *walk)
             case LOG_RECORD:
                 if (segment->end == LOG_HEADER_SIZE &&
                     walk->zxid < segment->first) {
-                    return store_fs_report_corruption(log->fs, walk->path, walk->item,
-                                         "below the zxid in the file's name");
+                    return store_fs_report_corruption(
+                        log->fs, walk->path, walk->item,
+                        "below the zxid in the file's name");
                 }
                 handle_record(log, walk->zxid, walk->payload);
                 end = walk->offset;
@@ -189,7 +192,8 @@ static int scan_items(struct log *log, size_t index, struct log_walk *walk)
     return err;
 }
 
-void log_segment_path_in_dir(const char *dir, uint32_t generation, zxid_t first, char *path)
+void log_segment_path_in_dir(const char *dir, uint32_t generation, zxid_t first,
+                             char *path)
 {
     char name[64];
 
@@ -198,9 +202,11 @@ void log_segment_path_in_dir(const char *dir, uint32_t generation, zxid_t first,
     store_fs_join_path(path, dir, name);
 }
 
-void log_segment_path(const struct log *log, const struct segment *segment, char *path)
+void log_segment_path(const struct log *log, const struct segment *segment,
+                      char *path)
 {
-    log_segment_path_in_dir(log->fs->log_dir, log->generation, segment->first, path);
+    log_segment_path_in_dir(log->fs->log_dir, log->generation, segment->first,
+                            path);
 }
 
 /* Verifies one segment. The walk's state is carried over from the previous

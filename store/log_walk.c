@@ -13,8 +13,8 @@
 
 enum { WINDOW = 256 * 1024 };
 
-int log_walk_open(struct log_walk *walk, struct store_fs *fs,
-                  const char *path, uint64_t end)
+int log_walk_open(struct log_walk *walk, struct store_fs *fs, const char *path,
+                  uint64_t end)
 {
     uint64_t size;
     int err;

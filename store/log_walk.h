@@ -60,8 +60,8 @@ struct log_walk {
 
 /* Opens a segment for reading up to the offset `end`, or to the end of the file
  * if `end` is 0. Returns 0 or ERR_IO. */
-int log_walk_open(struct log_walk *walk, struct store_fs *fs,
-                  const char *path, uint64_t end);
+int log_walk_open(struct log_walk *walk, struct store_fs *fs, const char *path,
+                  uint64_t end);
 void log_walk_close(struct log_walk *walk);
 /* Reads and verifies the next item. Returns LOG_END at the end of the data,
  * LOG_BAD for an invalid item, and LOG_FAILED after an I/O error. */

@@ -11,7 +11,8 @@
 /* Returns the first N for which left.N exists in neither directory, and writes
  * the two paths to data and log. Intact data is not moved to damaged.N, because
  * operators treat that name as a sign of corruption. */
-static uint64_t choose_target_dirs(const struct store_fs *fs, char *data, char *log)
+static uint64_t choose_target_dirs(const struct store_fs *fs, char *data,
+                                   char *log)
 {
     uint64_t number = 0;
     char name[32];
@@ -42,7 +43,7 @@ static int move_state_files(struct store_fs *fs, const char *kept)
 }
 
 int store_move_data_aside(const struct store_options *options, uint64_t *number,
-                    char *error, size_t error_size)
+                          char *error, size_t error_size)
 {
     struct store *store = store_create(options);
     char data[STORE_PATH_SIZE];

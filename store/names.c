@@ -49,9 +49,10 @@ bool store_exists_in_dir(const char *dir)
     bool found = false;
 
     while ((name = file_next_dir_entry(&listing)) != NULL) {
-        found = found || starts_with(name, "state.") || starts_with(name, "checkpoint") ||
-                starts_with(name, "damaged.") || strcmp(name, "log.next") == 0 ||
-                is_segment_name(name);
+        found = found || starts_with(name, "state.") ||
+                starts_with(name, "checkpoint") ||
+                starts_with(name, "damaged.") ||
+                strcmp(name, "log.next") == 0 || is_segment_name(name);
     }
     return found;
 }
@@ -118,7 +119,8 @@ bool store_owns_directory(const char *dir)
 
     while ((name = file_next_dir_entry(&listing)) != NULL) {
         owned &= strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
-                 is_reserved_name(name) || is_state_file_name(name) || is_segment_name(name);
+                 is_reserved_name(name) || is_state_file_name(name) ||
+                 is_segment_name(name);
     }
     return owned && !store_find_foreign_file(dir, path, sizeof(path));
 }

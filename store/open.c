@@ -29,11 +29,12 @@ void store_destroy(struct store *store)
     mem_free(store);
 }
 
-int store_abort_open(struct store *store, int err, char *error, size_t error_size)
+int store_abort_open(struct store *store, int err, char *error,
+                     size_t error_size)
 {
     (void)snprintf(error, error_size, "%s",
                    store->fs.failure[0] != '\0' ? store->fs.failure
-                                                    : err_text(err));
+                                                : err_text(err));
     store_destroy(store);
     return err;
 }
@@ -56,19 +57,19 @@ struct store *store_create(const struct store_options *options)
     store->fs.read_only = options->read_only;
     (void)snprintf(store->fs.data_dir, STORE_PATH_SIZE, "%s",
                    options->data_dir);
-    (void)snprintf(store->fs.log_dir, STORE_PATH_SIZE, "%s",
-                   options->log_dir);
+    (void)snprintf(store->fs.log_dir, STORE_PATH_SIZE, "%s", options->log_dir);
     checkpoint_dir_path(&store->fs, 1, store->checkpoint_dir);
     if (!options->read_only) {
-        store_fs_join_path(store->copy_dir, options->data_dir, "checkpoint.copy");
+        store_fs_join_path(store->copy_dir, options->data_dir,
+                           "checkpoint.copy");
     } else {
         tmp = tmp == NULL || tmp[0] == '\0' || strlen(tmp) > STORE_ERROR_SIZE
                   ? "/tmp"
                   : tmp;
         store_fs_join_path(store->copy_dir, tmp,
-                    "corral-copy.XX"
-                    "XX"
-                    "XX");
+                           "corral-copy.XX"
+                           "XX"
+                           "XX");
     }
     chapters_init(&store->chapters, options->data_dir, options->log_dir);
     if (options->history && !options->read_only) {
@@ -127,10 +128,10 @@ static int install_converted_checkpoint(struct store *store)
     }
     checkpoint_close(checkpoint);
     file_remove_dir(store->copy_dir);
-    return err != 0 ? err
-                    : checkpoint_open(checkpoint, &store->fs,
-                                      store->checkpoint_dir,
-                                      store->state.generation);
+    return err != 0
+               ? err
+               : checkpoint_open(checkpoint, &store->fs, store->checkpoint_dir,
+                                 store->state.generation);
 }
 
 /* Prepares a verified store for writing: opens the reserve files, updates the
@@ -139,12 +140,10 @@ static int prepare_for_writing(struct store *store)
 {
     struct store_fs *fs = &store->fs;
     uint64_t reserve_size = store->options.reserve_size;
-    int err = reserve_open(&store->reserves[0], fs, fs->data_dir,
-                           reserve_size);
+    int err = reserve_open(&store->reserves[0], fs, fs->data_dir, reserve_size);
 
     if (err == 0 && store->dirs_count == 2) {
-        err = reserve_open(&store->reserves[1], fs, fs->log_dir,
-                           reserve_size);
+        err = reserve_open(&store->reserves[1], fs, fs->log_dir, reserve_size);
     }
     /* Delete any runs that an interrupted downgrade left behind, because they
      * would become valid again once the format is upgraded. */
@@ -180,9 +179,10 @@ static int prepare_for_writing(struct store *store)
     }
     if (err == 0) {
         store->log.archive_ms = store->options.archive_ms;
-        err = log_open(&store->log, reserve_limit_to_disk_share(fs->log_dir,
-                                                  store->options.segment_size,
-                                                  SEGMENT_SHARE));
+        err = log_open(&store->log,
+                       reserve_limit_to_disk_share(fs->log_dir,
+                                                   store->options.segment_size,
+                                                   SEGMENT_SHARE));
     }
     if (err == 0) {
         store->log.checkpoint = store->checkpoint.marker.zxid;
@@ -310,8 +310,8 @@ static void fill_durable_state(struct store *store)
         .epoch_ends = log->epoch_ends,
         .epoch_ends_count = log->epoch_ends_count,
         .recovering = (store->state.flags & STATE_RECOVERING) != 0,
-        .alone =
-            (store->state.flags & STATE_STANDALONE) != 0 && log->members_count == 0,
+        .alone = (store->state.flags & STATE_STANDALONE) != 0 &&
+                 log->members_count == 0,
         .data_id = store->state.data_id,
         .members = log->members,
         .members_count = log->members_count,

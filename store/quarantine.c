@@ -88,7 +88,8 @@ static uint64_t highest_quarantine_number(const char *dir)
 uint64_t store_last_quarantine_number(const struct store *store)
 {
     const struct store_fs *fs = &store->fs;
-    uint64_t data = highest_quarantine_number(fs->data_dir), log = highest_quarantine_number(fs->log_dir);
+    uint64_t data = highest_quarantine_number(fs->data_dir),
+             log = highest_quarantine_number(fs->log_dir);
 
     data = data > log ? data : log;
     return data != 0 && (quarantine_dir_has_data(fs->data_dir, data) ||
@@ -145,8 +146,7 @@ static int set_quarantine_flag(struct store *store)
 static void copy_state_files(struct store *store, const char *to)
 {
     static const char *const names[STATE_SLOTS] = {"state.0", "state.1"};
-    int how =
-        (store->state.flags & STATE_QUARANTINING) != 0 ? O_EXCL : O_TRUNC;
+    int how = (store->state.flags & STATE_QUARANTINING) != 0 ? O_EXCL : O_TRUNC;
 
     for (int i = 0; i < STATE_SLOTS; i++) {
         char path[STORE_PATH_SIZE];
@@ -249,8 +249,8 @@ void store_remove_moved_files(const char *path)
     file_remove_dir(path);
 }
 
-/* Deletes all but the newest QUARANTINE_DIRS_MAX quarantine directories. Errors are
- * ignored, because they only waste disk space. */
+/* Deletes all but the newest QUARANTINE_DIRS_MAX quarantine directories. Errors
+ * are ignored, because they only waste disk space. */
 static void remove_old_quarantine_dirs(const char *dir, uint64_t newest)
 {
     const char *name;

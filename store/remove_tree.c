@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 static int remove_entry(const char *path, const struct stat *stat, int type,
-                      struct FTW *position)
+                        struct FTW *position)
 {
     (void)stat;
     (void)type;

@@ -28,7 +28,8 @@ static void reserve_path(const struct reserve *reserve, char *path)
     store_fs_join_path(path, reserve->dir, "reserve");
 }
 
-uint64_t reserve_limit_to_disk_share(const char *dir, uint64_t size, unsigned part)
+uint64_t reserve_limit_to_disk_share(const char *dir, uint64_t size,
+                                     unsigned part)
 {
     struct statvfs st;
     uint64_t share;
@@ -37,7 +38,8 @@ uint64_t reserve_limit_to_disk_share(const char *dir, uint64_t size, unsigned pa
         return size; /* The size of the disk is unknown. */
     }
     share = (uint64_t)st.f_blocks * st.f_frsize / part;
-    share = share < SIZE_GRANULARITY ? SIZE_GRANULARITY : share - share % SIZE_GRANULARITY;
+    share = share < SIZE_GRANULARITY ? SIZE_GRANULARITY
+                                     : share - share % SIZE_GRANULARITY;
     return size < share ? size : share;
 }
 
@@ -79,8 +81,9 @@ bool reserve_release(struct reserve *reserve)
         uint64_t free_bytes = reserve_disk_free_bytes(reserve);
 
         reserve->released = true;
-        reserve->free_until =
-            free_bytes > UINT64_MAX - reserve->headroom ? free_bytes : free_bytes + reserve->headroom;
+        reserve->free_until = free_bytes > UINT64_MAX - reserve->headroom
+                                  ? free_bytes
+                                  : free_bytes + reserve->headroom;
         if (reserve->free_until < space_needed_to_create(reserve)) {
             reserve->free_until = space_needed_to_create(reserve);
         }
@@ -88,16 +91,17 @@ bool reserve_release(struct reserve *reserve)
     return freed;
 }
 
-int reserve_open(struct reserve *reserve, struct store_fs *fs,
-                 const char *dir, uint64_t size)
+int reserve_open(struct reserve *reserve, struct store_fs *fs, const char *dir,
+                 uint64_t size)
 {
     char path[STORE_PATH_SIZE];
     struct stat st;
 
-    *reserve = (struct reserve){.fs = fs,
-                                .dir = dir,
-                                .size = reserve_limit_to_disk_share(dir, size, SHARE),
-                                .headroom = reserve_limit_to_disk_share(dir, HEADROOM, SHARE)};
+    *reserve = (struct reserve){
+        .fs = fs,
+        .dir = dir,
+        .size = reserve_limit_to_disk_share(dir, size, SHARE),
+        .headroom = reserve_limit_to_disk_share(dir, HEADROOM, SHARE)};
     size = reserve->size;
     reserve_path(reserve, path);
     if (stat(path, &st) != 0) {
@@ -109,7 +113,8 @@ int reserve_open(struct reserve *reserve, struct store_fs *fs,
     }
     reserve->held = true;
     size = size < reserve->headroom ? size : reserve->headroom;
-    while (reserve_disk_free_bytes(reserve) < size && store_fs_reclaim_space(fs)) {
+    while (reserve_disk_free_bytes(reserve) < size &&
+           store_fs_reclaim_space(fs)) {
     }
     if (reserve_disk_free_bytes(reserve) < size) {
         /* Mark the disk as low on space, even if releasing the reserve frees
@@ -150,14 +155,16 @@ static int write_random_chunk(struct reserve *reserve, int fd, const char *path)
 
 /* Allocates the reserve file, or writes its next part if preallocation has no
  * effect. Returns ERR_BUSY if the disk is full. */
-static int allocate_reserve_file(struct reserve *reserve, int fd, const char *path)
+static int allocate_reserve_file(struct reserve *reserve, int fd,
+                                 const char *path)
 {
     struct stat st;
     int err = 0;
 
     if (reserve->filled == 0) {
         err = file_allocate(reserve->fs, fd, path, reserve->size);
-        if (err == 0 && fstat(fd, &st) == 0 && is_fully_allocated(&st, reserve->size)) {
+        if (err == 0 && fstat(fd, &st) == 0 &&
+            is_fully_allocated(&st, reserve->size)) {
             reserve->filled = reserve->size;
         }
     }
@@ -170,7 +177,8 @@ static int allocate_reserve_file(struct reserve *reserve, int fd, const char *pa
 int reserve_replenish(struct reserve *reserve)
 {
     char path[STORE_PATH_SIZE];
-    uint64_t wanted = reserve->released ? reserve->free_until : space_needed_to_create(reserve);
+    uint64_t wanted = reserve->released ? reserve->free_until
+                                        : space_needed_to_create(reserve);
     int fd;
     int err;
 
@@ -206,16 +214,20 @@ int reserve_replenish(struct reserve *reserve)
 
 uint64_t reserve_spare_bytes(const struct reserve *reserve, uint64_t free_bytes)
 {
-    return reserve->released || free_bytes < space_needed_to_create(reserve) ? 0
-                                                      : free_bytes - space_needed_to_create(reserve);
+    return reserve->released || free_bytes < space_needed_to_create(reserve)
+               ? 0
+               : free_bytes - space_needed_to_create(reserve);
 }
 
-uint64_t reserve_transient_bytes(const struct reserve *reserve, uint64_t free_bytes)
+uint64_t reserve_transient_bytes(const struct reserve *reserve,
+                                 uint64_t free_bytes)
 {
     uint64_t usable = reserve->held ? free_bytes : free_bytes / 2;
     bool low = reserve->released || free_bytes < reserve->size;
 
-    return low || usable < free_bytes - reserve->size ? usable : free_bytes - reserve->size;
+    return low || usable < free_bytes - reserve->size
+               ? usable
+               : free_bytes - reserve->size;
 }
 
 /* Treats a disk that has been full as low on space until the reserve file has

@@ -63,8 +63,9 @@ static int read_footer(struct store_fs *fs, struct run *run)
         bytes_load64(end + 8) != run->number ||
         bytes_load32(end + 24) != (uint32_t)run->kind ||
         bytes_load32(end + 28) != crc32c(0, slice_make(end, 28))) {
-        return store_fs_report_corruption(fs, run->path, run->size,
-                             "a file of the checkpoint has no valid end");
+        return store_fs_report_corruption(
+            fs, run->path, run->size,
+            "a file of the checkpoint has no valid end");
     }
     run->records = bytes_load64(end + 16);
     run->estimate = run->size;
@@ -115,17 +116,17 @@ struct run *run_ref(struct run *run)
 }
 
 static int report_corrupt_block(struct store_fs *fs, const struct run *run,
-                         uint64_t at)
+                                uint64_t at)
 {
-    return store_fs_report_corruption(fs, run->path, at,
-                         "a block of the checkpoint fails its checksum");
+    return store_fs_report_corruption(
+        fs, run->path, at, "a block of the checkpoint fails its checksum");
 }
 
 /* Reads and verifies the block at offset *at, and advances *at to the next
  * block. On failure, sets *at to the end of the run, because the block's length
  * cannot be trusted. */
-static int read_block(struct store_fs *fs, const struct run *run,
-                      uint64_t *at, struct buf *block)
+static int read_block(struct store_fs *fs, const struct run *run, uint64_t *at,
+                      struct buf *block)
 {
     uint64_t begin = *at;
     uint64_t left = run->size - begin;
@@ -154,9 +155,8 @@ static int read_block(struct store_fs *fs, const struct run *run,
     }
     len += RUN_BLOCK_HEADER;
     if (len > want) {
-        err =
-            file_read(fs, run->fd, run->path, buf_extend(block, len - want),
-                      len - want, begin + want, &have);
+        err = file_read(fs, run->fd, run->path, buf_extend(block, len - want),
+                        len - want, begin + want, &have);
         if (err != 0) {
             return err;
         }
@@ -204,8 +204,8 @@ int run_cursor_next(struct run_cursor *cursor)
             cursor->entry = (struct run_entry){0};
             return 0;
         }
-        err = read_block(cursor->fs, cursor->run, &cursor->next,
-                         &cursor->block);
+        err =
+            read_block(cursor->fs, cursor->run, &cursor->next, &cursor->block);
         if (err != 0) {
             return err;
         }
@@ -213,8 +213,9 @@ int run_cursor_next(struct run_cursor *cursor)
     }
     begin = cursor->rest.ptr;
     if (record_next(&cursor->rest, &entry) != 0) {
-        return store_fs_report_corruption(cursor->fs, cursor->run->path, cursor->next,
-                             "a record of the checkpoint does not parse");
+        return store_fs_report_corruption(
+            cursor->fs, cursor->run->path, cursor->next,
+            "a record of the checkpoint does not parse");
     }
     cursor->entry = (struct run_entry){
         .raw = slice_make(begin, (size_t)(cursor->rest.ptr - begin)),

@@ -24,8 +24,8 @@ int run_write_begin(struct run_writer *writer, struct store_fs *fs,
     char name[STORE_PATH_SIZE];
     int err;
 
-    *writer = (struct run_writer){
-        .fs = fs, .fd = -1, .kind = kind, .number = number};
+    *writer =
+        (struct run_writer){.fs = fs, .fd = -1, .kind = kind, .number = number};
     memcpy(writer->dir, dir, strlen(dir) + 1);
     run_path(dir, kind, number, name);
     CHECK(strlen(name) + sizeof(RUN_UNFINISHED) <= sizeof(writer->path));
@@ -73,7 +73,7 @@ static int write_block(struct run_writer *writer)
     buf_clear(block);
     if (err == 0 && writer->at - writer->writeback_end >= WRITEBACK_BYTES) {
         err = file_start_writeback(writer->fs, writer->fd, writer->path,
-                             writer->writeback_end, writer->at);
+                                   writer->writeback_end, writer->at);
         writer->writeback_end = writer->at;
     }
     return err;

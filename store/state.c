@@ -39,7 +39,7 @@ static void decode_state(const uint8_t *from, struct state *state)
 }
 
 static int read_state_file(struct store_fs *fs, int slot, enum state_slot *kind,
-                     struct state *state)
+                           struct state *state)
 {
     uint8_t bytes[STATE_SIZE + 1];
     char path[STORE_PATH_SIZE];
@@ -73,7 +73,7 @@ static int read_state_file(struct store_fs *fs, int slot, enum state_slot *kind,
     }
     if (bytes_load32(bytes + 8) > STATE_FORMAT) {
         (void)store_fs_report_error(fs, path,
-                               "written by a newer version of Corral");
+                                    "written by a newer version of Corral");
         fs->err = ERR_INVALID;
         return ERR_INVALID;
     }

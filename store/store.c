@@ -66,7 +66,7 @@ uint64_t store_segment_size(const struct store *store)
 const char *store_failure(const struct store *store)
 {
     return store->fs.failure[0] != '\0' ? store->fs.failure
-                                            : store->checkpoint_fs.failure;
+                                        : store->checkpoint_fs.failure;
 }
 
 bool store_release_reserves(struct store *store)
@@ -79,7 +79,8 @@ bool store_release_reserves(struct store *store)
     return released;
 }
 
-int store_report_disk_full(struct store *store, const char *operation, const char *file)
+int store_report_disk_full(struct store *store, const char *operation,
+                           const char *file)
 {
     errno = ENOSPC;
     return store_fs_report_errno(&store->fs, operation, file);
@@ -96,7 +97,7 @@ static int append_record(struct store *store, const struct store_op *op)
     }
     if (err == ERR_BUSY) {
         err = store_report_disk_full(store, "append to the log in",
-                             store->fs.log_dir);
+                                     store->fs.log_dir);
     }
     return err;
 }
@@ -133,8 +134,9 @@ static int write_epochs(struct store *store, const struct store_op *op)
      * writes that the new ensemble has lost. */
     if (store->options.history &&
         cluster_id_is_successor(op->cluster_id, store->state.cluster_id)) {
-        chapters_remove_all(&store->chapters,
-                        "a new ensemble has replaced this server's ensemble");
+        chapters_remove_all(
+            &store->chapters,
+            "a new ensemble has replaced this server's ensemble");
     }
     store->state.epoch_accepted = op->epoch_accepted;
     store->state.epoch_current = op->epoch_current;
@@ -192,14 +194,14 @@ static int purge_log(struct store *store, const struct store_op *op)
 
 static int begin_snapshot(struct store *store)
 {
-    return store_check_snapshot_space(store,
-                               checkpoint_stage_begin(&store->checkpoint));
+    return store_check_snapshot_space(
+        store, checkpoint_stage_begin(&store->checkpoint));
 }
 
 /* Completes a received snapshot, makes it the current generation, and starts an
  * empty log after it. */
 static int finish_snapshot(struct store *store, const struct store_op *op,
-                     struct store_members *members)
+                           struct store_members *members)
 {
     struct state next = store->state;
     int err = store_check_snapshot_space(
@@ -207,7 +209,7 @@ static int finish_snapshot(struct store *store, const struct store_op *op,
 
     if (err == 0) {
         err = checkpoint_read_members(&store->checkpoint.next,
-                                 store->checkpoint.fs, members);
+                                      store->checkpoint.fs, members);
     }
     if (err != 0) {
         return err;
@@ -232,7 +234,7 @@ static int finish_snapshot(struct store *store, const struct store_op *op,
     store->log.checkpoint = op->zxid;
     log_restart(&store->log, next.generation, op->zxid);
     chapters_begin_new(&store->chapters, &store->state, &store->checkpoint.live,
-                   true);
+                       true);
     log_event(LOG_INFO, "copy_taken", "zxid=0x%llx",
               (unsigned long long)op->zxid);
     return err;
@@ -253,7 +255,7 @@ static int read_log(struct store *store, const struct store_op *op,
 }
 
 static void run_background_op(struct store *store, const struct store_op *op,
-                        struct store_result *result)
+                              struct store_result *result)
 {
     switch (op->type) {
         case STORE_PURGE:
@@ -261,7 +263,8 @@ static void run_background_op(struct store *store, const struct store_op *op,
             result->zxid = store->log.floor;
             break;
         case STORE_READ_LOG:
-            result->err = store_handle_corruption(store, read_log(store, op, result));
+            result->err =
+                store_handle_corruption(store, read_log(store, op, result));
             break;
         case STORE_SNAP_BEGIN:
             result->err = begin_snapshot(store);
@@ -401,8 +404,7 @@ int store_run_idle_tasks(struct store *store)
 
 static uint64_t total_bytes_written(const struct store *store)
 {
-    return __atomic_load_n(&store->fs.counts.bytes_written,
-                           __ATOMIC_RELAXED) +
+    return __atomic_load_n(&store->fs.counts.bytes_written, __ATOMIC_RELAXED) +
            __atomic_load_n(&store->checkpoint_fs.counts.bytes_written,
                            __ATOMIC_RELAXED);
 }
@@ -419,7 +421,8 @@ static bool disk_was_full(const struct store *store)
 
 bool store_space_is_stale(const struct store *store)
 {
-    return total_bytes_written(store) > store->space_stale_at || (!store->low && disk_was_full(store));
+    return total_bytes_written(store) > store->space_stale_at ||
+           (!store->low && disk_was_full(store));
 }
 
 static bool history_must_shrink(const struct store *store)
@@ -443,7 +446,8 @@ static void shrink_history(struct store *store)
            history_must_shrink(store)) {
     }
     for (size_t i = 0; i < store->dirs_count; i++) {
-        while (reserve_disk_free_bytes(&store->reserves[i]) < store->reserves[i].size &&
+        while (reserve_disk_free_bytes(&store->reserves[i]) <
+                   store->reserves[i].size &&
                store_fs_reclaim_space(&store->fs)) {
         }
     }
@@ -458,9 +462,10 @@ void store_space(struct store *store, struct store_space *space)
         uint64_t free_bytes;
 
         /* Recreate the reserve here because a busy store never calls
-         * store_run_idle_tasks(). Skip this in the first call, which happens during
-         * startup. */
-        if (store->space_checked && !store->failed && reserve_replenish(reserve) != 0) {
+         * store_run_idle_tasks(). Skip this in the first call, which happens
+         * during startup. */
+        if (store->space_checked && !store->failed &&
+            reserve_replenish(reserve) != 0) {
             store->failed = true; /* The next operation reports the failure. */
         }
         free_bytes = reserve_disk_free_bytes(reserve);
@@ -473,12 +478,14 @@ void store_space(struct store *store, struct store_space *space)
     space->low = space->low || disk_was_full(store);
     store->space_checked = true;
     store->low = space->low;
-    store->space_stale_at = space->reserve_bytes == 0
-                        ? UINT64_MAX
-                        : total_bytes_written(store) + space->reserve_bytes / RECHECK_SHARE;
+    store->space_stale_at =
+        space->reserve_bytes == 0
+            ? UINT64_MAX
+            : total_bytes_written(store) + space->reserve_bytes / RECHECK_SHARE;
 }
 
-static void add_io_counters(const struct store_fs *fs, struct store_stats *stats)
+static void add_io_counters(const struct store_fs *fs,
+                            struct store_stats *stats)
 {
     const struct store_fs_counters *counts = &fs->counts;
     uint64_t max = __atomic_load_n(&counts->sync_us_max, __ATOMIC_RELAXED);

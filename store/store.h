@@ -61,7 +61,7 @@ void store_close(struct store *store);
  * that the server next starts empty. Stores NUMBER in *number, or deletes the
  * data if number is NULL. Reports errors in the same way as store_open(). */
 int store_move_data_aside(const struct store_options *options, uint64_t *number,
-                    char *error, size_t error_size);
+                          char *error, size_t error_size);
 
 /* Returns true if dir contains any file of a store. The lock and reserve files
  * are ignored, because even a failed start leaves them behind. */
@@ -106,8 +106,8 @@ void store_finish_checkpoint(struct store *store, const struct store_op *op,
  * or ERR_IO. */
 int store_mark_corrupt(struct store *store);
 /* Performs idle-time maintenance: appends an empty batch after the log's last
- * records, recreates the reserve files, and calls store_do_maintenance(). Call it every
- * 100 ms while there are no operations. Returns 0 or ERR_IO. */
+ * records, recreates the reserve files, and calls store_do_maintenance(). Call
+ * it every 100 ms while there are no operations. Returns 0 or ERR_IO. */
 int store_run_idle_tasks(struct store *store);
 /* Preallocates the next log segment and deletes a few obsolete files, which
  * takes a few milliseconds. Call it periodically if the store is never idle,

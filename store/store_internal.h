@@ -39,7 +39,7 @@ struct store {
     struct leveldb_scan leveldb;
     bool failed;
     bool space_checked; /* True once store_space() has been called. */
-    bool low;    /* True if store_space() last reported low disk space. */
+    bool low; /* True if store_space() last reported low disk space. */
     /* The total of bytes written at which the result of store_space() becomes
      * stale. */
     uint64_t space_stale_at;
@@ -99,7 +99,7 @@ bool store_release_reserves(struct store *store);
 /* Records a "no space left" error for the operation and file, and returns
  * ERR_IO. */
 int store_report_disk_full(struct store *store, const char *operation,
-                   const char *file);
+                           const char *file);
 
 /* ---- open.c */
 /* Allocates a store without opening it. Returns NULL if a directory's path is
@@ -110,7 +110,8 @@ void store_destroy(struct store *store);
 int store_lock_dirs(struct store *store);
 /* Copies the store's error message to error, destroys the store, and returns
  * err. */
-int store_abort_open(struct store *store, int err, char *error, size_t error_size);
+int store_abort_open(struct store *store, int err, char *error,
+                     size_t error_size);
 /* Updates the disk usage that store_stats() reports. */
 void store_measure_disk_usage(struct store *store);
 

@@ -41,7 +41,8 @@ static int verify_record_counts(struct store *store)
                        " sessions, its marker says %" PRIu64 " and %" PRIu64,
                        znodes, sessions, checkpoint->marker.znode_count,
                        checkpoint->marker.session_count);
-        err = store_fs_report_corruption(&store->fs, store->checkpoint_dir, 0, what);
+        err = store_fs_report_corruption(&store->fs, store->checkpoint_dir, 0,
+                                         what);
     }
     return err;
 }

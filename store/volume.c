@@ -24,7 +24,8 @@ static void record_first_error(struct store_fs *fs, int err, const char *text)
     }
 }
 
-int store_fs_report_errno(struct store_fs *fs, const char *operation, const char *file)
+int store_fs_report_errno(struct store_fs *fs, const char *operation,
+                          const char *file)
 {
     int error = errno;
     char text[STORE_ERROR_SIZE];
@@ -36,7 +37,8 @@ int store_fs_report_errno(struct store_fs *fs, const char *operation, const char
     return ERR_IO;
 }
 
-int store_fs_report_error(struct store_fs *fs, const char *file, const char *text)
+int store_fs_report_error(struct store_fs *fs, const char *file,
+                          const char *text)
 {
     char line[STORE_ERROR_SIZE];
 
@@ -45,8 +47,8 @@ int store_fs_report_error(struct store_fs *fs, const char *file, const char *tex
     return ERR_IO;
 }
 
-int store_fs_report_corruption(struct store_fs *fs, const char *file, uint64_t offset,
-                  const char *what)
+int store_fs_report_corruption(struct store_fs *fs, const char *file,
+                               uint64_t offset, const char *what)
 {
     char text[STORE_ERROR_SIZE];
 
@@ -60,8 +62,8 @@ int store_fs_report_corruption(struct store_fs *fs, const char *file, uint64_t o
     return ERR_CORRUPT;
 }
 
-void store_fs_report_note(struct store_fs *fs, const char *file, uint64_t offset,
-                 const char *what)
+void store_fs_report_note(struct store_fs *fs, const char *file,
+                          uint64_t offset, const char *what)
 {
     if (fs->found != NULL) {
         fs->found(fs->found_arg, STORE_NOTE, file, offset, what);
@@ -186,7 +188,7 @@ int file_size(struct store_fs *fs, int fd, const char *path, uint64_t *size)
  * retried, not even after EINTR, because Linux then forgets which pages were
  * not written. */
 static int sync_and_measure(struct store_fs *fs, int fd, const char *path,
-                     int (*call)(int))
+                            int (*call)(int))
 {
     int64_t begun;
     uint64_t us;
@@ -201,7 +203,8 @@ static int sync_and_measure(struct store_fs *fs, int fd, const char *path,
     us = (uint64_t)(clock_monotonic_us() - begun);
     store_fs_add_to_counter(&fs->counts.syncs, 1);
     store_fs_add_to_counter(&fs->counts.sync_us.sum, us);
-    store_fs_add_to_counter(&fs->counts.sync_us.counts[histogram_bucket(us)], 1);
+    store_fs_add_to_counter(&fs->counts.sync_us.counts[histogram_bucket(us)],
+                            1);
     if (us > fs->counts.sync_us_max) {
         __atomic_store_n(&fs->counts.sync_us_max, us, __ATOMIC_RELAXED);
     }
@@ -221,7 +224,7 @@ int file_sync_all(struct store_fs *fs, int fd, const char *path)
 /* Treats a writeback error as fatal, because a later sync might not report the
  * error again. */
 int file_start_writeback(struct store_fs *fs, int fd, const char *path,
-                   uint64_t begin, uint64_t end)
+                         uint64_t begin, uint64_t end)
 {
     if (!fs->sync) {
         return 0;
@@ -330,8 +333,7 @@ int file_make_dir(struct store_fs *fs, const char *path)
     return file_sync_dir(fs, parent);
 }
 
-int file_allocate(struct store_fs *fs, int fd, const char *path,
-                  uint64_t size)
+int file_allocate(struct store_fs *fs, int fd, const char *path, uint64_t size)
 {
     do {
         if (fallocate(fd, 0, 0, (off_t)size) == 0) {

@@ -42,19 +42,21 @@ struct store_fs {
 
 /* Records the error message "OPERATION FILE: REASON", taking the reason from
  * errno. Returns ERR_IO. */
-int store_fs_report_errno(struct store_fs *fs, const char *operation, const char *file);
+int store_fs_report_errno(struct store_fs *fs, const char *operation,
+                          const char *file);
 /* Records the error message "FILE: TEXT". Returns ERR_IO. */
-int store_fs_report_error(struct store_fs *fs, const char *file, const char *text);
+int store_fs_report_error(struct store_fs *fs, const char *file,
+                          const char *text);
 /* Reports corruption with the message "damage in FILE at offset N: WHAT".
  * Returns ERR_CORRUPT. */
-int store_fs_report_corruption(struct store_fs *fs, const char *file, uint64_t offset,
-                  const char *what);
+int store_fs_report_corruption(struct store_fs *fs, const char *file,
+                               uint64_t offset, const char *what);
 /* Reports a harmless finding, such as a torn tail, to the verification
  * callback. */
-void store_fs_report_note(struct store_fs *fs, const char *file, uint64_t offset,
-                 const char *what);
-/* Tries to free disk space by calling the reclaim_space callback. Returns true if
- * the caller should retry its operation. */
+void store_fs_report_note(struct store_fs *fs, const char *file,
+                          uint64_t offset, const char *what);
+/* Tries to free disk space by calling the reclaim_space callback. Returns true
+ * if the caller should retry its operation. */
 bool store_fs_reclaim_space(struct store_fs *fs);
 void store_fs_add_to_counter(uint64_t *counter, uint64_t more);
 
@@ -81,7 +83,7 @@ int file_sync(struct store_fs *fs, int fd, const char *path);
  * the preceding part of the file. The data is not durable until the file is
  * synced. */
 int file_start_writeback(struct store_fs *fs, int fd, const char *path,
-                   uint64_t begin, uint64_t end);
+                         uint64_t begin, uint64_t end);
 /* Syncs the file's data and metadata with fsync(). */
 int file_sync_all(struct store_fs *fs, int fd, const char *path);
 int file_sync_dir(struct store_fs *fs, const char *path);
@@ -93,8 +95,7 @@ void file_remove_dir(const char *path);
 int file_make_dir(struct store_fs *fs, const char *path);
 /* Preallocates size bytes for the file. If the disk is full, returns ERR_BUSY
  * without recording an error message. */
-int file_allocate(struct store_fs *fs, int fd, const char *path,
-                  uint64_t size);
+int file_allocate(struct store_fs *fs, int fd, const char *path, uint64_t size);
 /* Returns the name of the next entry in a directory, which is valid until the
  * next call. After the last entry, closes the directory, sets *dir to NULL and
  * returns NULL. If *dir is already NULL, the directory is treated as empty. */

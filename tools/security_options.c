@@ -70,8 +70,8 @@ static bool read_password(struct security_options *access, const char *path,
     return err == 0;
 }
 
-bool security_set_option(struct security_options *access, enum security_option option,
-                const char *value)
+bool security_set_option(struct security_options *access,
+                         enum security_option option, const char *value)
 {
     struct corral_options *options = &access->options;
 
@@ -137,7 +137,8 @@ void security_options_finish(struct security_options *access)
 
 /* Falls back to a password from the environment if one is needed and no option
  * supplied it. */
-struct corral_options security_client_options(const struct security_options *access)
+struct corral_options
+security_client_options(const struct security_options *access)
 {
     struct corral_options options = access->options;
 
@@ -196,7 +197,8 @@ static bool parse_tls_mode(struct security_options *access, const char *text)
 }
 
 /* The supported environment variables. Passwords are only saved for
- * security_client_options(), whereas the other variables are applied immediately. */
+ * security_client_options(), whereas the other variables are applied
+ * immediately. */
 static const struct {
     const char *name;
     enum security_option option;
@@ -224,8 +226,9 @@ bool security_read_environment(struct security_options *access)
         access->variables[option] = value;
         if (value != NULL && value[0] != '\0' &&
             option != ACCESS_TLS_PASSWORD && option != ACCESS_SASL_PASSWORD) {
-            known = option == ACCESS_TLS ? parse_tls_mode(access, value)
-                                         : security_set_option(access, option, value);
+            known = option == ACCESS_TLS
+                        ? parse_tls_mode(access, value)
+                        : security_set_option(access, option, value);
         }
     }
     return known;

@@ -41,7 +41,8 @@ enum security_option {
     "                          --sasl-service NAME[/HOST]: the servers\n"
 
 struct security_options {
-    struct corral_options options; /* read this through security_client_options() */
+    struct corral_options
+        options; /* read this through security_client_options() */
     bool tls_chosen;
     char *mechanism, *tls_password, *sasl_password; /* owned by this struct */
     /* Owned copies of the environment variables, indexed by option. */
@@ -51,8 +52,8 @@ struct security_options {
 
 /* Applies an option, overriding any earlier value. value is not copied and must
  * outlive access. On failure, returns false with the reason in access->why. */
-bool security_set_option(struct security_options *access, enum security_option option,
-                const char *value);
+bool security_set_option(struct security_options *access,
+                         enum security_option option, const char *value);
 /* Applies the CORRAL_TLS* and CORRAL_SASL* environment variables. Returns false
  * if one is invalid. */
 bool security_read_environment(struct security_options *access);
@@ -61,7 +62,8 @@ bool security_read_environment(struct security_options *access);
 bool security_is_env_variable(const char *item);
 /* Returns options for corral_open() with the TLS and SASL fields filled in. The
  * strings remain valid as long as access does. */
-struct corral_options security_client_options(const struct security_options *access);
+struct corral_options
+security_client_options(const struct security_options *access);
 /* Prompts for the SASL password if it is missing and standard input is a
  * terminal. */
 void security_prompt_for_password(struct security_options *access);

@@ -33,8 +33,7 @@ static void merge_barriers(struct zab *zab)
 
         ring_pop(&zab->barriers);
         if (last != NULL && last->zxid == barrier.zxid &&
-            (barrier.round <= zab->rounds.done ||
-             barrier.zxid < zab->logged)) {
+            (barrier.round <= zab->rounds.done || barrier.zxid < zab->logged)) {
             barrier.learners |= last->learners;
             *last = barrier;
         } else {
@@ -82,7 +81,7 @@ void leader_on_barrier(struct zab *zab, uint64_t number, size_t learner,
 /* Returns how a quorum has confirmed our leadership since the barrier was
  * requested, or PROOF_NONE if it has not. */
 static enum proof leadership_proof(const struct zab *zab,
-                           const struct zab_barrier *barrier)
+                                   const struct zab_barrier *barrier)
 {
     uint64_t acked = zab_bit(zab->self), answered = acked;
 
@@ -110,7 +109,7 @@ static enum proof leadership_proof(const struct zab *zab,
 }
 
 void leader_complete_barriers(struct zab *zab, zxid_t zxid,
-                         struct zab_effects *effects)
+                              struct zab_effects *effects)
 {
     const struct zab_barrier *first;
     uint64_t number = 0, learners = 0;
@@ -140,7 +139,7 @@ void leader_complete_barriers(struct zab *zab, zxid_t zxid,
 }
 
 void barrier_send_ping(struct zab *zab, uint64_t peers, uint32_t epoch,
-                  uint64_t number, struct zab_effects *effects)
+                       uint64_t number, struct zab_effects *effects)
 {
     struct peer_msg *msg;
 

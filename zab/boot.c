@@ -7,7 +7,8 @@
 #include "proto/record.h"
 #include "zab/zab_internal.h"
 
-static void request_checkpoint_chunk(struct zab *zab, struct zab_effects *effects)
+static void request_checkpoint_chunk(struct zab *zab,
+                                     struct zab_effects *effects)
 {
     struct store_op *op = zab_emit_store_op(zab, STORE_READ_SNAP, effects);
 
@@ -77,7 +78,8 @@ static void finish_loading_tree(struct zab *zab, struct zab_effects *effects)
 {
     /* Close the reader, because the prefetch may have started a second pass
      * over the checkpoint. */
-    zab_emit_store_op(zab, STORE_READ_CLOSE, effects)->reader_id = zab->config.self_id;
+    zab_emit_store_op(zab, STORE_READ_CLOSE, effects)->reader_id =
+        zab->config.self_id;
     zab->disk.read_seq = 0;
     mark_tree_loaded(zab, effects);
     if (zab->phase == ZAB_PHASE_ELECTION) {
@@ -118,7 +120,8 @@ static void on_tree_chunk(struct zab *zab, const struct store_result *read,
         return;
     }
     if (!none && read->zxid != zab->log.checkpoint) {
-        zab_fatal_corruption(zab, "the checkpoint changed since the start", effects);
+        zab_fatal_corruption(zab, "the checkpoint changed since the start",
+                             effects);
         return;
     }
     finish_loading_tree(zab, effects);

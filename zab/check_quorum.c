@@ -89,7 +89,8 @@ const char *leader_step_down_reason(struct zab *zab)
          * step down. */
         return NULL;
     }
-    if (zab->role == ZAB_LEADING ? quorum_follows_later_epoch(zab) : other_leader_is_established(zab)) {
+    if (zab->role == ZAB_LEADING ? quorum_follows_later_epoch(zab)
+                                 : other_leader_is_established(zab)) {
         ZAB_MARK(zab, OUTVOTED);
         return "a later epoch is established";
     }

@@ -6,7 +6,7 @@
 #include "zab/zab_internal.h"
 
 static void emit_fatal(struct zab *zab, const char *why, bool damage,
-                struct zab_effects *effects)
+                       struct zab_effects *effects)
 {
     struct zab_effect *effect = zab_emit(effects, ZAB_FATAL);
 
@@ -20,7 +20,8 @@ void zab_fatal(struct zab *zab, const char *why, struct zab_effects *effects)
     emit_fatal(zab, why, false, effects);
 }
 
-void zab_fatal_corruption(struct zab *zab, const char *why, struct zab_effects *effects)
+void zab_fatal_corruption(struct zab *zab, const char *why,
+                          struct zab_effects *effects)
 {
     emit_fatal(zab, why, true, effects);
 }
@@ -81,8 +82,9 @@ void zab_drop_peer(struct zab *zab, enum peer_link link, size_t peer,
 /* Makes a newly logged membership record determine the quorum. If the member
  * table is full, first disconnects non-members to free slots for the record's
  * members. */
-static void apply_membership_record(struct zab *zab, zxid_t zxid, struct blob *payload,
-                         struct zab_effects *effects)
+static void apply_membership_record(struct zab *zab, zxid_t zxid,
+                                    struct blob *payload,
+                                    struct zab_effects *effects)
 {
     for (uint64_t left = zab->non_members; left != 0; left &= left - 1) {
         size_t i = (size_t)__builtin_ctzll(left);
@@ -138,7 +140,8 @@ static void trim_proposal_cache(struct zab *zab)
     size_t max = zab->peers_count == 1 ? 0 : zab->config.history_bytes_max;
 
     proposal_cache_trim(&zab->proposal_cache,
-                 zab_is_learner(zab) ? zab->stored : zab->delivered, max);
+                        zab_is_learner(zab) ? zab->stored : zab->delivered,
+                        max);
 }
 
 void zab_append(struct zab *zab, zxid_t zxid, struct blob *payload,
@@ -250,12 +253,13 @@ void zab_deliver(struct zab *zab, zxid_t zxid, struct blob *payload,
 }
 
 static void deliver_from_cache(struct zab *zab, size_t index,
-                         struct zab_effects *effects)
+                               struct zab_effects *effects)
 {
     zxid_t last = zab_deliverable_zxid(zab);
 
     for (; zab->delivered < last; index++) {
-        const struct proposal *next = proposal_cache_at(&zab->proposal_cache, index);
+        const struct proposal *next =
+            proposal_cache_at(&zab->proposal_cache, index);
 
         zab_deliver(zab, next->zxid, blob_ref(next->payload), effects);
     }
@@ -265,8 +269,10 @@ void zab_deliver_committed(struct zab *zab, struct zab_effects *effects)
 {
     size_t index;
 
-    if (zab->tree == ZAB_TREE_LOADED && zab->delivered < zab_deliverable_zxid(zab)) {
-        index = proposal_cache_index_after(&zab->proposal_cache, zab->delivered);
+    if (zab->tree == ZAB_TREE_LOADED &&
+        zab->delivered < zab_deliverable_zxid(zab)) {
+        index =
+            proposal_cache_index_after(&zab->proposal_cache, zab->delivered);
         if (index != SIZE_MAX) {
             deliver_from_cache(zab, index, effects);
         } else if (zab->disk.read_seq == 0) {

@@ -11,7 +11,8 @@ static const uint8_t no_cluster[PEER_CLUSTER_ID_SIZE];
  * keep their links, while learners that are still synchronizing are
  * disconnected and must reconnect. A learner that has only sent FOLLOWER_INFO
  * stays connected and is sent the new epoch too. */
-static void keep_only_synced_learners(struct zab *zab, struct zab_effects *effects)
+static void keep_only_synced_learners(struct zab *zab,
+                                      struct zab_effects *effects)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
         struct zab_peer *learner = &zab->peers[i];
@@ -79,7 +80,8 @@ static void send_new_epoch(struct zab *zab, uint64_t peers,
 /* Once the membership has changed, the promises of non-voters matter too (rule
  * LaterPromises in docs/zab.md). A former voter may have promised an epoch
  * while it had a vote, and cannot follow us unless our epoch is higher. */
-bool discovery_must_exceed_promise(const struct zab *zab, const struct zab_peer *learner)
+bool discovery_must_exceed_promise(const struct zab *zab,
+                                   const struct zab_peer *learner)
 {
     return learner->voter || members_record_zxid(zab) != 0;
 }
@@ -193,7 +195,7 @@ static bool epoch_is_chosen(const struct zab *zab)
 /* Restarts discovery with an epoch higher than `above`, because a voter has
  * already promised our epoch or a later one to another leader. */
 static void restart_discovery(struct zab *zab, uint32_t above,
-                    struct zab_effects *effects)
+                              struct zab_effects *effects)
 {
     ZAB_MARK(zab, EPOCH_RACE);
     zab->epoch_floor = above;
@@ -308,8 +310,9 @@ void discovery_on_follower_info(struct zab *zab, size_t peer,
     /* A membership record that the learner has not received yet may make it a
      * voter, so do not rely on its own voting flag alone. */
     learner->sync.voting =
-        learner->voter && (msg->follower_info.voting ||
-                           (members_record_zxid(zab) != 0 && !learner->sync.fresh));
+        learner->voter &&
+        (msg->follower_info.voting ||
+         (members_record_zxid(zab) != 0 && !learner->sync.fresh));
     if (learner->sync.fresh && epoch_is_chosen(zab) && !zab->discovery.of_all) {
         learner->sync.voting = false;
     }
@@ -335,7 +338,8 @@ static bool quorum_has_promised(const struct zab *zab)
  * in a socket, the learner may have lost its disk, synchronized with another
  * leader and helped that leader commit. A PONG on the same link proves that the
  * learner still held its promise after all other promises were made. */
-static void ping_to_confirm_promises(struct zab *zab, struct zab_effects *effects)
+static void ping_to_confirm_promises(struct zab *zab,
+                                     struct zab_effects *effects)
 {
     zab->rounds.sent++;
     zab->discovery.confirming = zab->discovery.promises;
@@ -345,7 +349,7 @@ static void ping_to_confirm_promises(struct zab *zab, struct zab_effects *effect
         }
     }
     barrier_send_ping(zab, zab->discovery.confirming & ~zab_bit(zab->self),
-                 zab->epoch, zab->rounds.sent, effects);
+                      zab->epoch, zab->rounds.sent, effects);
 }
 
 static bool promises_are_confirmed(const struct zab *zab)
@@ -395,7 +399,7 @@ void discovery_advance(struct zab *zab, struct zab_effects *effects)
 /* Returns true if the ACK_EPOCH answers a NEW_EPOCH that has since been
  * superseded. */
 static bool ack_epoch_is_stale(const struct zab_peer *learner,
-                        const struct peer_msg *msg)
+                               const struct peer_msg *msg)
 {
     if (learner->sync.stage == LEARNER_INFO_RECEIVED) {
         return msg->epoch <= learner->sync.epoch;
@@ -407,7 +411,7 @@ static bool ack_epoch_is_stale(const struct zab_peer *learner,
 /* Validates an ACK_EPOCH. Returns NULL if it is valid, or a description of the
  * protocol violation. */
 static const char *validate_ack_epoch(const struct zab *zab, size_t peer,
-                                    const struct peer_msg *msg)
+                                      const struct peer_msg *msg)
 {
     const struct zab_peer *learner = &zab->peers[peer];
     zxid_t before = 0;
@@ -437,7 +441,8 @@ static const char *validate_ack_epoch(const struct zab *zab, size_t peer,
 
 /* Returns true if the sender of an ACK_EPOCH has a more recent history than
  * ours. */
-static bool learner_history_is_newer(const struct zab *zab, const struct peer_msg *msg)
+static bool learner_history_is_newer(const struct zab *zab,
+                                     const struct peer_msg *msg)
 {
     if (msg->ack_epoch.epoch_current != zab->requested.current) {
         return msg->ack_epoch.epoch_current > zab->requested.current;
@@ -488,7 +493,7 @@ void discovery_on_tick(struct zab *zab, struct zab_effects *effects)
 }
 
 void discovery_on_epochs_stored(struct zab *zab, const struct zab_log_op *op,
-                         struct zab_effects *effects)
+                                struct zab_effects *effects)
 {
     if (zab->phase == ZAB_PHASE_DISCOVERY && zab->discovery.chosen &&
         op->epoch_accepted == zab->epoch) {
@@ -540,7 +545,8 @@ void replace_tree_install(struct zab *zab, struct zab_effects *effects)
 
 /* Makes the learners reconnect by sending RESIGN with this server as the
  * successor. */
-static void ask_learners_to_reconnect(struct zab *zab, struct zab_effects *effects)
+static void ask_learners_to_reconnect(struct zab *zab,
+                                      struct zab_effects *effects)
 {
     uint64_t peers = 0;
     struct peer_msg *msg;

@@ -39,7 +39,8 @@ static bool is_first_election(const struct zab *zab)
     /* A membership record proves that the ensemble already exists. A record
      * reported by a peer counts too, because the local files may be out of date
      * (rule Founders in docs/zab.md). */
-    bool founders = !any_membership_record_known(zab) && !zab->config.members_of_record;
+    bool founders =
+        !any_membership_record_known(zab) && !zab->config.members_of_record;
 
     if (members_has_single_voter(zab) && founders) {
         /* An accepted epoch without a current epoch means that this server was
@@ -279,7 +280,8 @@ static void update_vote(struct zab *zab)
         zab->election.since = zab->ticks;
         zab->election.has_quorum = false;
         if (zab->election.vote.candidate == 0) {
-            reset_round_deadline(zab); /* The round's timeout starts with our first vote. */
+            reset_round_deadline(
+                zab); /* The round's timeout starts with our first vote. */
         }
     }
     zab->election.vote = best;
@@ -293,8 +295,8 @@ static bool can_decide_without_peer(const struct zab *zab, size_t peer)
     const struct zab_peer *other = &zab->peers[peer];
 
     return other->known &&
-           (other->vote.candidate == 0 ||
-            (other->vote.state >= PEER_LEADING && candidate_is_in_backoff(zab, peer)));
+           (other->vote.candidate == 0 || (other->vote.state >= PEER_LEADING &&
+                                           candidate_is_in_backoff(zab, peer)));
 }
 
 /* Returns true if the decision must be unanimous, which is the case when a
@@ -313,7 +315,8 @@ static bool requires_unanimous_vote(const struct zab *zab)
 }
 
 /* Starts leading or following, depending on which server was elected. */
-static void on_leader_elected(struct zab *zab, uint64_t id, struct zab_effects *effects)
+static void on_leader_elected(struct zab *zab, uint64_t id,
+                              struct zab_effects *effects)
 {
     if (id == zab->config.self_id) {
         zab->leader_id = id;
@@ -386,7 +389,8 @@ static void evaluate_votes(struct zab *zab, struct zab_effects *effects)
         zab->election.vote = (struct zab_vote){0};
         return;
     }
-    leader = zab_uses_observer_master(zab) ? pick_observer_master(zab) : find_leader(zab);
+    leader = zab_uses_observer_master(zab) ? pick_observer_master(zab)
+                                           : find_leader(zab);
     if (leader != SIZE_MAX) {
         ZAB_MARK(zab, ELECTION_JOIN);
         on_leader_elected(zab, zab->peers[leader].id, effects);
@@ -420,7 +424,8 @@ void election_begin(struct zab *zab, struct zab_effects *effects)
 
 /* Avoids a server as leader for a random time between `ticks` and twice
  * that. */
-static void start_candidate_backoff(struct zab *zab, uint64_t id, uint64_t ticks)
+static void start_candidate_backoff(struct zab *zab, uint64_t id,
+                                    uint64_t ticks)
 {
     size_t peer = zab_member_index(zab, id);
 
@@ -445,7 +450,8 @@ void election_note_leader_failure(struct zab *zab)
      * still report it as their leader. */
     if (zab_is_learner(zab) &&
         zab->ticks - zab->link.received_tick > zab->link.timeout) {
-        start_candidate_backoff(zab, zab->leader_id, zab->config.ticks_leader_timeout);
+        start_candidate_backoff(zab, zab->leader_id,
+                                zab->config.ticks_leader_timeout);
         return;
     }
     if (zab->role != ZAB_LOOKING) {
@@ -454,7 +460,8 @@ void election_note_leader_failure(struct zab *zab)
     } else if (leader->failures < FAILURES_MAX) {
         leader->failures++;
     }
-    start_candidate_backoff(zab, zab->leader_id, FAILED_LEADER_BACKOFF_TICKS << leader->failures);
+    start_candidate_backoff(zab, zab->leader_id,
+                            FAILED_LEADER_BACKOFF_TICKS << leader->failures);
 }
 
 void election_on_tick(struct zab *zab, struct zab_effects *effects)
@@ -462,7 +469,8 @@ void election_on_tick(struct zab *zab, struct zab_effects *effects)
     if (zab->election.vote.candidate != 0 &&
         zab->ticks >= zab->election.round_ends) {
         if (zab->election.vote.candidate != zab->config.self_id) {
-            start_candidate_backoff(zab, zab->election.vote.candidate, CANDIDATE_BACKOFF_TICKS);
+            start_candidate_backoff(zab, zab->election.vote.candidate,
+                                    CANDIDATE_BACKOFF_TICKS);
         }
         start_new_round(zab);
     }
@@ -506,8 +514,8 @@ void election_on_vote(struct zab *zab, size_t peer, const struct peer_msg *msg,
                                    .members = msg->vote.members};
     /* Treat a vote for an unknown server or an observer as a vote for nobody
      * (ZOOKEEPER-764). */
-    if (candidate != SIZE_MAX &&
-        (zab->peers[candidate].electable || members_peer_record_differs(zab, peer))) {
+    if (candidate != SIZE_MAX && (zab->peers[candidate].electable ||
+                                  members_peer_record_differs(zab, peer))) {
         from->vote.candidate = msg->vote.candidate;
     }
     if (zab->phase == ZAB_PHASE_ELECTION) {

@@ -46,7 +46,7 @@ struct blob **zab_alloc_payloads(struct zab *zab, size_t count)
 }
 
 struct store_op *zab_emit_store_op(struct zab *zab, enum store_op_type type,
-                           struct zab_effects *effects)
+                                   struct zab_effects *effects)
 {
     struct store_op *op = &zab_emit(effects, ZAB_STORE)->store;
 

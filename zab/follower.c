@@ -36,7 +36,8 @@ const char *follower_on_commit(struct zab *zab, zxid_t zxid,
         ZAB_MARK(zab, COMMITTED_AHEAD);
     }
     if (zab->committed < zxid) {
-        zab->counts.received_commits += zab_count_txns_between(zab->committed, zxid);
+        zab->counts.received_commits +=
+            zab_count_txns_between(zab->committed, zxid);
         zab->committed = zxid;
     }
     zab_deliver_committed(zab, effects);
@@ -48,13 +49,15 @@ const char *follower_on_commit(struct zab *zab, zxid_t zxid,
  * installed. Every received proposal passes through here, so a gap in the zxids
  * is always rejected (ZOOKEEPER-4925). Returns NULL on success, or a
  * description of the protocol violation. */
-static const char *accept_proposal(struct zab *zab, zxid_t zxid, struct blob *payload,
-                        struct zab_effects *effects)
+static const char *accept_proposal(struct zab *zab, zxid_t zxid,
+                                   struct blob *payload,
+                                   struct zab_effects *effects)
 {
     bool ending = zab->snap.state == SNAP_ENDING;
     zxid_t last = ending ? zab->snap.held.last : zab->logged;
 
-    if (zxid_epoch(zxid) > zab->link.epoch || !zxid_directly_follows(last, zxid)) {
+    if (zxid_epoch(zxid) > zab->link.epoch ||
+        !zxid_directly_follows(last, zxid)) {
         return "a proposal does not follow the one before";
     }
     if (!members_payload_is_valid(zab, payload)) {
@@ -90,7 +93,8 @@ const char *follower_on_propose(struct zab *zab, const struct peer_msg *msg,
     }
     zab->counts.received_proposals += msg->payloads_count;
     for (uint32_t i = 0; i < msg->payloads_count; i++, zxid++) {
-        const char *violation = accept_proposal(zab, zxid, msg->payloads[i], effects);
+        const char *violation =
+            accept_proposal(zab, zxid, msg->payloads[i], effects);
 
         if (violation != NULL) {
             return violation;

@@ -154,7 +154,8 @@ void leader_advance(struct zab *zab, struct zab_effects *effects)
     leader_complete_barriers(zab, zab->delivered, effects);
     if (zab->phase == ZAB_PHASE_LEADING && must_transfer_leadership(zab)) {
         start_draining(zab);
-    } else if (zab->phase == ZAB_PHASE_LEADING && voter_needs_higher_epoch(zab)) {
+    } else if (zab->phase == ZAB_PHASE_LEADING &&
+               voter_needs_higher_epoch(zab)) {
         ZAB_MARK(zab, EPOCH_IN_PLACE_VOTER);
         start_draining(zab);
     }
@@ -275,8 +276,9 @@ static void count_proposal(struct zab_counts *counts, size_t bytes)
 /* Sends a proposal to the voters that have been sent all earlier proposals and
  * have space in their send window. The other learners get it later from
  * sync_send_pending(). */
-static void broadcast_proposal(struct zab *zab, zxid_t before, struct blob *proposal,
-                      struct zab_effects *effects)
+static void broadcast_proposal(struct zab *zab, zxid_t before,
+                               struct blob *proposal,
+                               struct zab_effects *effects)
 {
     size_t bytes = blob_bytes(proposal).len;
     struct peer_msg *msg;
@@ -325,7 +327,8 @@ void leader_on_propose(struct zab *zab, struct blob *proposal, size_t waits,
         propose_members(zab, proposal, effects);
     } else {
         zab_append(zab, zab_next_zxid(zab), blob_ref(proposal), effects);
-        proposal_cache_set_waiters(&zab->proposal_cache, waits == SIZE_MAX ? 0 : zab_bit(waits));
+        proposal_cache_set_waiters(&zab->proposal_cache,
+                                   waits == SIZE_MAX ? 0 : zab_bit(waits));
         broadcast_proposal(zab, before, proposal, effects);
     }
     if (zxid_counter(zab->logged) >= zab->config.counter_max) {
@@ -338,7 +341,7 @@ void leader_on_propose(struct zab *zab, struct blob *proposal, size_t waits,
  * protocol violation. ACKs from the previous epoch are valid during an in-place
  * epoch change. */
 static const char *validate_ack(const struct zab_peer *learner,
-                              const struct peer_msg *msg)
+                                const struct peer_msg *msg)
 {
     bool streams = learner->sync.stage >= LEARNER_STREAM &&
                    msg->epoch == learner->sync.epoch;
@@ -402,7 +405,7 @@ void leader_on_pong(struct zab *zab, size_t peer, const struct peer_msg *msg,
  * synchronization timeout does not apply while the learner is waiting for the
  * leader. */
 static const char *learner_timeout_reason(const struct zab *zab,
-                              const struct zab_peer *learner)
+                                          const struct zab_peer *learner)
 {
     bool waits =
         learner->sync.stage == LEARNER_INFO_RECEIVED ||
@@ -420,7 +423,8 @@ static const char *learner_timeout_reason(const struct zab *zab,
     return NULL;
 }
 
-static void drop_timed_out_learners(struct zab *zab, struct zab_effects *effects)
+static void drop_timed_out_learners(struct zab *zab,
+                                    struct zab_effects *effects)
 {
     for (size_t i = 0; i < zab->peers_count; i++) {
         const char *why;
@@ -483,7 +487,7 @@ void leader_on_tick(struct zab *zab, struct zab_effects *effects)
 }
 
 void leader_transfer_leadership(struct zab *zab, uint64_t successor,
-                         struct zab_effects *effects)
+                                struct zab_effects *effects)
 {
     if (zab->phase == ZAB_PHASE_LEADING) {
         zab->successor = successor;
@@ -492,7 +496,7 @@ void leader_transfer_leadership(struct zab *zab, uint64_t successor,
 }
 
 void leader_raise_epoch(struct zab *zab, uint32_t epoch,
-                     struct zab_effects *effects)
+                        struct zab_effects *effects)
 {
     if (zab->phase == ZAB_PHASE_LEADING && epoch >= zab->epoch) {
         zab->epoch_floor = epoch;
@@ -535,8 +539,8 @@ static uint64_t select_delayed_learners(const struct zab *zab, zxid_t before)
             delayed |= zab->leader.lazy & zab_bit(i);
         }
     }
-    return delayed &
-           ~proposal_cache_waiters(&zab->proposal_cache, before, zab->leader.announced);
+    return delayed & ~proposal_cache_waiters(&zab->proposal_cache, before,
+                                             zab->leader.announced);
 }
 
 /* A lagging learner is not notified here. It is sent the COMMIT later, together
@@ -561,7 +565,7 @@ void leader_announce_committed(struct zab *zab, zxid_t zxid,
 }
 
 void leader_allow_commit_delay(struct zab *zab, size_t peer, bool lazy,
-                    struct zab_effects *effects)
+                               struct zab_effects *effects)
 {
     if (lazy) {
         zab->leader.lazy |= zab_bit(peer);
@@ -582,7 +586,8 @@ void leader_allow_commit_delay(struct zab *zab, size_t peer, bool lazy,
  * This is safe because only this leader decides what its epoch commits, and
  * FINAL is proposed only after JOINT is committed. No other server can
  * therefore rely on the record or on our copy of it. */
-static void withdraw_membership_change(struct zab *zab, struct zab_effects *effects)
+static void withdraw_membership_change(struct zab *zab,
+                                       struct zab_effects *effects)
 {
     zxid_t joint = members_record_zxid(zab), last = zab->logged;
 

@@ -138,8 +138,9 @@ static const char *on_up_to_date(struct zab *zab, const struct peer_msg *msg,
 
 /* Dispatches a synchronization or broadcast message. Returns NULL on success,
  * or a description of the protocol violation. */
-static const char *on_replication_message(struct zab *zab, const struct peer_msg *msg,
-                              struct zab_effects *effects)
+static const char *on_replication_message(struct zab *zab,
+                                          const struct peer_msg *msg,
+                                          struct zab_effects *effects)
 {
     zab->link.progressed = zab->ticks;
     switch (msg->type) {
@@ -203,7 +204,8 @@ void learner_ack_epoch(struct zab *zab, struct zab_effects *effects)
 
 /* Answers NEW_EPOCH. First persists the epoch if the promise counts towards the
  * quorum. `store` forces a write in order to persist a new cluster ID. */
-static void promise_epoch(struct zab *zab, bool store, struct zab_effects *effects)
+static void promise_epoch(struct zab *zab, bool store,
+                          struct zab_effects *effects)
 {
     uint32_t accepted = zab->requested.accepted;
 
@@ -303,7 +305,8 @@ static void on_resign(struct zab *zab, uint64_t successor,
 
     /* Fall back to an election if the successor is unusable or a snapshot is
      * still being installed. The election waits for the installation. */
-    if (!zab_ready_for_election(zab) || (!ours && !can_follow(zab, successor))) {
+    if (!zab_ready_for_election(zab) ||
+        (!ours && !can_follow(zab, successor))) {
         zab_return_to_election(zab, why, effects);
         return;
     }
@@ -363,7 +366,7 @@ void learner_on_message(struct zab *zab, size_t peer,
 }
 
 static void send_ack_new_leader(struct zab *zab, zxid_t zxid,
-                        struct zab_effects *effects)
+                                struct zab_effects *effects)
 {
     struct peer_msg *msg = zab_send(zab, PEER_LINK_LEADER, leader_bit(zab),
                                     PEER_ACK_NEW_LEADER, effects);
@@ -394,7 +397,8 @@ void learner_on_tick(struct zab *zab, struct zab_effects *effects)
     if (zab->ticks - zab->link.received_tick > zab->link.timeout) {
         ZAB_MARK(zab, LEADER_SILENT);
         zab_return_to_election(zab, "the leader is silent", effects);
-    } else if (zab->link.via_observer_master && !zab_uses_observer_master(zab)) {
+    } else if (zab->link.via_observer_master &&
+               !zab_uses_observer_master(zab)) {
         zab_return_to_election(zab, "it has a vote now, and follows the leader",
                                effects);
     } else if (zab->phase != ZAB_PHASE_FOLLOWING &&

@@ -102,7 +102,8 @@ static uint32_t group_number(const struct member_list *list, size_t index)
 
 /* Returns the member index of a server. If the server has no slot, allocates
  * one and adds it to *changed. Returns SIZE_MAX if the table is full. */
-static size_t find_or_allocate_slot(struct zab *zab, uint64_t id, uint64_t *changed)
+static size_t find_or_allocate_slot(struct zab *zab, uint64_t id,
+                                    uint64_t *changed)
 {
     size_t index = zab_member_index(zab, id);
 
@@ -129,8 +130,9 @@ static size_t find_or_allocate_slot(struct zab *zab, uint64_t id, uint64_t *chan
 /* Assigns slots to the members of a list and adds them to *tally. Also adds
  * their voting weights to *votes, unless votes is NULL. */
 static void add_list_to_summary(struct zab *zab, const struct member_list *list,
-                          struct quorum_votes *votes, struct membership_summary *summary,
-                          uint64_t *changed)
+                                struct quorum_votes *votes,
+                                struct membership_summary *summary,
+                                uint64_t *changed)
 {
     for (size_t i = 0; i < list->count; i++) {
         const struct member *member = &list->items[i];
@@ -179,10 +181,10 @@ static void rebuild_member_table(struct zab *zab, struct zab_effects *effects)
                                   lists->count - lists->old_count};
         bool last = i == zab->records.count;
 
-        add_list_to_summary(zab, &now, last ? &summary.quorum.now : NULL, &summary,
-                      &changed);
-        add_list_to_summary(zab, &old, last ? &summary.quorum.old : NULL, &summary,
-                      &changed);
+        add_list_to_summary(zab, &now, last ? &summary.quorum.now : NULL,
+                            &summary, &changed);
+        add_list_to_summary(zab, &old, last ? &summary.quorum.old : NULL,
+                            &summary, &changed);
     }
     voters = quorum_voters(&summary.quorum);
     zab->quorum = summary.quorum;
@@ -281,7 +283,8 @@ static bool replaces_voter_data_id(const struct decoded_members *lists)
 /* Updates the coverage marks for the last membership record. */
 static void update_coverage_marks(struct zab *zab)
 {
-    const struct decoded_members *last = &zab->records.lists[zab->records.count - 1];
+    const struct decoded_members *last =
+        &zab->records.lists[zab->records.count - 1];
 
     if (last->old_count == 0) {
         ZAB_MARK(zab, MEMBERS_FINAL);
@@ -369,7 +372,8 @@ void members_set_vote_data_id(struct zab *zab, size_t peer, uint64_t data,
     }
 }
 
-size_t members_assign_slot(struct zab *zab, uint64_t id, struct zab_effects *effects)
+size_t members_assign_slot(struct zab *zab, uint64_t id,
+                           struct zab_effects *effects)
 {
     size_t index = zab_member_index(zab, id);
     uint64_t changed = 0;
@@ -541,7 +545,8 @@ bool zab_can_commit_with(const struct zab *zab, const struct member_list *list)
     for (size_t i = 0; i < list->count; i++) {
         size_t slot = zab_member_index(zab, list->items[i].id);
 
-        quorum_add(&quorum.now, i, list->items[i].weight, group_number(list, i));
+        quorum_add(&quorum.now, i, list->items[i].weight,
+                   group_number(list, i));
         if (slot != SIZE_MAX && (synced & zab_bit(slot)) != 0 &&
             data_id_matches(&list->items[i], zab->peers[slot].data)) {
             ready |= zab_bit(i);

@@ -8,7 +8,8 @@
 
 /* Creates the state machine with the follower as its only member. Observers
  * connect to it as non-members. */
-static struct zab *create_single_member_zab(const struct zab *zab, zxid_t delivered)
+static struct zab *create_single_member_zab(const struct zab *zab,
+                                            zxid_t delivered)
 {
     struct zab_config config = zab->config;
     const struct member self = {.id = zab->config.self_id, .weight = 1};
@@ -36,7 +37,7 @@ static void set_last_zxid(struct zab *master, zxid_t zxid)
 }
 
 struct zab *zab_observer_master_create(const struct zab *zab, zxid_t delivered,
-                            uint64_t seq)
+                                       uint64_t seq)
 {
     struct zab *master = create_single_member_zab(zab, delivered);
 
@@ -56,8 +57,9 @@ struct zab *zab_observer_master_create(const struct zab *zab, zxid_t delivered,
     return master;
 }
 
-bool zab_observer_master_forward(struct zab *master, zxid_t zxid, struct blob *payload,
-              struct zab_effects *effects)
+bool zab_observer_master_forward(struct zab *master, zxid_t zxid,
+                                 struct blob *payload,
+                                 struct zab_effects *effects)
 {
     if (zxid_epoch(zxid) != master->epoch) {
         return false;
@@ -67,13 +69,14 @@ bool zab_observer_master_forward(struct zab *master, zxid_t zxid, struct blob *p
     zab_record_epoch_end(master, zxid);
     set_last_zxid(master, zxid);
     leader_announce_committed(master, zxid, effects);
-    proposal_cache_trim(&master->proposal_cache, zxid, master->config.history_bytes_max);
+    proposal_cache_trim(&master->proposal_cache, zxid,
+                        master->config.history_bytes_max);
     zab_check_invariants(master);
     return true;
 }
 
 void zab_observer_master_stop(struct zab *master, const char *why,
-                  struct zab_effects *effects)
+                              struct zab_effects *effects)
 {
     arena_reset(master->arena);
     leader_end(master, why, effects);

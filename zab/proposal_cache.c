@@ -11,7 +11,8 @@ void proposal_cache_init(struct proposal_cache *cache, zxid_t last)
     *cache = (struct proposal_cache){.before = last, .last = last};
 }
 
-static struct proposal *entry_at(const struct proposal_cache *cache, size_t index)
+static struct proposal *entry_at(const struct proposal_cache *cache,
+                                 size_t index)
 {
     return &cache->items[(cache->first + index) & (cache->capacity - 1)];
 }
@@ -54,8 +55,7 @@ bool zxid_directly_follows(zxid_t before, zxid_t zxid)
 
 static void grow_ring(struct proposal_cache *cache)
 {
-    size_t capacity =
-        cache->capacity == 0 ? CAPACITY_MIN : cache->capacity * 2;
+    size_t capacity = cache->capacity == 0 ? CAPACITY_MIN : cache->capacity * 2;
     struct proposal *items = MEM_ARRAY(struct proposal, capacity);
 
     for (size_t i = 0; i < cache->count; i++) {
@@ -67,7 +67,8 @@ static void grow_ring(struct proposal_cache *cache)
     cache->first = 0;
 }
 
-void proposal_cache_append(struct proposal_cache *cache, zxid_t zxid, struct blob *payload)
+void proposal_cache_append(struct proposal_cache *cache, zxid_t zxid,
+                           struct blob *payload)
 {
     struct proposal *proposal;
 
@@ -107,7 +108,8 @@ void proposal_cache_truncate(struct proposal_cache *cache, zxid_t after)
     cache->last = after;
 }
 
-void proposal_cache_trim(struct proposal_cache *cache, zxid_t delivered, size_t bytes_max)
+void proposal_cache_trim(struct proposal_cache *cache, zxid_t delivered,
+                         size_t bytes_max)
 {
     while (cache->count > 0) {
         const struct proposal *first = entry_at(cache, 0);
@@ -147,7 +149,8 @@ static size_t first_index_above(const struct proposal_cache *cache, zxid_t zxid)
     return low;
 }
 
-size_t proposal_cache_index_after(const struct proposal_cache *cache, zxid_t zxid)
+size_t proposal_cache_index_after(const struct proposal_cache *cache,
+                                  zxid_t zxid)
 {
     size_t index = first_index_above(cache, zxid);
     zxid_t before;
@@ -159,7 +162,8 @@ size_t proposal_cache_index_after(const struct proposal_cache *cache, zxid_t zxi
     return before == zxid ? index : SIZE_MAX;
 }
 
-const struct proposal *proposal_cache_at(const struct proposal_cache *cache, size_t index)
+const struct proposal *proposal_cache_at(const struct proposal_cache *cache,
+                                         size_t index)
 {
     CHECK(index < cache->count);
     return entry_at(cache, index);
@@ -167,13 +171,15 @@ const struct proposal *proposal_cache_at(const struct proposal_cache *cache, siz
 
 /* Returns the total size of all payloads ever appended before the given index,
  * which may be one past the last proposal. */
-static uint64_t bytes_before_index(const struct proposal_cache *cache, size_t index)
+static uint64_t bytes_before_index(const struct proposal_cache *cache,
+                                   size_t index)
 {
     return index == cache->count ? cache->bytes
-                                   : entry_at(cache, index)->bytes_before;
+                                 : entry_at(cache, index)->bytes_before;
 }
 
-size_t proposal_cache_range_bytes(const struct proposal_cache *cache, zxid_t from, zxid_t to)
+size_t proposal_cache_range_bytes(const struct proposal_cache *cache,
+                                  zxid_t from, zxid_t to)
 {
     size_t index;
 
@@ -188,7 +194,8 @@ size_t proposal_cache_range_bytes(const struct proposal_cache *cache, zxid_t fro
                     bytes_before_index(cache, index));
 }
 
-uint64_t proposal_cache_waiters(const struct proposal_cache *cache, zxid_t from, zxid_t to)
+uint64_t proposal_cache_waiters(const struct proposal_cache *cache, zxid_t from,
+                                zxid_t to)
 {
     size_t index = proposal_cache_index_after(cache, from);
     uint64_t learners = 0;

@@ -42,29 +42,36 @@ bool zxid_directly_follows(zxid_t before, zxid_t zxid);
 
 /* Appends a proposal and takes ownership of the payload reference. Aborts
  * unless zxid directly follows the newest proposal. */
-void proposal_cache_append(struct proposal_cache *cache, zxid_t zxid, struct blob *payload);
+void proposal_cache_append(struct proposal_cache *cache, zxid_t zxid,
+                           struct blob *payload);
 /* Records which learners (a bitmask) have a client waiting for the newest
  * proposal. */
-void proposal_cache_set_waiters(struct proposal_cache *cache, uint64_t learners);
+void proposal_cache_set_waiters(struct proposal_cache *cache,
+                                uint64_t learners);
 /* Returns the bitmask of learners that have a client waiting for a proposal in
  * the range (from, to]. Returns all bits set if the start of the range is not
  * cached. */
-uint64_t proposal_cache_waiters(const struct proposal_cache *cache, zxid_t from, zxid_t to);
+uint64_t proposal_cache_waiters(const struct proposal_cache *cache, zxid_t from,
+                                zxid_t to);
 /* Removes all proposals with a zxid greater than `after`. */
 void proposal_cache_truncate(struct proposal_cache *cache, zxid_t after);
 /* Evicts the oldest proposals until at most bytes_max payload bytes are cached.
  * Never evicts a proposal newer than `delivered`. */
-void proposal_cache_trim(struct proposal_cache *cache, zxid_t delivered, size_t bytes_max);
+void proposal_cache_trim(struct proposal_cache *cache, zxid_t delivered,
+                         size_t bytes_max);
 
 /* Returns the index of the proposal that directly follows zxid, or SIZE_MAX if
  * that proposal is not cached or does not exist. Takes logarithmic time. */
-size_t proposal_cache_index_after(const struct proposal_cache *cache, zxid_t zxid);
+size_t proposal_cache_index_after(const struct proposal_cache *cache,
+                                  zxid_t zxid);
 /* Returns the proposal at the given index, which must be less than the number
  * of cached proposals. The pointer is valid until the cache is modified. */
-const struct proposal *proposal_cache_at(const struct proposal_cache *cache, size_t index);
+const struct proposal *proposal_cache_at(const struct proposal_cache *cache,
+                                         size_t index);
 /* Returns the total payload size of the proposals in the range (from, to]. Each
  * bound must be a cached zxid or the zxid just before the cache. Returns
  * SIZE_MAX if the start of the range is not cached. */
-size_t proposal_cache_range_bytes(const struct proposal_cache *cache, zxid_t from, zxid_t to);
+size_t proposal_cache_range_bytes(const struct proposal_cache *cache,
+                                  zxid_t from, zxid_t to);
 
 #endif

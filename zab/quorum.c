@@ -37,7 +37,8 @@ uint64_t quorum_voters(const struct quorum *quorum)
 /* Returns true if the members hold a majority of the weight in a majority of
  * the groups. As in ZooKeeper, groups with a total weight of zero are
  * ignored. */
-static bool has_majority_of_groups(const struct quorum_votes *votes, uint64_t members)
+static bool has_majority_of_groups(const struct quorum_votes *votes,
+                                   uint64_t members)
 {
     uint64_t total[MEMBERS_MAX] = {0}, have[MEMBERS_MAX] = {0};
     int groups = 0, held = 0;
@@ -56,8 +57,8 @@ static bool has_majority_of_groups(const struct quorum_votes *votes, uint64_t me
     return held * 2 > groups;
 }
 
-static bool is_quorum_of_list(const struct quorum_votes *votes, uint64_t members,
-                       bool one_of_two)
+static bool is_quorum_of_list(const struct quorum_votes *votes,
+                              uint64_t members, bool one_of_two)
 {
     int count;
 

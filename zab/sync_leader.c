@@ -2,8 +2,8 @@
  * catch up with the broadcast.
  *
  * The broadcast skips a learner that is missing earlier proposals or whose send
- * window is full. Each ACK from such a learner makes sync_send_pending() send more
- * proposals, from the cache or from the log. */
+ * window is full. Each ACK from such a learner makes sync_send_pending() send
+ * more proposals, from the cache or from the log. */
 #include "base/check.h"
 #include "base/err.h"
 #include "proto/record.h"
@@ -28,7 +28,8 @@ struct proposal_batch {
  * voter (rule BlankWaits in docs/zab.md). Such a learner must not be sent
  * NEW_LEADER until a PING round that started after it connected proves that a
  * quorum still follows us. */
-bool sync_needs_ping_round(const struct zab *zab, const struct zab_peer *learner)
+bool sync_needs_ping_round(const struct zab *zab,
+                           const struct zab_peer *learner)
 {
     return !learner->sync.voting &&
            (learner->voter ||
@@ -53,7 +54,8 @@ static bool may_send_new_leader(const struct zab *zab,
 /* Returns the highest zxid that may be sent to the learner. Observers are sent
  * only proposals that have been announced as committed, and none between
  * NEW_LEADER and UP_TO_DATE. */
-static zxid_t last_sendable_zxid(const struct zab *zab, const struct zab_peer *learner)
+static zxid_t last_sendable_zxid(const struct zab *zab,
+                                 const struct zab_peer *learner)
 {
     if (learner->voter) {
         return zab->logged;
@@ -75,14 +77,15 @@ bool sync_window_open(const struct zab *zab, size_t peer, size_t bytes)
     if (learner->sync.acked >= learner->sync.sent) {
         return true; /* Always allow one message, whatever its size. */
     }
-    in_flight =
-        proposal_cache_range_bytes(&zab->proposal_cache, learner->sync.acked, learner->sync.sent);
+    in_flight = proposal_cache_range_bytes(
+        &zab->proposal_cache, learner->sync.acked, learner->sync.sent);
     return in_flight <= limit && bytes <= limit - in_flight;
 }
 
 /* Returns true if the proposal can join the batch. `bytes` is the size that the
  * batch would then have. */
-static bool batch_can_add(const struct proposal_batch *batch, zxid_t zxid, size_t bytes)
+static bool batch_can_add(const struct proposal_batch *batch, zxid_t zxid,
+                          size_t bytes)
 {
     return batch->count == 0 ||
            (zxid == batch->last + 1 && batch->count < BATCH_RECORDS &&
@@ -90,8 +93,8 @@ static bool batch_can_add(const struct proposal_batch *batch, zxid_t zxid, size_
 }
 
 /* Adds a proposal to the batch and takes ownership of the payload reference. */
-static void batch_add(struct zab *zab, struct proposal_batch *batch, zxid_t zxid,
-                      struct blob *payload)
+static void batch_add(struct zab *zab, struct proposal_batch *batch,
+                      zxid_t zxid, struct blob *payload)
 {
     if (batch->count == 0) {
         batch->payloads = zab_alloc_payloads(zab, BATCH_RECORDS);
@@ -102,7 +105,8 @@ static void batch_add(struct zab *zab, struct proposal_batch *batch, zxid_t zxid
     batch->last = zxid;
 }
 
-static void batch_send(struct zab *zab, uint64_t peers, struct proposal_batch *batch,
+static void batch_send(struct zab *zab, uint64_t peers,
+                       struct proposal_batch *batch,
                        struct zab_effects *effects)
 {
     const struct zab_peer *first = &zab->peers[__builtin_ctzll(peers)];
@@ -146,18 +150,20 @@ static void read_log(struct zab *zab, size_t peer, struct zab_effects *effects)
  * zxid, using the first learner's send window. Returns false if the window is
  * full or the proposals must first be read from the log. */
 static bool send_cached_batch(struct zab *zab, uint64_t peers, zxid_t end,
-                       struct zab_effects *effects)
+                              struct zab_effects *effects)
 {
     struct proposal_batch batch = {0};
     size_t peer = (size_t)__builtin_ctzll(peers);
-    size_t index = proposal_cache_index_after(&zab->proposal_cache, zab->peers[peer].sync.sent);
+    size_t index = proposal_cache_index_after(&zab->proposal_cache,
+                                              zab->peers[peer].sync.sent);
 
     if (index == SIZE_MAX) {
         read_log(zab, peer, effects);
         return false;
     }
     for (; index < zab->proposal_cache.count; index++) {
-        const struct proposal *next = proposal_cache_at(&zab->proposal_cache, index);
+        const struct proposal *next =
+            proposal_cache_at(&zab->proposal_cache, index);
         size_t bytes = batch.bytes + blob_bytes(next->payload).len;
 
         if (next->zxid > end || !batch_can_add(&batch, next->zxid, bytes) ||
@@ -213,7 +219,8 @@ static void send_commit(struct zab *zab, size_t peer,
     learner->sync.committed_sent = zxid;
 }
 
-void sync_send_pending(struct zab *zab, size_t peer, struct zab_effects *effects)
+void sync_send_pending(struct zab *zab, size_t peer,
+                       struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
     bool delayed = (zab->leader.held & zab_bit(peer)) != 0;
@@ -289,7 +296,7 @@ static uint64_t select_inform_recipients(const struct zab *zab, uint64_t peers)
 }
 
 void sync_send_commits(struct zab *zab, uint64_t peers,
-                    struct zab_effects *effects)
+                       struct zab_effects *effects)
 {
     zxid_t zxid = zab->leader.announced;
     uint64_t voters = select_commit_recipients(zab, peers);
@@ -313,7 +320,8 @@ void sync_send_commits(struct zab *zab, uint64_t peers,
     }
 }
 
-void sync_flush_delayed_commits(struct zab *zab, uint64_t peers, struct zab_effects *effects)
+void sync_flush_delayed_commits(struct zab *zab, uint64_t peers,
+                                struct zab_effects *effects)
 {
     uint64_t delayed = zab->leader.held & peers;
 
@@ -329,7 +337,8 @@ static void mark_diff_coverage(struct zab *zab, const struct zab_peer *learner)
 {
     if (learner->sync.sent >= last_sendable_zxid(zab, learner)) {
         ZAB_MARK(zab, SYNC_DIFF_EMPTY);
-    } else if (proposal_cache_index_after(&zab->proposal_cache, learner->sync.sent) != SIZE_MAX) {
+    } else if (proposal_cache_index_after(&zab->proposal_cache,
+                                          learner->sync.sent) != SIZE_MAX) {
         ZAB_MARK(zab, SYNC_DIFF_MEMORY);
     } else {
         ZAB_MARK(zab, SYNC_DIFF_LOG);
@@ -337,7 +346,7 @@ static void mark_diff_coverage(struct zab *zab, const struct zab_peer *learner)
 }
 
 static void send_diff_or_trunc(struct zab *zab, size_t peer,
-                          struct zab_effects *effects)
+                               struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
     bool cut = learner->sync.last > learner->sync.sent;
@@ -378,7 +387,8 @@ void sync_start(struct zab *zab, size_t peer, struct zab_effects *effects)
  * contain, or the learner's checkpoint if they share no epoch. If our history
  * has no record from the epoch of the log's base, that epoch is treated as
  * ending at the base. */
-static zxid_t last_common_zxid(const struct zab *zab, const struct peer_msg *msg)
+static zxid_t last_common_zxid(const struct zab *zab,
+                               const struct peer_msg *msg)
 {
     for (uint32_t i = msg->ack_epoch.epoch_ends_count; i > 0; i--) {
         zxid_t theirs = msg->ack_epoch.epoch_ends[i - 1];
@@ -399,7 +409,8 @@ static zxid_t last_common_zxid(const struct zab *zab, const struct peer_msg *msg
 static bool has_history_since(const struct zab *zab, zxid_t common)
 {
     if (common < zab->log.base) {
-        return proposal_cache_index_after(&zab->proposal_cache, common) != SIZE_MAX;
+        return proposal_cache_index_after(&zab->proposal_cache, common) !=
+               SIZE_MAX;
     }
     return zab_history_has(zab, common);
 }
@@ -412,20 +423,23 @@ static bool snapshot_is_cheaper(const struct zab *zab, zxid_t common)
 {
     uint64_t missing = zxid_counter(zab->log.latest_checkpoint_zxid);
 
-    if (zab->config.snap_missing_min == 0 || common >= zab->log.latest_checkpoint_zxid) {
+    if (zab->config.snap_missing_min == 0 ||
+        common >= zab->log.latest_checkpoint_zxid) {
         return false;
     }
     if (zxid_epoch(common) == zxid_epoch(zab->log.latest_checkpoint_zxid)) {
         missing -= zxid_counter(common);
     }
     return missing >= zab->config.snap_missing_min &&
-           missing >= zab->log.latest_checkpoint_records * zab->config.snap_record_cost;
+           missing >= zab->log.latest_checkpoint_records *
+                          zab->config.snap_record_cost;
 }
 
 /* After an in-place epoch change, a learner that was already synchronized
  * simply continues from the last proposal sent to it. */
-void sync_choose_method(struct zab *zab, size_t peer, const struct peer_msg *ack_epoch,
-                struct zab_effects *effects)
+void sync_choose_method(struct zab *zab, size_t peer,
+                        const struct peer_msg *ack_epoch,
+                        struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
 
@@ -456,7 +470,8 @@ void sync_choose_method(struct zab *zab, size_t peer, const struct peer_msg *ack
 
 /* Returns true if zxid directly follows `before` in our history, including the
  * part that has been purged from the log. */
-static bool is_next_in_history(const struct zab *zab, zxid_t before, zxid_t zxid)
+static bool is_next_in_history(const struct zab *zab, zxid_t before,
+                               zxid_t zxid)
 {
     return zxid == zab_history_next(zab, before);
 }
@@ -500,7 +515,7 @@ static const char *send_records(struct zab *zab, size_t peer,
  * because the actual start of the log is unknown. Other learners stay
  * connected, since they may be ahead of our checkpoint. */
 static void drop_learner_behind_log(struct zab *zab, size_t peer,
-                        struct zab_effects *effects)
+                                    struct zab_effects *effects)
 {
     zxid_t next = zab_history_next(zab, zab->peers[peer].sync.sent);
 
@@ -512,7 +527,8 @@ static void drop_learner_behind_log(struct zab *zab, size_t peer,
 }
 
 static void on_log_read(struct zab *zab, size_t peer,
-                   const struct store_result *read, struct zab_effects *effects)
+                        const struct store_result *read,
+                        struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
     zxid_t sent = learner->sync.sent;
@@ -537,7 +553,8 @@ static void on_log_read(struct zab *zab, size_t peer,
     }
     if (learner->sync.sent > sent) {
         learner->sync.batch_start = sent;
-    } else if (proposal_cache_index_after(&zab->proposal_cache, sent) == SIZE_MAX) {
+    } else if (proposal_cache_index_after(&zab->proposal_cache, sent) ==
+               SIZE_MAX) {
         drop_learner_behind_log(zab, peer, effects);
         return;
     }
@@ -559,7 +576,7 @@ void sync_on_read(struct zab *zab, size_t peer, const struct store_result *read,
 }
 
 void sync_send_up_to_date(struct zab *zab, uint64_t peers,
-                     struct zab_effects *effects)
+                          struct zab_effects *effects)
 {
     uint64_t same = 0;
 
@@ -600,7 +617,7 @@ void sync_send_up_to_date(struct zab *zab, uint64_t peers,
 /* Validates an ACK_NEW_LEADER. Returns NULL if it is valid, or a description of
  * the protocol violation. */
 static const char *validate_ack_new_leader(const struct zab *zab, size_t peer,
-                              const struct peer_msg *msg)
+                                           const struct peer_msg *msg)
 {
     const struct zab_peer *learner = &zab->peers[peer];
 
@@ -649,14 +666,16 @@ void sync_on_ack_new_leader(struct zab *zab, size_t peer,
     leader_advance(zab, effects);
 }
 
-void sync_reset_learner(struct zab *zab, size_t peer, struct zab_effects *effects)
+void sync_reset_learner(struct zab *zab, size_t peer,
+                        struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
 
     if (learner->sync.stage == LEARNER_SNAP) {
         ZAB_MARK(zab, SNAP_INTERRUPTED);
         if (!learner->snap.last) {
-            zab_emit_store_op(zab, STORE_READ_CLOSE, effects)->reader_id = learner->id;
+            zab_emit_store_op(zab, STORE_READ_CLOSE, effects)->reader_id =
+                learner->id;
         }
     }
     if (learner->voter && learner->data != 0) {

@@ -74,7 +74,7 @@ static const char *on_snap(struct zab *zab, zxid_t zxid,
 }
 
 static const char *on_snap_chunk(struct zab *zab, const struct peer_msg *msg,
-                            struct zab_effects *effects)
+                                 struct zab_effects *effects)
 {
     struct store_op *op;
 
@@ -200,7 +200,8 @@ static void reset_log_to_snapshot(struct zab *zab)
 
 /* Processes the proposals and any NEW_LEADER that arrived while the snapshot
  * was being installed. */
-static void process_buffered_messages(struct zab *zab, struct zab_effects *effects)
+static void process_buffered_messages(struct zab *zab,
+                                      struct zab_effects *effects)
 {
     bool new_leader = zab->snap.new_leader;
 

@@ -4,7 +4,8 @@
 #include "base/err.h"
 #include "zab/zab_internal.h"
 
-void snap_read_next_chunk(struct zab *zab, size_t peer, struct zab_effects *effects)
+void snap_read_next_chunk(struct zab *zab, size_t peer,
+                          struct zab_effects *effects)
 {
     struct zab_peer *learner = &zab->peers[peer];
     /* After a very large record, allow only one unacknowledged chunk, because
@@ -61,8 +62,9 @@ static void send_chunk(struct zab *zab, size_t peer,
     msg->snap.last = learner->snap.last;
     learner->snap.has_large_record = false;
     if (read->payload != NULL) {
-        learner->snap.has_large_record = blob_bytes(read->payload).len >
-                                 (size_t)SNAP_CHUNK_SIZE * SNAP_CHUNKS_AHEAD;
+        learner->snap.has_large_record =
+            blob_bytes(read->payload).len >
+            (size_t)SNAP_CHUNK_SIZE * SNAP_CHUNKS_AHEAD;
         msg->payloads = zab_alloc_payloads(zab, 1);
         msg->payloads[0] = blob_ref(read->payload);
         msg->payloads_count = 1;
@@ -91,7 +93,8 @@ void snap_on_read(struct zab *zab, size_t peer, const struct store_result *read,
         msg->epoch = zab->epoch;
         msg->zxid = zxid;
         learner->snap.zxid = zxid;
-        learner->sync.sent = learner->sync.acked = learner->sync.batch_start = zxid;
+        learner->sync.sent = learner->sync.acked = learner->sync.batch_start =
+            zxid;
     } else if (zxid != learner->snap.zxid) {
         learner->snap.last = none || read->last;
         zab_drop_peer(zab, PEER_LINK_LEARNER, peer,

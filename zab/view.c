@@ -9,7 +9,8 @@
 
 /* Returns true if the peer is an observer connected to one of our followers.
  * This is inferred from its VOTE, because it has no quorum link to us. */
-static bool observes_through_follower(const struct zab *zab, const struct zab_peer *peer)
+static bool observes_through_follower(const struct zab *zab,
+                                      const struct zab_peer *peer)
 {
     size_t feeder = zab_member_index(zab, peer->vote.candidate);
 
@@ -19,7 +20,7 @@ static bool observes_through_follower(const struct zab *zab, const struct zab_pe
 }
 
 bool zab_get_learner_status(const struct zab *zab, size_t index,
-                 struct zab_learner_status *learner)
+                            struct zab_learner_status *learner)
 {
     static const char *const stages[] = {
         [LEARNER_NONE] = "away",           [LEARNER_INFO_RECEIVED] = "asked",
@@ -68,7 +69,8 @@ enum voter_property { NO_LINK, NO_VOTE, EMPTIED, HAS_VOTE, HAS_DATA };
  * according to their links and latest VOTEs. HAS_DATA also matches non-voters
  * that have a membership record, because a record that we lack may make them
  * voters. */
-static uint64_t voters_with_property(const struct zab *zab, enum voter_property property)
+static uint64_t voters_with_property(const struct zab *zab,
+                                     enum voter_property property)
 {
     uint64_t found = 0;
 
@@ -76,8 +78,8 @@ static uint64_t voters_with_property(const struct zab *zab, enum voter_property 
         const struct zab_peer *peer = &zab->peers[i];
         bool is = false;
 
-        if (i == zab->self ||
-            (!peer->voter && (property != HAS_DATA || peer->vote.members == 0))) {
+        if (i == zab->self || (!peer->voter && (property != HAS_DATA ||
+                                                peer->vote.members == 0))) {
             continue;
         }
         switch (property) {
@@ -115,15 +117,15 @@ bool zab_may_be_missing_voters(const struct zab *zab)
 
 /* Appends the label `what` and the numbers of the given servers to the line.
  * Appends nothing if the set is empty. */
-static void append_server_ids(const struct zab *zab, const char *what, uint64_t members,
-                    struct line *line)
+static void append_server_ids(const struct zab *zab, const char *what,
+                              uint64_t members, struct line *line)
 {
     const char *before = what;
 
     for (size_t i = 0; i < zab->peers_count; i++) {
         if ((members & zab_bit(i)) != 0) {
             line_printf(line, "%s%" PRIu64, before,
-                     server_number(zab->peers[i].id));
+                        server_number(zab->peers[i].id));
             before = ", ";
         }
     }
@@ -138,7 +140,8 @@ static uint64_t voters_lost_beyond_quorum(const struct zab *zab)
     bool votes = zab_may_vote(zab);
     uint64_t lost = voters_with_property(zab, EMPTIED);
     bool had_data = (votes && !zab_is_recovering(zab)) || zab->data_lost ||
-                    zab->logged != 0 || voters_with_property(zab, HAS_DATA) != 0;
+                    zab->logged != 0 ||
+                    voters_with_property(zab, HAS_DATA) != 0;
 
     if (zab->peers[zab->self].voter && !votes) {
         lost |= zab_bit(zab->self);
@@ -155,12 +158,13 @@ static void explain_joining(const struct zab *zab, struct line *line)
 {
     uint64_t no_link = voters_with_property(zab, NO_LINK);
 
-    line_printf(line, "no member yet: waiting for a leader%s",
-             no_link == 0 && voters_with_property(zab, HAS_VOTE) == 0
-                 ? ", but the others wait, too: take joinEnsemble out of the "
-                   "zoo.cfg of those that were members, and name all members "
-                   "there"
-                 : "");
+    line_printf(
+        line, "no member yet: waiting for a leader%s",
+        no_link == 0 && voters_with_property(zab, HAS_VOTE) == 0
+            ? ", but the others wait, too: take joinEnsemble out of the "
+              "zoo.cfg of those that were members, and name all members "
+              "there"
+            : "");
     append_server_ids(zab, "; no link to: ", no_link, line);
 }
 
@@ -172,25 +176,27 @@ static void explain_no_vote(const struct zab *zab, struct line *line)
 
     if (zab->data_lost || zab->logged != 0) {
         line_printf(line, "data lost, waiting for a leader to copy from");
-        append_server_ids(zab, "; also without a vote: ", voters_with_property(zab, NO_VOTE),
-                line);
+        append_server_ids(zab, "; also without a vote: ",
+                          voters_with_property(zab, NO_VOTE), line);
     } else if (voters_with_property(zab, HAS_DATA) != 0) {
         line_printf(line, "empty, waiting for a leader to copy from");
-        append_server_ids(zab, "; not empty: ", voters_with_property(zab, HAS_DATA), line);
+        append_server_ids(
+            zab, "; not empty: ", voters_with_property(zab, HAS_DATA), line);
     } else if (!zab->config.members_of_record) {
         line_printf(line, "empty, waiting for all voters or for a leader");
     } else if (!zab->config.joins) {
         line_printf(line, "empty, and the dynamicConfigFile is of an ensemble "
-                       "that has data: waiting for it (--bootstrap begins a "
-                       "new one)");
+                          "that has data: waiting for it (--bootstrap begins a "
+                          "new one)");
     } else if (zab->peers_count == 1) {
-        line_printf(line, "no member yet, and the zoo.cfg names no other server: "
-                       "name all members there");
+        line_printf(line,
+                    "no member yet, and the zoo.cfg names no other server: "
+                    "name all members there");
     } else {
         line_printf(line, "no member yet: waiting to be added%s",
-                 no_link == 0 && voters_with_property(zab, NO_VOTE) != 0
-                     ? ", but all others are empty, too"
-                     : "");
+                    no_link == 0 && voters_with_property(zab, NO_VOTE) != 0
+                        ? ", but all others are empty, too"
+                        : "");
     }
     append_server_ids(zab, "; no link to: ", no_link, line);
 }
@@ -231,26 +237,28 @@ void zab_describe_wait_reason(const struct zab *zab, char *text, size_t size)
         line_printf(&line, "no member: it was removed");
     } else if (zab->leader_id == zab->config.self_id) {
         line_printf(&line, "elected, waiting for a quorum to follow (%s)",
-                 zab_phase_name(zab));
+                    zab_phase_name(zab));
     } else if (members_is_joining(zab) && zab->phase == ZAB_PHASE_FOLLOWING) {
         line_printf(&line,
-                 "no member yet: it has its copy of server %" PRIu64
-                 ", which waits to name it: corral member replace says why",
-                 server_number(zab->leader_id));
+                    "no member yet: it has its copy of server %" PRIu64
+                    ", which waits to name it: corral member replace says why",
+                    server_number(zab->leader_id));
     } else if (zab->leader_id != 0) {
         line_printf(&line, "copying from server %" PRIu64 " (%s)",
-                 server_number(zab->leader_id), zab_phase_name(zab));
+                    server_number(zab->leader_id), zab_phase_name(zab));
     } else if (members_is_joining(zab) && zab->logged != 0) {
         explain_joining(zab, &line);
     } else if (voters_lost_beyond_quorum(zab) != 0) {
         line_printf(&line, "%s",
-                 zab->alone
-                     ? "only this server has data: corrald --new-ensemble "
-                       "begins the ensemble with them"
-                     : "too many voters have lost their data: corrald "
-                       "--new-ensemble goes on with what one of them has");
-        append_server_ids(zab, "; without data: ", voters_lost_beyond_quorum(zab), &line);
-        append_server_ids(zab, "; no link to: ", voters_with_property(zab, NO_LINK), &line);
+                    zab->alone
+                        ? "only this server has data: corrald --new-ensemble "
+                          "begins the ensemble with them"
+                        : "too many voters have lost their data: corrald "
+                          "--new-ensemble goes on with what one of them has");
+        append_server_ids(
+            zab, "; without data: ", voters_lost_beyond_quorum(zab), &line);
+        append_server_ids(
+            zab, "; no link to: ", voters_with_property(zab, NO_LINK), &line);
     } else if (is_voter && !zab_may_vote(zab)) {
         explain_no_vote(zab, &line);
     } else {

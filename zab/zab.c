@@ -9,7 +9,8 @@
 #define COUNTER_MAX (UINT32_MAX - (1U << 20) + 1)
 #define HISTORY_BYTES_MAX (4U * 1024 * 1024)
 
-static void restore_log_state(struct zab *zab, const struct durable_state *durable)
+static void restore_log_state(struct zab *zab,
+                              const struct durable_state *durable)
 {
     zxid_t checkpoint = durable->zxid_checkpoint;
     zxid_t first = durable->zxid_first;
@@ -45,7 +46,8 @@ static void restore_log_state(struct zab *zab, const struct durable_state *durab
     zab->committed = committed < zab->logged ? committed : zab->logged;
 }
 
-static void restore_durable_state(struct zab *zab, const struct durable_state *durable)
+static void restore_durable_state(struct zab *zab,
+                                  const struct durable_state *durable)
 {
     bool voter = zab->peers[zab->self].voter;
 
@@ -134,7 +136,7 @@ static void on_tick(struct zab *zab, struct zab_effects *effects)
 }
 
 static void on_link_down(struct zab *zab, enum peer_link link, size_t peer,
-                    struct zab_effects *effects)
+                         struct zab_effects *effects)
 {
     bool was_up;
 
@@ -167,7 +169,7 @@ static void on_link_down(struct zab *zab, enum peer_link link, size_t peer,
 /* Handles a new connection. If the link was already up, first discards all
  * state of the previous connection. */
 static void on_link_up(struct zab *zab, enum peer_link link, size_t peer,
-                  struct zab_effects *effects)
+                       struct zab_effects *effects)
 {
     bool was_up;
 
@@ -275,7 +277,7 @@ static void on_message(struct zab *zab, const struct zab_input *input,
 }
 
 static void on_log_op_durable(struct zab *zab, const struct zab_log_op *op,
-                      struct zab_effects *effects)
+                              struct zab_effects *effects)
 {
     if (op->type == STORE_APPEND && zab->stored < op->zxid) {
         zab->stored = op->zxid;
@@ -366,7 +368,7 @@ static void on_result(struct zab *zab, const struct store_result *result,
 }
 
 static void on_protocol_error(struct zab *zab, const struct zab_input *input,
-                      struct zab_effects *effects)
+                              struct zab_effects *effects)
 {
     size_t peer = zab_member_index(zab, input->peer_id);
 
@@ -395,7 +397,7 @@ static void on_resign(struct zab *zab, struct zab_effects *effects)
 }
 
 static void dispatch_input(struct zab *zab, const struct zab_input *input,
-                     struct zab_effects *effects)
+                           struct zab_effects *effects)
 {
     switch (input->type) {
         case ZAB_IN_TICK:
@@ -405,12 +407,13 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
             on_message(zab, input, effects);
             break;
         case ZAB_IN_PEER_UP:
-            on_link_up(zab, input->link, members_assign_slot(zab, input->peer_id, effects),
-                  effects);
+            on_link_up(zab, input->link,
+                       members_assign_slot(zab, input->peer_id, effects),
+                       effects);
             break;
         case ZAB_IN_PEER_DOWN:
-            on_link_down(zab, input->link, zab_member_index(zab, input->peer_id),
-                    effects);
+            on_link_down(zab, input->link,
+                         zab_member_index(zab, input->peer_id), effects);
             break;
         case ZAB_IN_PROPOSE:
             CHECK(zab_can_propose(zab));
@@ -430,8 +433,9 @@ static void dispatch_input(struct zab *zab, const struct zab_input *input,
             break;
         case ZAB_IN_ALLOW_COMMIT_DELAY:
             if (zab_peer_synced(zab, input->peer_id)) {
-                leader_allow_commit_delay(zab, zab_member_index(zab, input->peer_id),
-                               input->lazy, effects);
+                leader_allow_commit_delay(zab,
+                                          zab_member_index(zab, input->peer_id),
+                                          input->lazy, effects);
             }
             break;
         case ZAB_IN_FLUSH_COMMITS:

@@ -157,7 +157,8 @@ struct zab_input {
         uint32_t epoch; /* ZAB_IN_RAISE: the epoch to exceed. */
         bool oracle;    /* ZAB_IN_ORACLE: the oracle's answer. */
         bool lazy;
-        const char *why; /* ZAB_IN_PROTOCOL_ERROR: the reason, as a static string. */
+        const char
+            *why; /* ZAB_IN_PROTOCOL_ERROR: the reason, as a static string. */
         /* ZAB_IN_TICK: the number of ticks by which this tick is late. The
          * delay does not count towards peer timeouts. */
         uint32_t ticks_late;
@@ -362,15 +363,16 @@ zxid_t zab_max_purgeable_zxid(const struct zab *zab);
  * the inputs for the observers' links, which have the type PEER_LINK_LEARNER.
  * Its effects are ZAB_SEND, ZAB_DROP_PEER and store reads. */
 struct zab *zab_observer_master_create(const struct zab *zab, zxid_t delivered,
-                            uint64_t seq);
+                                       uint64_t seq);
 /* Forwards a transaction that the follower has just delivered to its observers.
  * Returns false if the transaction belongs to a different epoch, in which case
  * the caller must stop the observer master. */
-bool zab_observer_master_forward(struct zab *master, zxid_t zxid, struct blob *payload,
-              struct zab_effects *effects);
+bool zab_observer_master_forward(struct zab *master, zxid_t zxid,
+                                 struct blob *payload,
+                                 struct zab_effects *effects);
 /* Closes all links to observers. The caller must then call zab_destroy(). */
 void zab_observer_master_stop(struct zab *master, const char *why,
-                  struct zab_effects *effects);
+                              struct zab_effects *effects);
 /* Returns the sequence number of the observer master's last store operation. */
 uint64_t zab_observer_master_store_seq(const struct zab *master);
 /* Returns the coverage counters, indexed by enum zab_mark (see marks.h). */
@@ -402,7 +404,7 @@ struct zab_learner_status {
  * Returns false if the slot is free or is this server's own, or if this server
  * is not the leader. */
 bool zab_get_learner_status(const struct zab *zab, size_t index,
-                 struct zab_learner_status *learner);
+                            struct zab_learner_status *learner);
 
 /* Statistics accumulated since the process started. */
 struct zab_counts {

@@ -43,7 +43,7 @@ struct blob **zab_alloc_payloads(struct zab *zab, size_t count);
  * operation for the caller to fill in. The pointer is valid until the next
  * effect is appended. */
 struct store_op *zab_emit_store_op(struct zab *zab, enum store_op_type type,
-                           struct zab_effects *effects);
+                                   struct zab_effects *effects);
 
 /* ---- members.c */
 
@@ -79,7 +79,8 @@ void members_set_vote_data_id(struct zab *zab, size_t peer, uint64_t data,
                               struct zab_effects *effects);
 /* Returns the member index of a server, allocating a slot if it is an unknown
  * non-member. Returns SIZE_MAX if the table is full. */
-size_t members_assign_slot(struct zab *zab, uint64_t id, struct zab_effects *effects);
+size_t members_assign_slot(struct zab *zab, uint64_t id,
+                           struct zab_effects *effects);
 /* Frees the slots of non-members that have disconnected. */
 void members_free_unused_slots(struct zab *zab, struct zab_effects *effects);
 /* Returns the role that the membership assigns to this server as a learner.
@@ -113,7 +114,8 @@ void zab_fatal(struct zab *zab, const char *why, struct zab_effects *effects);
 /* Like zab_fatal(), but reports that the data on disk is corrupt, so that a
  * copy from another server would help. Corruption that store/ detects while
  * reading is recorded by store/ itself. */
-void zab_fatal_corruption(struct zab *zab, const char *why, struct zab_effects *effects);
+void zab_fatal_corruption(struct zab *zab, const char *why,
+                          struct zab_effects *effects);
 /* Appends a proposal to the log and the proposal cache, and updates epoch_ends
  * and logged. All phases must append through this function. Aborts unless zxid
  * directly follows the last logged zxid. Takes ownership of the payload
@@ -159,7 +161,8 @@ bool zab_ready_for_election(const struct zab *zab);
 void zab_record_epoch_end(struct zab *zab, zxid_t zxid);
 /* Copies the log metadata up to the zxid `last` from another state machine.
  * `zab` must have just been created with `last` as its last zxid. */
-void zab_copy_log_metadata(struct zab *zab, const struct zab *from, zxid_t last);
+void zab_copy_log_metadata(struct zab *zab, const struct zab *from,
+                           zxid_t last);
 
 /* Returns the highest zxid that is both committed and durable on the local
  * disk. */
@@ -182,8 +185,8 @@ void boot_begin_streamed_tree(struct zab *zab, struct zab_effects *effects);
 /* Completes the tree started by boot_begin_streamed_tree() once the snapshot is
  * installed. */
 void boot_finish_streamed_tree(struct zab *zab, struct zab_effects *effects);
-/* Resets the tree started by boot_begin_streamed_tree() to empty after the snapshot
- * failed. */
+/* Resets the tree started by boot_begin_streamed_tree() to empty after the
+ * snapshot failed. */
 void boot_abort_streamed_tree(struct zab *zab, struct zab_effects *effects);
 /* Handles the result of a checkpoint or log read that this server submitted for
  * its own use. The result is borrowed. */
@@ -227,11 +230,12 @@ void discovery_advance(struct zab *zab, struct zab_effects *effects);
 void discovery_on_tick(struct zab *zab, struct zab_effects *effects);
 /* Counts the leader's own accepted or current epoch once it is durable. */
 void discovery_on_epochs_stored(struct zab *zab, const struct zab_log_op *op,
-                         struct zab_effects *effects);
+                                struct zab_effects *effects);
 
 /* Returns true if the leader's epoch must exceed the epoch that this learner
  * has promised. */
-bool discovery_must_exceed_promise(const struct zab *zab, const struct zab_peer *learner);
+bool discovery_must_exceed_promise(const struct zab *zab,
+                                   const struct zab_peer *learner);
 
 /* Handles ZAB_IN_REPLACE by starting to drain outstanding proposals. */
 void replace_tree_begin(struct zab *zab, struct zab_effects *effects);
@@ -250,13 +254,16 @@ void replace_tree_advance(struct zab *zab, struct zab_effects *effects);
 /* Chooses DIFF, TRUNC or SNAP synchronization for a learner based on its
  * ACK_EPOCH. Starts the synchronization if a quorum has already promised the
  * epoch. */
-void sync_choose_method(struct zab *zab, size_t peer, const struct peer_msg *ack_epoch,
-                struct zab_effects *effects);
-/* Starts the synchronization that sync_choose_method() chose for the learner. */
+void sync_choose_method(struct zab *zab, size_t peer,
+                        const struct peer_msg *ack_epoch,
+                        struct zab_effects *effects);
+/* Starts the synchronization that sync_choose_method() chose for the learner.
+ */
 void sync_start(struct zab *zab, size_t peer, struct zab_effects *effects);
 /* Sends a learner the proposals that it is missing, as far as its send window
  * allows, followed by NEW_LEADER or COMMIT if one is due. */
-void sync_send_pending(struct zab *zab, size_t peer, struct zab_effects *effects);
+void sync_send_pending(struct zab *zab, size_t peer,
+                       struct zab_effects *effects);
 void sync_on_read(struct zab *zab, size_t peer, const struct store_result *read,
                   struct zab_effects *effects);
 void sync_on_ack_new_leader(struct zab *zab, size_t peer,
@@ -264,28 +271,32 @@ void sync_on_ack_new_leader(struct zab *zab, size_t peer,
                             struct zab_effects *effects);
 /* Returns true if the learner may be sent NEW_LEADER only after a PING round
  * has confirmed our leadership. */
-bool sync_needs_ping_round(const struct zab *zab, const struct zab_peer *learner);
+bool sync_needs_ping_round(const struct zab *zab,
+                           const struct zab_peer *learner);
 /* Returns true if the learner's send window has space for this many more
  * bytes. */
 bool sync_window_open(const struct zab *zab, size_t peer, size_t bytes);
 /* Notifies the given learners of all commits up to leader.announced. Voters are
  * sent COMMIT, and observers are sent INFORM. */
 void sync_send_commits(struct zab *zab, uint64_t peers,
-                    struct zab_effects *effects);
+                       struct zab_effects *effects);
 /* Sends any delayed COMMIT or INFORM to the given learners now. */
-void sync_flush_delayed_commits(struct zab *zab, uint64_t peers, struct zab_effects *effects);
+void sync_flush_delayed_commits(struct zab *zab, uint64_t peers,
+                                struct zab_effects *effects);
 /* Sends UP_TO_DATE to each of the given learners that has acknowledged
  * NEW_LEADER. */
 void sync_send_up_to_date(struct zab *zab, uint64_t peers,
-                     struct zab_effects *effects);
+                          struct zab_effects *effects);
 /* Resets the leader's state for a learner whose link was closed or replaced. */
-void sync_reset_learner(struct zab *zab, size_t peer, struct zab_effects *effects);
+void sync_reset_learner(struct zab *zab, size_t peer,
+                        struct zab_effects *effects);
 
 /* ---- sync_snap.c (leader) */
 
 /* Starts reading the next snapshot chunk for a learner, unless a read is
  * pending or too many chunks are unacknowledged. */
-void snap_read_next_chunk(struct zab *zab, size_t peer, struct zab_effects *effects);
+void snap_read_next_chunk(struct zab *zab, size_t peer,
+                          struct zab_effects *effects);
 /* Sends a snapshot chunk that has been read, preceded by SYNC_SNAP if it is the
  * first. */
 void snap_on_read(struct zab *zab, size_t peer, const struct store_result *read,
@@ -315,13 +326,13 @@ void leader_on_pong(struct zab *zab, size_t peer, const struct peer_msg *msg,
 void leader_on_tick(struct zab *zab, struct zab_effects *effects);
 /* Starts transferring leadership to the server with the ID `successor`. */
 void leader_transfer_leadership(struct zab *zab, uint64_t successor,
-                         struct zab_effects *effects);
+                                struct zab_effects *effects);
 /* Starts an in-place change to an epoch higher than the given one. */
 void leader_raise_epoch(struct zab *zab, uint32_t epoch,
-                     struct zab_effects *effects);
+                        struct zab_effects *effects);
 /* Sets whether COMMITs to a learner may be delayed. */
 void leader_allow_commit_delay(struct zab *zab, size_t peer, bool lazy,
-                    struct zab_effects *effects);
+                               struct zab_effects *effects);
 /* Continues a resignation or restore that is waiting for learners to
  * disconnect. */
 void leader_on_link_down(struct zab *zab, struct zab_effects *effects);
@@ -346,14 +357,14 @@ void leader_on_barrier(struct zab *zab, uint64_t number, size_t learner,
 /* Emits ZAB_BARRIER_DONE for the confirmed barriers at or before the given
  * zxid. */
 void leader_complete_barriers(struct zab *zab, zxid_t zxid,
-                         struct zab_effects *effects);
+                              struct zab_effects *effects);
 /* Continues the current PING round, or starts a new one if a barrier needs
  * it. */
 void barrier_run_ping_rounds(struct zab *zab, struct zab_effects *effects);
 /* Sends a PING with the given round number to a set of peers, which may be
  * empty. Round number 0 denotes a plain heartbeat. */
 void barrier_send_ping(struct zab *zab, uint64_t peers, uint32_t epoch,
-                  uint64_t number, struct zab_effects *effects);
+                       uint64_t number, struct zab_effects *effects);
 
 /* ---- learner.c */
 

@@ -55,12 +55,12 @@ enum zab_phase {
 /* A learner's synchronization progress as tracked by the leader. The values are
  * ordered, so they can be compared with < and >. */
 enum learner_stage {
-    LEARNER_NONE,       /* Not connected, or no FOLLOWER_INFO received yet. */
-    LEARNER_INFO_RECEIVED,      /* FOLLOWER_INFO has been received. */
-    LEARNER_PROMISING,  /* NEW_EPOCH has been sent. */
-    LEARNER_SNAP,       /* Snapshot chunks are being sent. */
-    LEARNER_STREAM,     /* Missing transactions are being sent. */
-    LEARNER_NEW_LEADER, /* NEW_LEADER has been sent. */
+    LEARNER_NONE, /* Not connected, or no FOLLOWER_INFO received yet. */
+    LEARNER_INFO_RECEIVED, /* FOLLOWER_INFO has been received. */
+    LEARNER_PROMISING,     /* NEW_EPOCH has been sent. */
+    LEARNER_SNAP,          /* Snapshot chunks are being sent. */
+    LEARNER_STREAM,        /* Missing transactions are being sent. */
+    LEARNER_NEW_LEADER,    /* NEW_LEADER has been sent. */
     /* ACK_NEW_LEADER has been received, but the leader is not established
      * yet. */
     LEARNER_ACKED,
@@ -114,7 +114,8 @@ struct learner_sync {
     zxid_t acked; /* Last zxid that the learner acknowledged. */
     /* The zxid of the last COMMIT or INFORM sent to the learner. */
     zxid_t committed_sent;
-    zxid_t last_at_new_leader; /* The leader's last zxid at the time it sent NEW_LEADER. */
+    zxid_t last_at_new_leader; /* The leader's last zxid at the time it sent
+                                  NEW_LEADER. */
     /* The value of `sent` before the last batch was read from the log. The next
      * read waits until the learner has acknowledged this zxid. */
     zxid_t batch_start;
@@ -162,8 +163,8 @@ struct zab_peer {
     uint32_t failures;
 
     /* The remaining fields are the leader's state for the learner on
-     * PEER_LINK_LEARNER. sync_reset_learner() clears ping, sync and snap when that
-     * link goes down. */
+     * PEER_LINK_LEARNER. sync_reset_learner() clears ping, sync and snap when
+     * that link goes down. */
     /* Tick at which the learner's last message arrived. */
     uint64_t received_tick;
     /* Tick at which the machine that holds this server ID's vote was last
@@ -419,7 +420,8 @@ struct zab {
      * `committed` exceeds `logged`. */
     zxid_t stored, logged;
     struct zab_log log;
-    struct proposal_cache proposal_cache; /* In-memory cache of the most recent proposals. */
+    struct proposal_cache
+        proposal_cache; /* In-memory cache of the most recent proposals. */
     struct zab_disk disk;
     enum zab_tree tree;
 

@@ -51,7 +51,7 @@ bool acl_id_is_world(const struct zk_id *id)
 }
 
 static bool id_matches_auth(const struct zk_id *id, const struct zk_auth *auth,
-                   size_t auth_count)
+                            size_t auth_count)
 {
     if (acl_id_is_world(id)) {
         return true;
@@ -79,7 +79,7 @@ bool acl_is_super(const struct zk_auth *auth, size_t auth_count)
 }
 
 bool acl_auth_is_listed(struct slice names, const struct zk_auth *auth,
-                  size_t auth_count)
+                        size_t auth_count)
 {
     while (names.len > 0) {
         const uint8_t *colon = memchr(names.ptr, ':', names.len);
@@ -205,7 +205,7 @@ static bool acl_equal(const struct zk_acl *a, const struct zk_acl *b)
  * duplicates are found with an open-addressing hash table that is at most half
  * full. */
 static size_t copy_without_duplicates(const struct zk_acl *acl, size_t count,
-                                 struct zk_acl *to, struct arena *arena)
+                                      struct zk_acl *to, struct arena *arena)
 {
     size_t slots = 4, made = 0;
     /* Each slot holds an index into `to` plus 1, or 0 if the slot is free. */
@@ -266,8 +266,8 @@ static size_t expand_auth(int32_t perms, const struct zk_auth *auth,
 }
 
 enum zk_code acl_fixup(const struct zk_acl *acl, size_t count,
-                     const struct acl_author *author, struct arena *arena,
-                     const struct zk_acl **fixed, size_t *fixed_count)
+                       const struct acl_author *author, struct arena *arena,
+                       const struct zk_acl **fixed, size_t *fixed_count)
 {
     size_t auth_count = author->auth_count;
     struct zk_acl *unique, *list;
@@ -293,7 +293,8 @@ enum zk_code acl_fixup(const struct zk_acl *acl, size_t count,
         if (is_scheme(unique[i].id.scheme, "auth")) {
             added = expand_auth(unique[i].perms, author->auth, auth_count,
                                 list + made, capacity - made);
-        } else if (made < capacity && id_is_valid(&unique[i].id, author->schemes)) {
+        } else if (made < capacity &&
+                   id_is_valid(&unique[i].id, author->schemes)) {
             list[made] = unique[i];
         } else {
             added = 0;

@@ -31,7 +31,7 @@ bool acl_is_super(const struct zk_auth *auth, size_t auth_count);
  * `names`, which contains one line "scheme:id\n" per ID. Each line is matched
  * like an ACL entry. */
 bool acl_auth_is_listed(struct slice names, const struct zk_auth *auth,
-                  size_t auth_count);
+                        size_t auth_count);
 
 /* Optional schemes, which an ACL may use only if the server is configured for
  * them. */
@@ -58,8 +58,8 @@ struct acl_author {
  * arena. Returns ZK_INVALID_ACL if the ACL is invalid, or if it has more than
  * 1,000 entries before or after the expansion. */
 enum zk_code acl_fixup(const struct zk_acl *acl, size_t count,
-                     const struct acl_author *author, struct arena *arena,
-                     const struct zk_acl **fixed, size_t *fixed_count);
+                       const struct acl_author *author, struct arena *arena,
+                       const struct zk_acl **fixed, size_t *fixed_count);
 
 /* Returns a copy of the ACL in which digest IDs are masked as "user:x", for
  * getACL requests without ADMIN permission. The copy is allocated in the

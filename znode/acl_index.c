@@ -134,8 +134,8 @@ struct acl_index *acl_index_create(const struct zk_acl *acl, size_t count)
     return index;
 }
 
-static grant_set grants_for_address(const struct acl_index *index, struct slice text,
-                              struct budget *budget)
+static grant_set grants_for_address(const struct acl_index *index,
+                                    struct slice text, struct budget *budget)
 {
     struct address_prefix address;
     grant_set grants = 0;
@@ -153,7 +153,8 @@ static grant_set grants_for_address(const struct acl_index *index, struct slice 
 }
 
 static grant_set grants_for_name(const struct acl_index *index,
-                           const struct zk_auth *auth, struct budget *budget)
+                                 const struct zk_auth *auth,
+                                 struct budget *budget)
 {
     struct zk_id id = {auth->scheme, auth->id};
     struct named_grant key = {id_suffix(id.id), &id, 0};

@@ -49,8 +49,8 @@ void acl_table_finish(struct acl_table *table)
     *table = (struct acl_table){0};
 }
 
-static bool entry_equals_acl(const struct acl_entry *entry, const struct zk_acl *acl,
-                      size_t count)
+static bool entry_equals_acl(const struct acl_entry *entry,
+                             const struct zk_acl *acl, size_t count)
 {
     if (entry->count != count) {
         return false;
@@ -75,7 +75,8 @@ static void encode_text(struct buf *key, struct slice text)
     buf_append(key, text);
 }
 
-static void encode_acl_key(struct buf *key, const struct zk_acl *acl, size_t count)
+static void encode_acl_key(struct buf *key, const struct zk_acl *acl,
+                           size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         buf_append(key, slice_make(&acl[i].perms, sizeof(acl[i].perms)));
@@ -148,7 +149,8 @@ uint32_t acl_table_ref(struct acl_table *table, const struct zk_acl *acl,
     return entry->id;
 }
 
-static void append_id(uint32_t **ids, size_t *count, size_t *capacity, uint32_t id)
+static void append_id(uint32_t **ids, size_t *count, size_t *capacity,
+                      uint32_t id)
 {
     *ids = mem_grow(*ids, capacity, *count + 1, sizeof(uint32_t));
     (*ids)[(*count)++] = id;
@@ -156,7 +158,8 @@ static void append_id(uint32_t **ids, size_t *count, size_t *capacity, uint32_t 
 
 void acl_table_drop(struct acl_table *table, uint32_t id)
 {
-    append_id(&table->dropped, &table->dropped_count, &table->dropped_capacity, id);
+    append_id(&table->dropped, &table->dropped_count, &table->dropped_capacity,
+              id);
 }
 
 static void release_reference(struct acl_table *table, uint32_t id)

@@ -25,7 +25,7 @@ struct apply_context {
 };
 
 static void begin_apply(struct tree *tree, zxid_t zxid, const struct txn *txn,
-                  struct arena *arena)
+                        struct arena *arena)
 {
     struct apply_work *work = &tree->work;
     size_t changes = 1;
@@ -48,7 +48,8 @@ static void begin_apply(struct tree *tree, zxid_t zxid, const struct txn *txn,
     work->events = ARENA_NEW(arena, struct tree_event, work->events_max);
 }
 
-static bool apply_is_complete(const struct apply_work *work, const struct tree *tree)
+static bool apply_is_complete(const struct apply_work *work,
+                              const struct tree *tree)
 {
     const struct txn *txn = work->txn;
 
@@ -61,7 +62,8 @@ static bool apply_is_complete(const struct apply_work *work, const struct tree *
     return work->next == (txn->op == ZK_OP_MULTI ? txn->multi.count : 1);
 }
 
-static void prefetch_ephemerals(const struct tree *tree, const struct znode *node)
+static void prefetch_ephemerals(const struct tree *tree,
+                                const struct znode *node)
 {
     for (int i = 0; i < PREFETCH_DISTANCE && node != NULL; i++) {
         node = node->ephemeral_next;
@@ -73,7 +75,7 @@ static void prefetch_ephemerals(const struct tree *tree, const struct znode *nod
 }
 
 static void update_parent_after_create(struct tree *tree, struct znode *parent,
-                         struct slice path, uint64_t sequence)
+                                       struct slice path, uint64_t sequence)
 {
     tree_advance_child_counters(tree, parent, path, sequence, tree->work.zxid);
     if (parent->children_count == 1) {
@@ -92,9 +94,10 @@ static void add_event(struct tree *tree, enum zk_event_type type,
 }
 
 static void update_quota_usage(struct tree *tree, struct slice path,
-                       int64_t count_change, int64_t bytes_change)
+                               int64_t count_change, int64_t bytes_change)
 {
-    size_t accounts = quota_update_usage(tree, path, count_change, bytes_change);
+    size_t accounts =
+        quota_update_usage(tree, path, count_change, bytes_change);
 
     budget_charge(tree->budget, accounts / ACCOUNTS_PER_UNIT);
 }
@@ -121,7 +124,8 @@ static void apply_create(struct apply_context *context, const struct txn *op,
     node->acl_id =
         acl_table_ref(&tree->acls, op->create.acl, op->create.acl_count);
     tree_insert(tree, parent, node, path);
-    update_parent_after_create(tree, parent, parent_path, op->create.parent_sequence);
+    update_parent_after_create(tree, parent, parent_path,
+                               op->create.parent_sequence);
     if (node_is_ephemeral(node)) {
         ephemerals_add(&tree->ephemerals, node, path.len);
     }
@@ -140,7 +144,7 @@ static void apply_create(struct apply_context *context, const struct txn *op,
 }
 
 static void update_parent_after_delete(struct tree *tree, struct znode *parent,
-                         struct slice path)
+                                       struct slice path)
 {
     tree_advance_child_counters(tree, parent, path, 0, tree->work.zxid);
     if (parent->children_count == 0) {
@@ -265,7 +269,8 @@ static void apply_op(struct apply_context *context, const struct txn *op,
 
 /* Applies the next change of the current transaction: one operation, or the
  * deletion of one ephemeral znode of a closed session. */
-static void apply_next_change(struct apply_context *context, struct apply_result *result)
+static void apply_next_change(struct apply_context *context,
+                              struct apply_result *result)
 {
     struct tree *tree = context->tree;
     struct apply_work *work = &tree->work;

@@ -26,7 +26,8 @@ void child_lists_init(struct child_lists *child_lists, uint64_t hash_seed)
     child_lists->long_count = 0;
 }
 
-static void destroy_child_list(struct child_lists *child_lists, struct child_list *child_list)
+static void destroy_child_list(struct child_lists *child_lists,
+                               struct child_list *child_list)
 {
     if (child_list->is_long) {
         child_lists->long_count--;
@@ -42,7 +43,8 @@ void child_lists_finish(struct child_lists *child_lists)
     struct map_link *link;
 
     while ((link = map_first(&child_lists->by_parent)) != NULL) {
-        destroy_child_list(child_lists, MAP_ENTRY(link, struct child_list, link));
+        destroy_child_list(child_lists,
+                           MAP_ENTRY(link, struct child_list, link));
     }
     map_finish(&child_lists->by_parent);
 }
@@ -50,7 +52,7 @@ void child_lists_finish(struct child_lists *child_lists)
 /* Returns the tracked list of a parent. Checks the most recently changed list
  * first, because consecutive changes often have the same parent. */
 static struct child_list *find_child_list(const struct child_lists *child_lists,
-                               const struct znode *parent)
+                                          const struct znode *parent)
 {
     if (child_lists->last != NULL && child_lists->last->parent == parent) {
         return child_lists->last;
@@ -74,7 +76,7 @@ static size_t compute_list_bytes(const struct znode *parent)
 /* Updates whether the list counts as long. A long list must shrink to 3/4 of
  * the threshold before it can be reported again. */
 static void update_long_list_state(struct child_lists *child_lists,
-                        struct child_list *child_list)
+                                   struct child_list *child_list)
 {
     if (child_lists->long_bytes == 0) {
         return;

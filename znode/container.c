@@ -16,8 +16,9 @@ void container_gc_finish(struct container_gc *collect)
     *collect = (struct container_gc){0};
 }
 
-static void heap_store_item(struct container_gc *collect, struct expiry_heap *heap, size_t at,
-                struct expiry_item item)
+static void heap_store_item(struct container_gc *collect,
+                            struct expiry_heap *heap, size_t at,
+                            struct expiry_item item)
 {
     uint32_t which = heap == &collect->unused ? 1 : 0;
 
@@ -135,7 +136,7 @@ void container_gc_update(struct container_gc *collect, struct znode *node)
 }
 
 static void frontier_push(const struct expiry_heap *heap, size_t *frontier,
-                         size_t count, size_t position)
+                          size_t count, size_t position)
 {
     size_t at = count;
 
@@ -148,7 +149,7 @@ static void frontier_push(const struct expiry_heap *heap, size_t *frontier,
 }
 
 static size_t frontier_pop(const struct expiry_heap *heap, size_t *frontier,
-                            size_t count)
+                           size_t count)
 {
     const struct expiry_item *items = heap->items;
     size_t top = frontier[0];
@@ -177,8 +178,9 @@ static size_t frontier_pop(const struct expiry_heap *heap, size_t *frontier,
  * earliest first, and returns their number. To leave the heap unchanged, the
  * search uses a small auxiliary heap, the frontier, which holds the heap
  * children of the items visited so far. */
-static size_t find_expired_paths(const struct expiry_heap *heap, int64_t before_ms,
-                       size_t max, struct arena *arena, struct slice *paths)
+static size_t find_expired_paths(const struct expiry_heap *heap,
+                                 int64_t before_ms, size_t max,
+                                 struct arena *arena, struct slice *paths)
 {
     size_t *frontier = ARENA_NEW(arena, size_t, max + 2);
     size_t waiting = 0;
@@ -224,8 +226,8 @@ size_t tree_container_candidates(const struct tree *tree, int64_t wall_ms,
         if (__builtin_sub_overflow(wall_ms, never_used_ms, &before_ms)) {
             before_ms = INT64_MIN;
         }
-        count += find_expired_paths(&collect->unused, before_ms, max - count, arena,
-                          *paths + count);
+        count += find_expired_paths(&collect->unused, before_ms, max - count,
+                                    arena, *paths + count);
     }
     return count;
 }

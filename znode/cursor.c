@@ -31,7 +31,8 @@ void tree_cursor_advance(struct tree_cursor *cursor, bool below)
     cursor->next = at == cursor->root ? NULL : at->next;
 }
 
-void tree_cursor_skip_subtree(struct tree_cursor *cursor, const struct znode *node)
+void tree_cursor_skip_subtree(struct tree_cursor *cursor,
+                              const struct znode *node)
 {
     while (cursor->next != node) {
         cursor->next = cursor->next->parent;

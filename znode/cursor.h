@@ -30,6 +30,7 @@ void tree_cursor_advance(struct tree_cursor *cursor, bool below);
 /* Advances the cursor past the rest of node's subtree. node must be
  * cursor->next or one of its ancestors, but not an ancestor of the cursor's
  * root. */
-void tree_cursor_skip_subtree(struct tree_cursor *cursor, const struct znode *node);
+void tree_cursor_skip_subtree(struct tree_cursor *cursor,
+                              const struct znode *node);
 
 #endif

@@ -7,9 +7,9 @@
 #include "proto/record.h"
 #include "znode/tree_internal.h"
 
-/* Limits the work of one call of tree_encode_dirty(), measured in bytes of znode
- * data. A byte of a path costs several times as much, because the path must be
- * assembled from the names of the znode's ancestors. */
+/* Limits the work of one call of tree_encode_dirty(), measured in bytes of
+ * znode data. A byte of a path costs several times as much, because the path
+ * must be assembled from the names of the znode's ancestors. */
 #define TAKE_BYTES_MAX ((size_t)1024 * 1024)
 #define PATH_BYTE_COST 8
 /* ACL bytes cost more than data bytes because entries are encoded one by
@@ -77,7 +77,8 @@ void dirty_unmark(struct dirty *dirty, struct znode *node)
 
 /* A znode that was never written to disk needs no delete record. If an earlier
  * znode with the same path was deleted, that deletion is still in the list. */
-void dirty_record_deletion(struct dirty *dirty, struct znode *node, struct slice path)
+void dirty_record_deletion(struct dirty *dirty, struct znode *node,
+                           struct slice path)
 {
     struct dirty_entry *entry;
 
@@ -95,7 +96,8 @@ void dirty_record_deletion(struct dirty *dirty, struct znode *node, struct slice
     dirty->bytes += entry->bytes;
 }
 
-static size_t encode_znode_record(struct tree *tree, struct znode *node, struct buf *list)
+static size_t encode_znode_record(struct tree *tree, struct znode *node,
+                                  struct buf *list)
 {
     struct znode_record record;
 
@@ -108,7 +110,7 @@ static size_t encode_znode_record(struct tree *tree, struct znode *node, struct 
 /* Appends the entry's checkpoint record to list and marks the entry as clean.
  * Returns the cost of the work, in the units of TAKE_BYTES_MAX. */
 static size_t encode_dirty_entry(struct tree *tree, struct dirty_entry *entry,
-                         struct buf *list)
+                                 struct buf *list)
 {
     struct dirty *dirty = &tree->dirty;
     size_t cost;

@@ -36,6 +36,7 @@ void dirty_mark(struct tree *tree, struct znode *node, size_t path_len);
 /* Removes the znode from the list because its record on disk is up to date. */
 void dirty_unmark(struct dirty *dirty, struct znode *node);
 /* Records the deletion of a znode. Call this before the znode is destroyed. */
-void dirty_record_deletion(struct dirty *dirty, struct znode *node, struct slice path);
+void dirty_record_deletion(struct dirty *dirty, struct znode *node,
+                           struct slice path);
 
 #endif

@@ -41,7 +41,7 @@ void ephemerals_finish(struct ephemerals *ephemerals)
 }
 
 static struct ephemeral_owner *find_owner(const struct ephemerals *ephemerals,
-                          uint64_t session_id)
+                                          uint64_t session_id)
 {
     struct map_link *link =
         map_find_number(&ephemerals->by_session, session_id);

@@ -58,8 +58,8 @@ static struct slice governing_path(struct slice path)
                                             : path;
 }
 
-static struct fence *next_covering_fence(const struct fences *fences, struct slice path,
-                               size_t *at)
+static struct fence *next_covering_fence(const struct fences *fences,
+                                         struct slice path, size_t *at)
 {
     while (*at < fences->lengths_count && fences->lengths[*at] <= path.len) {
         size_t len = fences->lengths[(*at)++];
@@ -136,7 +136,7 @@ static struct fence *create_fence(struct tree *tree, struct slice key)
 /* Parses the name of a fence's znode into the index key and the kind. Returns
  * false if the name is invalid, which can happen only with a corrupt backup. */
 static bool parse_fence_name(struct fences *fences, const struct znode *node,
-                      struct slice *key, enum fence_kind *kind)
+                             struct slice *key, enum fence_kind *kind)
 {
     arena_reset(fences->arena);
     if (!fence_name_parse(znode_name(node), fences->arena, key, kind)) {
@@ -212,7 +212,7 @@ const struct fences *tree_fences(const struct tree *tree)
 }
 
 const struct fence *fences_next_covering(const struct fences *fences,
-                                     struct slice path, size_t *at)
+                                         struct slice path, size_t *at)
 {
     /* Exempt /zookeeper/config, because clients read it to discover the
      * servers, and tools do so before they authenticate. */
@@ -242,8 +242,8 @@ bool fence_allows(const struct tree *tree, const struct fence *fence,
 }
 
 static enum fence_verdict check_request(const struct tree *tree,
-                                const struct fence_request *request,
-                                const struct fence **innermost)
+                                        const struct fence_request *request,
+                                        const struct fence **innermost)
 {
     enum fence_verdict verdict = FENCE_PASSES;
     const struct fence *fence;
@@ -286,7 +286,8 @@ bool fences_all_readable(const struct tree *tree, const struct zk_auth *auth,
 
     for (struct map_link *link = map_first(map); link != NULL;
          link = map_next(map, link)) {
-        if (!fence_allows(tree, fence_from_link(link), FENCE_ENFORCED, &request)) {
+        if (!fence_allows(tree, fence_from_link(link), FENCE_ENFORCED,
+                          &request)) {
             return false;
         }
     }

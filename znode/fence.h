@@ -90,7 +90,7 @@ enum fence_verdict fences_check(const struct tree *tree,
 /* Iterates over the fences that apply to path, outermost first. Set *at to 0
  * before the first call. Returns NULL after the last fence. */
 const struct fence *fences_next_covering(const struct fences *fences,
-                                     struct slice path, size_t *at);
+                                         struct slice path, size_t *at);
 /* Returns true if the fence's ACL of the given kind permits the request, or if
  * the fence has no ACL of that kind. */
 bool fence_allows(const struct tree *tree, const struct fence *fence,

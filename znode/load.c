@@ -48,7 +48,7 @@ void tree_load_reserve(struct tree *tree, uint64_t count)
 }
 
 static void copy_record_fields(struct tree *tree, struct znode *node,
-                       const struct znode_record *record)
+                               const struct znode_record *record)
 {
     node->czxid = record->czxid;
     node->mzxid = record->mzxid;
@@ -128,7 +128,8 @@ static struct znode *find_parent(struct tree *tree, struct slice parent_path)
 
 /* Adds a loaded znode to the secondary indexes. If the parent is a container,
  * it is no longer eligible for deletion. */
-static void index_loaded_znode(struct tree *tree, struct znode *node, struct slice path)
+static void index_loaded_znode(struct tree *tree, struct znode *node,
+                               struct slice path)
 {
     if (node_is_ephemeral(node)) {
         ephemerals_add(&tree->ephemerals, node, path.len);

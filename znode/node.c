@@ -15,7 +15,8 @@ _Static_assert(offsetof(struct znode, tail) == 132, "memory per znode");
 
 static uint8_t *inline_data(const struct znode *node)
 {
-    size_t position_size = (node->flags & ZNODE_EXPIRABLE) != 0 ? HEAP_POSITION_SIZE : 0;
+    size_t position_size =
+        (node->flags & ZNODE_EXPIRABLE) != 0 ? HEAP_POSITION_SIZE : 0;
 
     return (uint8_t *)(uintptr_t)node->tail + position_size;
 }
@@ -96,8 +97,8 @@ void node_destroy(struct pool *pool, struct znode *node)
         mem_free(*external_data_slot(node));
     }
     pool_free(pool, node,
-              allocation_size((node->flags & ZNODE_EXPIRABLE) != 0, node->link.len,
-                      node->capacity));
+              allocation_size((node->flags & ZNODE_EXPIRABLE) != 0,
+                              node->link.len, node->capacity));
 }
 
 bool node_is_ephemeral(const struct znode *node)
@@ -167,7 +168,7 @@ bool node_has_path(const struct znode *node, struct slice path)
 }
 
 bool node_has_path_below(const struct znode *node, struct slice path,
-                    const struct znode *above, size_t len)
+                         const struct znode *above, size_t len)
 {
     size_t left = path.len;
 
@@ -211,8 +212,9 @@ struct slice znode_data(const struct znode *node)
     if ((node->flags & ZNODE_NULL) != 0) {
         return (struct slice){NULL, 0};
     }
-    return slice_make((node->flags & ZNODE_DATA_OUTSIDE) != 0 ? *external_data_slot(node)
-                                                              : inline_data(node),
+    return slice_make((node->flags & ZNODE_DATA_OUTSIDE) != 0
+                          ? *external_data_slot(node)
+                          : inline_data(node),
                       node->data_len);
 }
 
@@ -300,7 +302,7 @@ const struct znode *znode_child_last(const struct znode *node)
 }
 
 const struct znode *znode_walk_skip_subtree(const struct znode *root,
-                                    const struct znode *at)
+                                            const struct znode *at)
 {
     while (at != root) {
         if (at->next != NULL) {
@@ -314,7 +316,8 @@ const struct znode *znode_walk_skip_subtree(const struct znode *root,
 const struct znode *znode_walk_next(const struct znode *root,
                                     const struct znode *at)
 {
-    return at->children_count > 0 ? at->first_child : znode_walk_skip_subtree(root, at);
+    return at->children_count > 0 ? at->first_child
+                                  : znode_walk_skip_subtree(root, at);
 }
 
 struct slice znode_path(const struct znode *node, struct arena *arena)

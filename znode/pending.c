@@ -7,11 +7,12 @@
 #include "proto/path.h"
 #include "znode/acl.h"
 
-static struct pending_entry *create_entry(struct pending *pending, struct slice path,
-                                  const struct znode *node);
+static struct pending_entry *create_entry(struct pending *pending,
+                                          struct slice path,
+                                          const struct znode *node);
 
 static struct pending_entry *find_entry(const struct pending *pending,
-                                  struct slice path)
+                                        struct slice path)
 {
     struct map_link *link = map_find_bytes(&pending->entries, path);
 
@@ -90,7 +91,7 @@ bool pending_allows(const struct pending *pending,
 /* Returns the number of children of path, including in-flight changes. node is
  * the znode at path in the tree, or NULL if there is none. */
 static size_t count_children(const struct pending *pending, struct slice path,
-                          const struct znode *node)
+                             const struct znode *node)
 {
     const struct pending_entry *entry = find_entry(pending, path);
     int64_t children = entry == NULL ? 0 : entry->children_change;
@@ -109,8 +110,8 @@ size_t pending_children_count(const struct pending *pending, struct slice path)
 
 /* Returns true if the znode will have no children once all proposed
  * transactions are committed. */
-static bool all_children_deleted(const struct pending *pending, struct slice path,
-                              const struct znode *node)
+static bool all_children_deleted(const struct pending *pending,
+                                 struct slice path, const struct znode *node)
 {
     size_t entries = map_count(&pending->entries);
     /* Number of children in the tree whose session is not closing. */
@@ -139,7 +140,10 @@ static bool all_children_deleted(const struct pending *pending, struct slice pat
             return false;
         }
         child = tree_find(pending->tree, link->key.bytes);
-        left -= child != NULL && !session_is_closing(pending, znode_owner(child)) ? 1 : 0;
+        left -=
+            child != NULL && !session_is_closing(pending, znode_owner(child))
+                ? 1
+                : 0;
     }
     return left == 0;
 }
@@ -159,7 +163,8 @@ bool pending_has_children(const struct pending *pending, struct slice path)
     return !all_children_deleted(pending, path, node);
 }
 
-uint64_t pending_ephemeral_count(const struct pending *pending, uint64_t session_id)
+uint64_t pending_ephemeral_count(const struct pending *pending,
+                                 uint64_t session_id)
 {
     const struct pending_owner *owner = pending_owner_find(pending, session_id);
     int64_t number = (int64_t)tree_ephemeral_count(pending->tree, session_id);
@@ -176,7 +181,8 @@ bool pending_is_closing(const struct pending *pending, uint64_t session_id)
     return session_is_closing(pending, session_id);
 }
 
-static void append_undo_record(struct pending *pending, struct pending_undo undo)
+static void append_undo_record(struct pending *pending,
+                               struct pending_undo undo)
 {
     pending->undo = mem_grow(pending->undo, &pending->undo_capacity,
                              pending->undo_count + 1, sizeof(*pending->undo));
@@ -184,23 +190,26 @@ static void append_undo_record(struct pending *pending, struct pending_undo undo
 }
 
 /* Adds the entry's state to the undo log, at most once per savepoint. */
-static void save_entry_for_undo(struct pending *pending, struct pending_entry *entry)
+static void save_entry_for_undo(struct pending *pending,
+                                struct pending_entry *entry)
 {
     if (entry->savepoint != pending->savepoint) {
         entry->savepoint = pending->savepoint;
         if (entry->view.acl != NULL) {
             entry->view.acl->refs++;
         }
-        append_undo_record(pending, (struct pending_undo){.entry = entry,
-                                                .exists = entry->exists,
-                                                .detached = entry->detached,
-                                                .view = entry->view});
+        append_undo_record(pending,
+                           (struct pending_undo){.entry = entry,
+                                                 .exists = entry->exists,
+                                                 .detached = entry->detached,
+                                                 .view = entry->view});
     }
 }
 
 /* Adds the ACL size of a changed znode to rewritten_acl_bytes, at most once per
  * savepoint. */
-static void count_rewritten_acl(struct pending *pending, struct pending_entry *entry)
+static void count_rewritten_acl(struct pending *pending,
+                                struct pending_entry *entry)
 {
     const struct pending_view *view = &entry->view;
 
@@ -212,7 +221,8 @@ static void count_rewritten_acl(struct pending *pending, struct pending_entry *e
     }
 }
 
-struct pending_entry *pending_open_entry(struct pending *pending, struct slice path)
+struct pending_entry *pending_open_entry(struct pending *pending,
+                                         struct slice path)
 {
     struct pending_entry *entry = find_entry(pending, path);
 
@@ -232,7 +242,8 @@ struct pending_entry *pending_open_entry(struct pending *pending, struct slice p
 
 /* Returns the entry for path, creating it if necessary, and saves its state in
  * the undo log. */
-static struct pending_entry *get_entry_for_update(struct pending *pending, struct slice path)
+static struct pending_entry *get_entry_for_update(struct pending *pending,
+                                                  struct slice path)
 {
     struct pending_entry *entry = find_entry(pending, path);
 
@@ -244,7 +255,7 @@ static struct pending_entry *get_entry_for_update(struct pending *pending, struc
 }
 
 struct pending_entry *pending_open_new_entry(struct pending *pending,
-                                       struct slice path)
+                                             struct slice path)
 {
     struct pending_entry *entry = get_entry_for_update(pending, path);
 
@@ -259,8 +270,9 @@ const struct pending_view *pending_view(const struct pending_entry *entry)
 /* Adds change to the parent's number of children and, if the child is
  * ephemeral, to its owner's number of ephemeral znodes. Queues the delta so
  * that it can be reverted on commit or undo. */
-static void adjust_child_counts(struct pending *pending, struct pending_entry *parent,
-                  uint64_t owner, int64_t change)
+static void adjust_child_counts(struct pending *pending,
+                                struct pending_entry *parent, uint64_t owner,
+                                int64_t change)
 {
     struct pending_owner *of = zk_owner_kind(owner) == ZK_NODE_EPHEMERAL
                                    ? pending_owner_get(pending, owner)
@@ -319,8 +331,8 @@ static struct pending_acl *acl_copy(const struct zk_acl *acl, size_t count)
     return copy;
 }
 
-static bool acl_copy_equals(const struct pending_acl *copy, const struct zk_acl *acl,
-                   size_t count)
+static bool acl_copy_equals(const struct pending_acl *copy,
+                            const struct zk_acl *acl, size_t count)
 {
     if (copy->count != count) {
         return false;
@@ -336,7 +348,7 @@ static bool acl_copy_equals(const struct pending_acl *copy, const struct zk_acl 
 }
 
 static void set_entry_acl(struct pending *pending, struct pending_entry *entry,
-                    const struct zk_acl *acl, size_t acl_count)
+                          const struct zk_acl *acl, size_t acl_count)
 {
     if (pending->last_acl == NULL ||
         !acl_copy_equals(pending->last_acl, acl, acl_count)) {
@@ -368,7 +380,8 @@ void pending_create(struct pending *pending, struct pending_entry *parent,
     adjust_child_counts(pending, parent, entry->view.owner, 1);
 }
 
-static void mark_entry_deleted(struct pending *pending, struct pending_entry *entry)
+static void mark_entry_deleted(struct pending *pending,
+                               struct pending_entry *entry)
 {
     uint64_t owner = entry->view.owner;
     struct pending_entry *parent;
@@ -402,7 +415,8 @@ void pending_set_data(struct pending_entry *entry, const struct txn *txn,
 
 void pending_set_acl(struct pending *pending, const struct txn *txn)
 {
-    struct pending_entry *entry = get_entry_for_update(pending, txn->set_acl.path);
+    struct pending_entry *entry =
+        get_entry_for_update(pending, txn->set_acl.path);
 
     CHECK(entry->exists);
     entry->view.aversion = txn->set_acl.version;
@@ -423,9 +437,10 @@ void pending_close_session(struct pending *pending, uint64_t session_id)
         struct pending_entry *entry =
             LIST_ENTRY(at, struct pending_entry, owned);
 
-        mark_entry_deleted(pending,
-                 /* This removes the entry from owner->entries. */
-                 get_entry_for_update(pending, entry->link.key.bytes));
+        mark_entry_deleted(
+            pending,
+            /* This removes the entry from owner->entries. */
+            get_entry_for_update(pending, entry->link.key.bytes));
     }
     owner->zxid = pending->zxid;
     owner->in_tree = tree_ephemeral_count(pending->tree, session_id);
@@ -437,7 +452,8 @@ void pending_close_session(struct pending *pending, uint64_t session_id)
  * hides the znode in the tree, so the znode must be subtracted from its
  * parent's number of children. The adjustment belongs to the close: it lasts
  * until the close is committed, even if the current transaction is undone. */
-static void detach_closing_ephemeral(struct pending *pending, struct pending_entry *entry)
+static void detach_closing_ephemeral(struct pending *pending,
+                                     struct pending_entry *entry)
 {
     struct pending_owner *owner = pending_owner_find(
         pending, znode_owner(tree_find(pending->tree, entry->link.key.bytes)));
@@ -451,14 +467,15 @@ static void detach_closing_ephemeral(struct pending *pending, struct pending_ent
         mem_grow(owner->parents, &owner->parents_capacity,
                  owner->parents_count + 1, sizeof(struct pending_entry *));
     owner->parents[owner->parents_count++] = parent;
-    append_undo_record(pending,
-             (struct pending_undo){.entry = parent, .closing_owner = owner});
+    append_undo_record(pending, (struct pending_undo){.entry = parent,
+                                                      .closing_owner = owner});
 }
 
 /* Creates the entry for path and initializes it from node, which is the znode
  * at path in the tree, or NULL if there is none. */
-static struct pending_entry *create_entry(struct pending *pending, struct slice path,
-                                  const struct znode *node)
+static struct pending_entry *create_entry(struct pending *pending,
+                                          struct slice path,
+                                          const struct znode *node)
 {
     struct pending_entry *entry = mem_alloc(sizeof(*entry) + path.len);
 
@@ -468,7 +485,8 @@ static struct pending_entry *create_entry(struct pending *pending, struct slice 
     list_init(&entry->owned);
     map_add_bytes(&pending->entries, &entry->link,
                   slice_make(entry->path, path.len));
-    append_undo_record(pending, (struct pending_undo){.entry = entry, .made = true});
+    append_undo_record(pending,
+                       (struct pending_undo){.entry = entry, .made = true});
     if (node == NULL) {
         return entry;
     }

@@ -90,7 +90,8 @@ bool pending_allows(const struct pending *pending,
  * committed. */
 size_t pending_children_count(const struct pending *pending, struct slice path);
 bool pending_has_children(const struct pending *pending, struct slice path);
-uint64_t pending_ephemeral_count(const struct pending *pending, uint64_t session_id);
+uint64_t pending_ephemeral_count(const struct pending *pending,
+                                 uint64_t session_id);
 bool pending_is_closing(const struct pending *pending, uint64_t session_id);
 
 /* Starts a savepoint for one transaction. zxid must be greater than that of all
@@ -103,11 +104,12 @@ void pending_undo(struct pending *pending);
 
 /* Returns the entry of a znode that is about to be changed, or NULL if the
  * znode does not exist. The caller uses the entry to avoid a second lookup. */
-struct pending_entry *pending_open_entry(struct pending *pending, struct slice path);
+struct pending_entry *pending_open_entry(struct pending *pending,
+                                         struct slice path);
 /* Returns the entry for a znode that is about to be created, or NULL if the
  * znode already exists. */
 struct pending_entry *pending_open_new_entry(struct pending *pending,
-                                       struct slice path);
+                                             struct slice path);
 const struct pending_view *pending_view(const struct pending_entry *entry);
 
 /* Records the creation of a znode. txn is a create transaction or a create

@@ -30,7 +30,7 @@ void pending_owner_release(struct pending *pending, struct pending_owner *owner)
 }
 
 static void revert_count_delta(struct pending *pending,
-                       const struct pending_change *change)
+                               const struct pending_change *change)
 {
     change->parent->children_change -= change->change;
     if (change->owner != NULL) {
@@ -46,7 +46,8 @@ static void discard_committed_deltas(struct pending *pending, zxid_t zxid)
 
     while (pending->changes_first < pending->changes_count &&
            pending->changes[pending->changes_first].zxid <= zxid) {
-        revert_count_delta(pending, &pending->changes[pending->changes_first++]);
+        revert_count_delta(pending,
+                           &pending->changes[pending->changes_first++]);
     }
     /* Compact the queue only when more than half of it is committed, so that
      * each element is moved about once. */
@@ -201,7 +202,8 @@ void pending_keep(struct pending *pending)
 static void undo_changes(struct pending *pending)
 {
     while (pending->changes_count > pending->changes_kept) {
-        revert_count_delta(pending, &pending->changes[--pending->changes_count]);
+        revert_count_delta(pending,
+                           &pending->changes[--pending->changes_count]);
     }
 }
 

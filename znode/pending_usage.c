@@ -37,7 +37,8 @@ void pending_usage_init(struct pending_usage *usage, const struct tree *tree,
     ring_init(&usage->changes, sizeof(struct usage_change));
 }
 
-static void free_account_if_unused(struct pending_usage *usage, struct pending_account *account)
+static void free_account_if_unused(struct pending_usage *usage,
+                                   struct pending_account *account)
 {
     if (account->changes == 0) {
         map_remove(&usage->accounts, &account->link);
@@ -45,8 +46,9 @@ static void free_account_if_unused(struct pending_usage *usage, struct pending_a
     }
 }
 
-static struct pending_account *get_account_for_request(struct pending_usage *usage,
-                             const struct tree_limit *limit)
+static struct pending_account *
+get_account_for_request(struct pending_usage *usage,
+                        const struct tree_limit *limit)
 {
     struct map_link *link = map_find_number(&usage->accounts, limit->id);
     struct pending_account *account;
@@ -74,12 +76,15 @@ static bool exceeds_limit(int64_t used, int64_t requested, int64_t max)
     return max >= 0 && requested > 0 && requested > max - used;
 }
 
-static bool account_exceeds_limits(const struct pending_account *account, struct tree_usage max)
+static bool account_exceeds_limits(const struct pending_account *account,
+                                   struct tree_usage max)
 {
     struct tree_usage used = account->limit.used, more = account->in_flight;
 
-    return exceeds_limit(used.count + more.count, account->requested.count, max.count) ||
-           exceeds_limit(used.bytes + more.bytes, account->requested.bytes, max.bytes);
+    return exceeds_limit(used.count + more.count, account->requested.count,
+                         max.count) ||
+           exceeds_limit(used.bytes + more.bytes, account->requested.bytes,
+                         max.bytes);
 }
 
 void pending_usage_add(struct pending_usage *usage, struct slice path,
@@ -89,7 +94,8 @@ void pending_usage_add(struct pending_usage *usage, struct slice path,
     size_t accounts = 0;
 
     while (tree_limit_next(usage->tree, path, &limit)) {
-        struct pending_account *account = get_account_for_request(usage, &limit);
+        struct pending_account *account =
+            get_account_for_request(usage, &limit);
 
         account->requested.count += change.count;
         account->requested.bytes += change.bytes;
@@ -108,7 +114,8 @@ struct usage_excess pending_usage_excess(const struct pending_usage *usage)
     struct usage_excess excess = {.part = NO_PART};
 
     LIST_EACH (&usage->touched, at, after) {
-        const struct pending_account *account = LIST_ENTRY(at, struct pending_account, touched);
+        const struct pending_account *account =
+            LIST_ENTRY(at, struct pending_account, touched);
 
         if (account->over_since < excess.part) {
             excess = (struct usage_excess){account->limit.path, true,
@@ -124,7 +131,8 @@ struct usage_excess pending_usage_excess(const struct pending_usage *usage)
 void pending_usage_keep(struct pending_usage *usage, zxid_t zxid)
 {
     LIST_EACH (&usage->touched, at, after) {
-        struct pending_account *account = LIST_ENTRY(at, struct pending_account, touched);
+        struct pending_account *account =
+            LIST_ENTRY(at, struct pending_account, touched);
         struct usage_change *change = ring_push(&usage->changes);
 
         *change = (struct usage_change){zxid, account, account->requested};
@@ -139,7 +147,8 @@ void pending_usage_undo(struct pending_usage *usage)
 {
     LIST_EACH (&usage->touched, at, after) {
         list_remove(at);
-        free_account_if_unused(usage, LIST_ENTRY(at, struct pending_account, touched));
+        free_account_if_unused(usage,
+                               LIST_ENTRY(at, struct pending_account, touched));
     }
 }
 

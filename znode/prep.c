@@ -45,7 +45,7 @@ void prep_destroy(struct prep *prep)
  * Within a multi, ZooKeeper's reply includes a stat unless the operation
  * created an ordinary znode with create or createTTL. */
 static enum zk_op create_reply_op(const struct prep_work *work, enum zk_op op,
-                              uint64_t owner)
+                                  uint64_t owner)
 {
     if (!work->nested) {
         return op;
@@ -65,8 +65,8 @@ static enum zk_op create_reply_op(const struct prep_work *work, enum zk_op op,
  * createTTL, which cannot create any other type. Within a multi, the flags can
  * also request a container, and createTTL can create every type. */
 static enum zk_code validate_create_flags(const struct prep_work *work,
-                                 const struct client_request *request,
-                                 uint64_t *owner)
+                                          const struct client_request *request,
+                                          uint64_t *owner)
 {
     const struct prep_context *context = work->context;
     int32_t flags = request->create.flags;
@@ -111,8 +111,8 @@ static enum zk_code validate_create_flags(const struct prep_work *work,
 /* Returns true if the parent can have another child without exceeding
  * children_max or children_bytes_max. Assumes that the names of pending
  * children are as long as the new name. */
-static bool parent_can_add_child(const struct prep_work *work, struct slice parent,
-                     size_t name_len)
+static bool parent_can_add_child(const struct prep_work *work,
+                                 struct slice parent, size_t name_len)
 {
     const struct prep_context *context = work->context;
     const struct tree *tree = work->prep->tree;
@@ -156,8 +156,9 @@ static enum zk_code check_quotas(const struct prep_work *work, size_t *part)
 
 /* Adds a change to the request's quota usage and checks the limits. A multi is
  * checked only after its last operation, based on its net effect. */
-static enum zk_code charge_quota(const struct prep_work *work, struct slice path,
-                          int64_t count_change, int64_t bytes_change)
+static enum zk_code charge_quota(const struct prep_work *work,
+                                 struct slice path, int64_t count_change,
+                                 int64_t bytes_change)
 {
     size_t part;
 
@@ -187,8 +188,8 @@ static bool may_add_ephemeral(const struct prep_work *work, uint64_t owner,
 }
 
 static enum zk_code check_create_limits(const struct prep_work *work,
-                                  struct slice path, uint64_t owner,
-                                  size_t data_len)
+                                        struct slice path, uint64_t owner,
+                                        size_t data_len)
 {
     struct slice parent = path_parent(path);
 
@@ -207,7 +208,7 @@ static enum zk_code check_create_limits(const struct prep_work *work,
 }
 
 static bool has_permission(const struct prep_work *work,
-                    const struct pending_view *view, enum zk_perm perm)
+                           const struct pending_view *view, enum zk_perm perm)
 {
     const struct acl_author *author = &work->context->author;
 
@@ -217,7 +218,7 @@ static bool has_permission(const struct prep_work *work,
 }
 
 static void add_to_size_bounds(struct prep_work *work, size_t texts,
-                     const struct zk_acl *acl, size_t acl_count)
+                               const struct zk_acl *acl, size_t acl_count)
 {
     size_t size_before = work->size_max;
 
@@ -239,8 +240,8 @@ static void add_to_size_bounds(struct prep_work *work, size_t texts,
 /* Prepares a create, following ZooKeeper's
  * PrepRequestProcessor.pRequest2TxnCreate(). */
 static enum zk_code prepare_create(struct prep_work *work,
-                           const struct client_request *request,
-                           struct txn *txn)
+                                   const struct client_request *request,
+                                   struct txn *txn)
 {
     const struct zk_create_ttl_request *create = &request->create;
     struct pending *pending = &work->prep->pending;
@@ -262,8 +263,8 @@ static enum zk_code prepare_create(struct prep_work *work,
     tree_prefetch(work->prep->tree, path);
     /* The name of a sequential znode is not known yet, so check the parent now
      * and the full path later. */
-    code =
-        prep_authorize_path(work, sequential ? path_parent(path) : path, ZK_PERM_CREATE);
+    code = prep_authorize_path(work, sequential ? path_parent(path) : path,
+                               ZK_PERM_CREATE);
     if (code == ZK_OK) {
         code = prep_create_acl(work, request, txn);
     }
@@ -303,7 +304,7 @@ static enum zk_code prepare_create(struct prep_work *work,
     txn->create.ephemeral_owner = owner;
     txn->create.parent_sequence = parent->sequence + 1;
     add_to_size_bounds(work, path.len + create->data.len, txn->create.acl,
-             txn->create.acl_count);
+                       txn->create.acl_count);
     pending_create(pending, parent_entry, entry, txn, work->context->time_ms);
     return ZK_OK;
 }
@@ -324,8 +325,8 @@ static enum zk_code next_version(int32_t current, int32_t expected,
 }
 
 static enum zk_code prepare_delete(struct prep_work *work,
-                                const struct client_request *request,
-                                struct txn *txn)
+                                   const struct client_request *request,
+                                   struct txn *txn)
 {
     struct pending *pending = &work->prep->pending;
     struct slice path = request->path_version.path;
@@ -364,8 +365,8 @@ static enum zk_code prepare_delete(struct prep_work *work,
 }
 
 static enum zk_code prepare_set_data(struct prep_work *work,
-                             const struct client_request *request,
-                             struct txn *txn)
+                                     const struct client_request *request,
+                                     struct txn *txn)
 {
     const struct zk_set_data_request *set = &request->set_data;
     struct pending *pending = &work->prep->pending;
@@ -387,7 +388,7 @@ static enum zk_code prepare_set_data(struct prep_work *work,
         return ZK_NO_AUTH;
     }
     code = charge_quota(work, set->path, 0,
-                 (int64_t)set->data.len - (int64_t)node->data_len);
+                        (int64_t)set->data.len - (int64_t)node->data_len);
     if (code != ZK_OK) {
         return code;
     }
@@ -404,8 +405,8 @@ static enum zk_code prepare_set_data(struct prep_work *work,
 }
 
 static enum zk_code prepare_set_acl(struct prep_work *work,
-                            const struct client_request *request,
-                            struct txn *txn)
+                                    const struct client_request *request,
+                                    struct txn *txn)
 {
     const struct zk_set_acl_request *set = &request->set_acl;
     struct pending *pending = &work->prep->pending;
@@ -416,7 +417,7 @@ static enum zk_code prepare_set_acl(struct prep_work *work,
         return ZK_BAD_ARGUMENTS;
     }
     code = acl_fixup(set->acl, set->acl_count, &work->context->author,
-                   work->arena, &txn->set_acl.acl, &txn->set_acl.acl_count);
+                     work->arena, &txn->set_acl.acl, &txn->set_acl.acl_count);
     if (code == ZK_OK) {
         code = prep_authorize_path(work, set->path, ZK_PERM_ADMIN);
     }
@@ -435,7 +436,8 @@ static enum zk_code prepare_set_acl(struct prep_work *work,
     }
     txn->op = ZK_OP_SET_ACL;
     txn->set_acl.path = set->path;
-    add_to_size_bounds(work, set->path.len, txn->set_acl.acl, txn->set_acl.acl_count);
+    add_to_size_bounds(work, set->path.len, txn->set_acl.acl,
+                       txn->set_acl.acl_count);
     pending_set_acl(pending, txn);
     return ZK_OK;
 }
@@ -443,7 +445,8 @@ static enum zk_code prepare_set_acl(struct prep_work *work,
 /* Prepares a check or checkStat operation. Both produce the same transaction,
  * so that older releases can apply it. */
 static enum zk_code prepare_check(struct prep_work *work,
-                          const struct client_request *request, struct txn *txn)
+                                  const struct client_request *request,
+                                  struct txn *txn)
 {
     const struct zk_check_stat_request *stat = &request->check_stat;
     /* The records of both operations begin with the path. */
@@ -477,7 +480,8 @@ static enum zk_code prepare_check(struct prep_work *work,
 }
 
 enum zk_code prep_single_op(struct prep_work *work,
-                       const struct client_request *request, struct txn *txn)
+                            const struct client_request *request,
+                            struct txn *txn)
 {
     txn->request_op = request->op;
     switch ((int)request->op) {
@@ -511,7 +515,7 @@ bool prep_txn_fits(const struct prep_work *work, const struct txn *txn)
 }
 
 static void begin_txn(struct prep *prep, const struct prep_context *context,
-                  struct txn *txn)
+                      struct txn *txn)
 {
     CHECK(prep->work.request == NULL);
     *txn = (struct txn){.session_id = context->session_id,
@@ -652,8 +656,9 @@ void prep_move_session(struct prep *prep, struct prep_context *context,
 /* Returns true if a container or TTL znode is still eligible for deletion. For
  * a TTL znode, and for a container that never had a child, this depends on the
  * time since its last modification. */
-static bool is_expired(const struct prep *prep, const struct prep_context *context,
-                   struct slice path, const struct pending_view *view)
+static bool is_expired(const struct prep *prep,
+                       const struct prep_context *context, struct slice path,
+                       const struct pending_view *view)
 {
     enum zk_node_kind kind = zk_owner_kind(view->owner);
     int64_t age_ms, due_ms;

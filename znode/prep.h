@@ -4,8 +4,8 @@
  * run in the same order as in ZooKeeper, because clients depend on which error
  * is reported first. This module performs no I/O.
  *
- * The tree must not change between tree_apply() and prep_discard_committed(), and no
- * function here may be called while a tree_apply() is incomplete.
+ * The tree must not change between tree_apply() and prep_discard_committed(),
+ * and no function here may be called while a tree_apply() is incomplete.
  *
  * The cost of closing a session depends only on the session's in-flight
  * changes, not on its number of ephemeral znodes, and later writes can be
@@ -82,7 +82,8 @@ bool prep_is_ready(const struct prep *prep);
 /* Returns true if any client may change quota limits, as in ZooKeeper. This is
  * the case while no administrator is configured and no subtree ACL is
  * enforced. */
-bool prep_anyone_may_set_quotas(const struct tree *tree, struct slice administrators);
+bool prep_anyone_may_set_quotas(const struct tree *tree,
+                                struct slice administrators);
 
 /* Prepares a request. On success, returns ZK_OK and fills in txn, whose slices
  * borrow from request and arena. Otherwise, returns an error code and leaves no

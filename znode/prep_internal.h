@@ -37,7 +37,8 @@ struct prep {
  * operation, fills in the op, request_op and body of txn, and records the
  * pending changes in the caller's savepoint. */
 enum zk_code prep_single_op(struct prep_work *work,
-                       const struct client_request *request, struct txn *txn);
+                            const struct client_request *request,
+                            struct txn *txn);
 /* Continues to prepare a multi within the caller's savepoint. See
  * prep_continue(). */
 bool prep_multi(struct prep_work *work, uint64_t units,
@@ -50,7 +51,7 @@ bool prep_txn_fits(const struct prep_work *work, const struct txn *txn);
 /* Checks the client's permission for path against the subtree ACLs and the
  * special rules for /zookeeper. Call this before looking up the znode. */
 enum zk_code prep_authorize_path(struct prep_work *work, struct slice path,
-                        enum zk_perm perm);
+                                 enum zk_perm perm);
 /* Validates the ACL of a create and stores it in txn. For a znode that defines
  * a subtree ACL, this also validates the rest of the request. */
 enum zk_code prep_create_acl(struct prep_work *work,

@@ -10,7 +10,8 @@
 
 /* Returns true unless an enforced subtree ACL denies the access. Records the
  * most restrictive verdict in the context for logging. */
-static bool passes_fences(struct prep_work *work, struct slice path, enum zk_perm perm)
+static bool passes_fences(struct prep_work *work, struct slice path,
+                          enum zk_perm perm)
 {
     struct prep_context *context = work->context;
     struct fence_request request = {path, perm, context->author.auth,
@@ -70,7 +71,8 @@ bool prep_changes_rules(const struct client_request *request)
     return rules_changed(request) != 0;
 }
 
-bool prep_anyone_may_set_quotas(const struct tree *tree, struct slice administrators)
+bool prep_anyone_may_set_quotas(const struct tree *tree,
+                                struct slice administrators)
 {
     return administrators.len == 0 && tree_fences(tree)->enforced == 0;
 }
@@ -89,8 +91,8 @@ bool prep_may_change_rules(const struct tree *tree,
                           acl_auth_is_listed(administrators, auth, auth_count));
 }
 
-static enum zk_code authorize_quota_access(struct prep_work *work, struct slice path,
-                                    enum zk_perm perm)
+static enum zk_code authorize_quota_access(struct prep_work *work,
+                                           struct slice path, enum zk_perm perm)
 {
     const struct prep_context *context = work->context;
 
@@ -100,15 +102,17 @@ static enum zk_code authorize_quota_access(struct prep_work *work, struct slice 
     if (perm == ZK_PERM_READ) {
         return ZK_OK;
     }
-    return prep_anyone_may_set_quotas(work->prep->tree, context->administrators) ||
-                   acl_auth_is_listed(context->administrators, context->author.auth,
-                                context->author.auth_count)
+    return prep_anyone_may_set_quotas(work->prep->tree,
+                                      context->administrators) ||
+                   acl_auth_is_listed(context->administrators,
+                                      context->author.auth,
+                                      context->author.auth_count)
                ? ZK_OK
                : ZK_NO_AUTH;
 }
 
 enum zk_code prep_authorize_path(struct prep_work *work, struct slice path,
-                        enum zk_perm perm)
+                                 enum zk_perm perm)
 {
     const struct acl_author *author = &work->context->author;
 
@@ -134,7 +138,8 @@ enum zk_code prep_authorize_path(struct prep_work *work, struct slice path,
 
 /* Validates the path of a new znode that defines a subtree ACL, and enforces
  * the limit on the number of such znodes. */
-static enum zk_code validate_new_fence(struct prep_work *work, struct slice path)
+static enum zk_code validate_new_fence(struct prep_work *work,
+                                       struct slice path)
 {
     const struct pending *pending = &work->prep->pending;
     const struct zk_acl *acl;
@@ -152,8 +157,9 @@ static enum zk_code validate_new_fence(struct prep_work *work, struct slice path
         !fence_name_parse(path_name(path), work->arena, &fenced, &kind)) {
         return ZK_BAD_ARGUMENTS;
     }
-    return pending_children_count(pending, FENCES) < FENCES_MAX ? ZK_OK
-                                                          : ZK_QUOTA_EXCEEDED;
+    return pending_children_count(pending, FENCES) < FENCES_MAX
+               ? ZK_OK
+               : ZK_QUOTA_EXCEEDED;
 }
 
 /* Accepts only the two kinds of znodes that replica/write/redactions.c
@@ -210,8 +216,8 @@ enum zk_code prep_create_acl(struct prep_work *work,
         }
         code = validate_new_fence(work, create->path);
     }
-    return code != ZK_OK
-               ? code
-               : acl_fixup(create->acl, create->acl_count, &work->context->author,
-                         work->arena, &txn->create.acl, &txn->create.acl_count);
+    return code != ZK_OK ? code
+                         : acl_fixup(create->acl, create->acl_count,
+                                     &work->context->author, work->arena,
+                                     &txn->create.acl, &txn->create.acl_count);
 }

@@ -38,23 +38,25 @@ static bool usage_at_ceiling(int64_t used, int64_t limit, int64_t extra)
 /* Returns true if no quota that covers the lock znode has reached its ceiling.
  * Only committed usage is checked, so proposals in flight can exceed the
  * ceiling. */
-static bool quotas_below_ceiling(const struct tree *tree, struct slice lock_path)
+static bool quotas_below_ceiling(const struct tree *tree,
+                                 struct slice lock_path)
 {
     struct tree_limit limit = {0};
 
     while (tree_limit_next(tree, lock_path, &limit)) {
         if (usage_at_ceiling(limit.used.count, limit.hard.count,
-                       CEILING_EXTRA_COUNT) ||
+                             CEILING_EXTRA_COUNT) ||
             usage_at_ceiling(limit.used.bytes, limit.hard.bytes,
-                       CEILING_EXTRA_BYTES)) {
+                             CEILING_EXTRA_BYTES)) {
             return false;
         }
     }
     return true;
 }
 
-static struct slice find_item_for_lock(const struct tree *tree, struct slice lock_path,
-                            struct arena *arena)
+static struct slice find_item_for_lock(const struct tree *tree,
+                                       struct slice lock_path,
+                                       struct arena *arena)
 {
     struct slice parent = path_parent(lock_path), name = path_name(lock_path);
     size_t queue_len, len;
@@ -76,8 +78,8 @@ static struct slice find_item_for_lock(const struct tree *tree, struct slice loc
 }
 
 struct slice queue_item_being_locked(const struct tree *tree,
-                               const struct client_request *request,
-                               struct arena *arena)
+                                     const struct client_request *request,
+                                     struct arena *arena)
 {
     if (request->op == ZK_OP_MULTI && request->multi.count == 2 &&
         request->multi.ops[0].op == ZK_OP_CHECK) {

@@ -21,7 +21,7 @@
  * reached the ceiling for lock znodes. Otherwise returns an absent slice. The
  * path is allocated in the arena. */
 struct slice queue_item_being_locked(const struct tree *tree,
-                               const struct client_request *request,
-                               struct arena *arena);
+                                     const struct client_request *request,
+                                     struct arena *arena);
 
 #endif

@@ -74,7 +74,8 @@ uint16_t quota_flags(struct slice path)
         return 0;
     }
     path.len -= end.len;
-    return path.len == 0 || path.ptr[0] != '/' || is_system_path(path) ? 0 : flag;
+    return path.len == 0 || path.ptr[0] != '/' || is_system_path(path) ? 0
+                                                                       : flag;
 }
 
 bool quota_is_limits_path(struct slice path)
@@ -83,7 +84,7 @@ bool quota_is_limits_path(struct slice path)
 }
 
 static struct quota_account *find_account(const struct quotas *quotas,
-                                  const struct znode *anchor)
+                                          const struct znode *anchor)
 {
     struct map_link *link;
 
@@ -218,7 +219,7 @@ void quota_node_removed(struct tree *tree, struct znode *node)
 /* Returns the account that is attached to the given znode or to its nearest
  * ancestor with an account, or NULL if there is none. */
 static struct quota_account *account_at_or_above(const struct quotas *quotas,
-                                         const struct znode *anchor)
+                                                 const struct znode *anchor)
 {
     while (anchor != NULL && (anchor->flags & ZNODE_ACCOUNT) == 0) {
         anchor = anchor->parent;
@@ -229,7 +230,7 @@ static struct quota_account *account_at_or_above(const struct quotas *quotas,
 /* Returns the next enclosing account, or NULL. The result is cached, because
  * accounts are rarely created or deleted. */
 static struct quota_account *enclosing_account(const struct quotas *quotas,
-                                   struct quota_account *account)
+                                               struct quota_account *account)
 {
     if (account->known_at != quotas->changes) {
         account->above = account_at_or_above(quotas, account->anchor->parent);
@@ -240,7 +241,8 @@ static struct quota_account *enclosing_account(const struct quotas *quotas,
 
 /* Returns an offset between low and high (exclusive) at which a component of
  * the path ends, close to the midpoint. Returns 0 if there is none. */
-static size_t component_end_near_middle(struct slice path, size_t low, size_t high)
+static size_t component_end_near_middle(struct slice path, size_t low,
+                                        size_t high)
 {
     size_t middle = low + (high - low) / 2;
     size_t end = middle;
@@ -264,7 +266,8 @@ static size_t component_end_near_middle(struct slice path, size_t low, size_t hi
  * If a prefix exists below /zookeeper/quota, so do all shorter prefixes. A
  * binary search therefore needs only a few lookups, and the cost stays roughly
  * proportional to the length of the path. */
-static struct quota_account *find_innermost_account(const struct tree *tree, struct slice path)
+static struct quota_account *find_innermost_account(const struct tree *tree,
+                                                    struct slice path)
 {
     uint8_t stack_buffer[256];
     uint8_t *text = stack_buffer;
@@ -302,13 +305,14 @@ static struct quota_account *find_innermost_account(const struct tree *tree, str
     return account_at_or_above(&tree->quotas, anchor);
 }
 
-size_t quota_update_usage(struct tree *tree, struct slice path, int64_t count_change,
-                 int64_t bytes_change)
+size_t quota_update_usage(struct tree *tree, struct slice path,
+                          int64_t count_change, int64_t bytes_change)
 {
     struct quota_account *account = find_innermost_account(tree, path);
     size_t accounts = 0;
 
-    for (; account != NULL; account = enclosing_account(&tree->quotas, account)) {
+    for (; account != NULL;
+         account = enclosing_account(&tree->quotas, account)) {
         account->count += count_change;
         account->bytes += bytes_change;
         update_stats_znode(tree, account);
@@ -338,7 +342,8 @@ void quota_count_continue(struct tree *tree, size_t nodes_max)
 
 /* Adds the znodes of the account's subtree to its usage, skipping the subtrees
  * that nested accounts have already counted. */
-static void count_remaining_znodes(struct tree *tree, struct quota_account *account)
+static void count_remaining_znodes(struct tree *tree,
+                                   struct quota_account *account)
 {
     struct znode *root = tree_find_mutable(tree, account_path(account));
     const struct znode *at = root;
@@ -380,9 +385,11 @@ void quota_count_all(struct tree *tree)
          link = map_next(map, link)) {
         accounts[count++] = MAP_ENTRY(link, struct quota_account, link);
     }
-    qsort(accounts, count, sizeof(struct quota_account *), compare_longer_path_first);
+    qsort(accounts, count, sizeof(struct quota_account *),
+          compare_longer_path_first);
     for (size_t i = 0; i < count; i++) {
-        struct quota_account *next = enclosing_account(&tree->quotas, accounts[i]);
+        struct quota_account *next =
+            enclosing_account(&tree->quotas, accounts[i]);
 
         count_remaining_znodes(tree, accounts[i]);
         if (next != NULL) {
@@ -404,9 +411,10 @@ void quota_count_all(struct tree *tree)
 bool tree_limit_next(const struct tree *tree, struct slice path,
                      struct tree_limit *limit)
 {
-    struct quota_account *account = limit->account == NULL
-                                        ? find_innermost_account(tree, path)
-                                        : enclosing_account(&tree->quotas, limit->account);
+    struct quota_account *account =
+        limit->account == NULL
+            ? find_innermost_account(tree, path)
+            : enclosing_account(&tree->quotas, limit->account);
     const struct quota_limits *limits;
 
     while (account != NULL && account->limits_node == NULL) {

@@ -50,8 +50,8 @@ void quota_node_removed(struct tree *tree, struct znode *node);
 /* Adds a change at path to the usage of all accounts that cover it, and returns
  * their number. Call this for every change except those of the limits and stats
  * znodes. */
-size_t quota_update_usage(struct tree *tree, struct slice path, int64_t count_change,
-                 int64_t bytes_change);
+size_t quota_update_usage(struct tree *tree, struct slice path,
+                          int64_t count_change, int64_t bytes_change);
 
 static inline bool quota_is_counting(const struct quotas *quotas)
 {

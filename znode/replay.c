@@ -19,7 +19,8 @@ struct replay_context {
     const struct txn *txn;
 };
 
-static void apply_to_completion(const struct replay_context *context, const struct txn *op)
+static void apply_to_completion(const struct replay_context *context,
+                                const struct txn *op)
 {
     struct txn txn = *op;
     struct apply_result result;
@@ -33,7 +34,8 @@ static void apply_to_completion(const struct replay_context *context, const stru
 
 /* Deletes a znode and its descendants. The descendants were created by later
  * transactions, which will be replayed. */
-static void delete_subtree(const struct replay_context *context, struct znode *node)
+static void delete_subtree(const struct replay_context *context,
+                           struct znode *node)
 {
     struct znode *top = node->parent;
 
@@ -79,7 +81,8 @@ static void replay_create(const struct replay_context *context,
     apply_to_completion(context, &create);
 }
 
-static void replay_delete(const struct replay_context *context, struct slice path)
+static void replay_delete(const struct replay_context *context,
+                          struct slice path)
 {
     struct tree *tree = context->tree;
     struct znode *parent = find_parent(tree, path);
@@ -91,11 +94,13 @@ static void replay_delete(const struct replay_context *context, struct slice pat
     if (node != NULL) {
         delete_subtree(context, node);
     } else if (!node_is_ephemeral(parent)) {
-        tree_advance_child_counters(tree, parent, path_parent(path), 0, context->zxid);
+        tree_advance_child_counters(tree, parent, path_parent(path), 0,
+                                    context->zxid);
     }
 }
 
-static void replay_op(const struct replay_context *context, const struct txn *op)
+static void replay_op(const struct replay_context *context,
+                      const struct txn *op)
 {
     switch ((int)op->op) {
         case ZK_OP_CREATE:

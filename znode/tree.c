@@ -32,7 +32,7 @@ static struct znode *znode_from_link(struct hash_link *link)
 }
 
 static struct znode *find_by_hash(const struct tree *tree, struct slice path,
-                          uint32_t hash)
+                                  uint32_t hash)
 {
     budget_charge_path(tree->budget, path.len);
     for (struct hash_link *link = hash_table_first(&tree->nodes, hash);
@@ -82,7 +82,7 @@ void tree_insert(struct tree *tree, struct znode *parent, struct znode *node,
 }
 
 static void create_builtin_znode(struct tree *tree, struct slice path,
-                       const struct zk_acl *acl, int32_t aversion)
+                                 const struct zk_acl *acl, int32_t aversion)
 {
     struct znode *parent = NULL;
     struct slice name = {path.ptr, 0};
@@ -111,8 +111,10 @@ void tree_create_builtin(struct tree *tree)
     create_builtin_znode(tree, SLICE_LITERAL("/"), open_acl, 0);
     create_builtin_znode(tree, SLICE_LITERAL("/zookeeper"), open_acl, 0);
     create_builtin_znode(tree, SLICE_LITERAL("/zookeeper/quota"), open_acl, 0);
-    tree->quota_root = tree_find_mutable(tree, SLICE_LITERAL("/zookeeper/quota"));
-    create_builtin_znode(tree, SLICE_LITERAL("/zookeeper/config"), read_acl, -1);
+    tree->quota_root =
+        tree_find_mutable(tree, SLICE_LITERAL("/zookeeper/quota"));
+    create_builtin_znode(tree, SLICE_LITERAL("/zookeeper/config"), read_acl,
+                         -1);
 }
 
 struct tree *tree_create(uint64_t hash_seed)
@@ -265,7 +267,7 @@ size_t tree_long_list_count(const struct tree *tree)
 }
 
 bool tree_all_acls_allow(const struct tree *tree, enum zk_perm perm,
-                    const struct zk_auth *auth, size_t auth_count)
+                         const struct zk_auth *auth, size_t auth_count)
 {
     return acl_table_all_allow(&tree->acls, perm, auth, auth_count,
                                tree->budget);
@@ -345,8 +347,9 @@ void tree_remove(struct tree *tree, struct znode *node, struct slice path)
     node_destroy(tree->pool, node);
 }
 
-void tree_advance_child_counters(struct tree *tree, struct znode *node, struct slice path,
-                uint64_t sequence, zxid_t pzxid)
+void tree_advance_child_counters(struct tree *tree, struct znode *node,
+                                 struct slice path, uint64_t sequence,
+                                 zxid_t pzxid)
 {
     uint64_t path_digest;
 
@@ -374,8 +377,9 @@ const struct znode *tree_find_below(const struct tree *tree,
     uint32_t hash = hash_path(tree, path);
     struct hash_link *link = hash_table_first(&tree->nodes, hash);
 
-    while (link != NULL && (link->hash != hash ||
-                            !node_has_path_below(znode_from_link(link), path, above, len))) {
+    while (link != NULL &&
+           (link->hash != hash ||
+            !node_has_path_below(znode_from_link(link), path, above, len))) {
         link = link->chain;
     }
     return link == NULL ? NULL : znode_from_link(link);

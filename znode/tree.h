@@ -87,7 +87,7 @@ const struct znode *znode_walk_next(const struct znode *root,
                                     const struct znode *at);
 /* Advances a walk like znode_walk_next(), but skips the descendants of `at`. */
 const struct znode *znode_walk_skip_subtree(const struct znode *root,
-                                    const struct znode *at);
+                                            const struct znode *at);
 struct slice znode_path(const struct znode *node, struct arena *arena);
 /* Returns znode_path() and charges the work to the tree's budget. */
 struct slice tree_path(const struct tree *tree, const struct znode *node,
@@ -123,7 +123,7 @@ size_t tree_acl_bytes(const struct tree *tree, uint32_t acl_id);
 /* Returns true if the ACLs of all znodes grant the permission to these auth
  * IDs. */
 bool tree_all_acls_allow(const struct tree *tree, enum zk_perm perm,
-                    const struct zk_auth *auth, size_t auth_count);
+                         const struct zk_auth *auth, size_t auth_count);
 
 /* Iterates over a session's ephemeral znodes, oldest first. Pass NULL as
  * `after` to get the first znode. Returns NULL at the end. */

@@ -75,8 +75,9 @@ uint64_t tree_stat_digest(const struct tree *tree, const struct znode *node,
                           uint64_t path_digest);
 /* Advances the znode's sequence counter and pzxid after a child was created or
  * deleted, and marks the znode as dirty. Neither value ever decreases. */
-void tree_advance_child_counters(struct tree *tree, struct znode *node, struct slice path,
-                uint64_t sequence, zxid_t pzxid);
+void tree_advance_child_counters(struct tree *tree, struct znode *node,
+                                 struct slice path, uint64_t sequence,
+                                 zxid_t pzxid);
 struct znode *tree_find_mutable(struct tree *tree, struct slice path);
 /* Looks up path, given that its first len bytes are the path of `above`. Only
  * the remaining components are compared, so a search that descends a deep path

@@ -35,7 +35,8 @@ void watch_table_destroy(struct watch_table *table)
 void watch_add(struct watch_table *table, enum watch_kind kind,
                struct slice path, uint64_t conn_id)
 {
-    struct watch_path *entry = watch_path_add(table, watch_table_for_kind(kind), path);
+    struct watch_path *entry =
+        watch_path_add(table, watch_table_for_kind(kind), path);
     struct watch_conn *conn = watch_conn_add(table, conn_id);
 
     if (watch_find(table, entry, kind, conn) == 0) {
@@ -43,7 +44,8 @@ void watch_add(struct watch_table *table, enum watch_kind kind,
     }
 }
 
-static bool watcher_type_matches(enum zk_watcher_type type, enum watch_kind kind)
+static bool watcher_type_matches(enum zk_watcher_type type,
+                                 enum watch_kind kind)
 {
     switch (type) {
         case ZK_WATCHER_CHILDREN:
@@ -60,10 +62,12 @@ static bool watcher_type_matches(enum zk_watcher_type type, enum watch_kind kind
     return false;
 }
 
-static uint32_t find_watch(const struct watch_table *table, enum watch_kind kind,
-                          struct slice path, uint64_t conn_id)
+static uint32_t find_watch(const struct watch_table *table,
+                           enum watch_kind kind, struct slice path,
+                           uint64_t conn_id)
 {
-    return watch_find(table, watch_path_find(table, watch_table_for_kind(kind), path),
+    return watch_find(table,
+                      watch_path_find(table, watch_table_for_kind(kind), path),
                       kind, watch_conn_find(table, conn_id));
 }
 
@@ -126,10 +130,12 @@ static void add_recipient(struct watch_table *table, struct watch_conn *conn)
 
 /* Triggers and removes up to *max one-shot watches on path, and subtracts their
  * number from *max. Returns false if more remain. */
-static bool fire_one_shot_watches(struct watch_table *table, enum watch_kind kind,
-                        struct slice path, size_t *max)
+static bool fire_one_shot_watches(struct watch_table *table,
+                                  enum watch_kind kind, struct slice path,
+                                  size_t *max)
 {
-    struct watch_path *entry = watch_path_find(table, watch_table_for_kind(kind), path);
+    struct watch_path *entry =
+        watch_path_find(table, watch_table_for_kind(kind), path);
     uint32_t number = entry == NULL ? 0 : entry->first[watch_list_index(kind)];
 
     for (; number != 0 && *max > 0; --*max) {
@@ -143,8 +149,9 @@ static bool fire_one_shot_watches(struct watch_table *table, enum watch_kind kin
     return number == 0;
 }
 
-static void add_watchers_of_entry(struct watch_table *table, enum watch_kind kind,
-                         const struct watch_path *entry)
+static void add_watchers_of_entry(struct watch_table *table,
+                                  enum watch_kind kind,
+                                  const struct watch_path *entry)
 {
     uint32_t number = entry == NULL ? 0 : entry->first[watch_list_index(kind)];
 
@@ -153,17 +160,18 @@ static void add_watchers_of_entry(struct watch_table *table, enum watch_kind kin
     }
 }
 
-static void fire_persistent_watches(struct watch_table *table, enum watch_kind kind,
-                          struct slice path)
+static void fire_persistent_watches(struct watch_table *table,
+                                    enum watch_kind kind, struct slice path)
 {
-    add_watchers_of_entry(table, kind, watch_path_find(table, watch_table_for_kind(kind), path));
+    add_watchers_of_entry(
+        table, kind, watch_path_find(table, watch_table_for_kind(kind), path));
 }
 
 /* Returns the hashes of all ancestors of path, computed in one pass. Hashing
  * each ancestor separately would take time quadratic in the depth. */
 static uint64_t *hash_ancestors(const struct watch_table *table,
-                              struct slice path, struct arena *arena,
-                              size_t *count)
+                                struct slice path, struct arena *arena,
+                                size_t *count)
 {
     uint64_t hash = table->hash_seed;
     uint64_t *hashes;
@@ -188,7 +196,7 @@ static uint64_t *hash_ancestors(const struct watch_table *table,
 /* Triggers the recursive watches on path and on each of its ancestors up to the
  * root. */
 static void fire_recursive_watches(struct watch_table *table, struct slice path,
-                         struct arena *arena)
+                                   struct arena *arena)
 {
     const enum watch_kind kind = WATCH_PERSISTENT_RECURSIVE;
     uint64_t *hashes;
@@ -205,8 +213,9 @@ static void fire_recursive_watches(struct watch_table *table, struct slice path,
     for (path = path_parent(path); path.len > 1; path = path_parent(path)) {
         CHECK(count > 0);
         add_watchers_of_entry(table, kind,
-                     watch_path_find_hashed(table, watch_table_for_kind(kind), path,
-                                            hashes[--count]));
+                              watch_path_find_hashed(table,
+                                                     watch_table_for_kind(kind),
+                                                     path, hashes[--count]));
     }
     fire_persistent_watches(table, kind, path);
 }

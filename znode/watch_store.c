@@ -118,7 +118,8 @@ static uint64_t index_hash(const struct watch_table *table,
                            const struct watch_path *path, enum watch_kind kind,
                            uint64_t conn_id)
 {
-    uint64_t path_and_kind = (uint64_t)path->link.hash << 2 | ((unsigned)kind & 3);
+    uint64_t path_and_kind =
+        (uint64_t)path->link.hash << 2 | ((unsigned)kind & 3);
 
     return hash_number(hash_number(table->hash_seed, path_and_kind), conn_id);
 }
@@ -141,11 +142,12 @@ uint32_t watch_find(const struct watch_table *table,
 {
     uint32_t number;
 
-    if (path == NULL || conn == NULL || path->first[watch_list_index(kind)] == 0) {
+    if (path == NULL || conn == NULL ||
+        path->first[watch_list_index(kind)] == 0) {
         return 0;
     }
-    number = *index_bucket(&table->index,
-                     index_hash(table, path, kind, conn->link.key.number));
+    number = *index_bucket(
+        &table->index, index_hash(table, path, kind, conn->link.key.number));
     while (number != 0) {
         const struct watch *watch = watch_at(table, number);
 
@@ -187,7 +189,7 @@ struct watch_conn *watch_conn_add(struct watch_table *table, uint64_t conn_id)
 }
 
 static uint64_t hash_watch(const struct watch_table *table,
-                        const struct watch *watch)
+                           const struct watch *watch)
 {
     return index_hash(table, watch->path, watch->kind,
                       watch->conn->link.key.number);
@@ -292,7 +294,8 @@ static void link_to_conn(struct watch_table *table, uint32_t number)
 /* Returns true if the watch's connection has a linked watch of the given kind
  * on the same path. */
 static bool conn_has_watch_of_kind(const struct watch_table *table,
-                      const struct watch *watch, enum watch_kind kind)
+                                   const struct watch *watch,
+                                   enum watch_kind kind)
 {
     const struct watch_path *path = watch->path;
 
@@ -305,8 +308,8 @@ static bool conn_has_watch_of_kind(const struct watch_table *table,
 
 /* Updates the watch counters for an added or removed watch. The watch must not
  * be in any list or in the index during this call. */
-static void update_watch_counts(struct watch_table *table, const struct watch *watch,
-                         bool added)
+static void update_watch_counts(struct watch_table *table,
+                                const struct watch *watch, bool added)
 {
     size_t one = added ? 1 : SIZE_MAX;
     enum watch_kind kind = watch->kind;
@@ -317,7 +320,8 @@ static void update_watch_counts(struct watch_table *table, const struct watch *w
     if (kind == WATCH_PERSISTENT_RECURSIVE) {
         table->recursive += one;
     }
-    if (kind != WATCH_CHILD && !conn_has_watch_of_kind(table, watch, WATCH_DATA) &&
+    if (kind != WATCH_CHILD &&
+        !conn_has_watch_of_kind(table, watch, WATCH_DATA) &&
         !conn_has_watch_of_kind(table, watch, WATCH_PERSISTENT) &&
         !conn_has_watch_of_kind(table, watch, WATCH_PERSISTENT_RECURSIVE)) {
         size_t before = conn->data_pairs;
@@ -330,8 +334,10 @@ static void update_watch_counts(struct watch_table *table, const struct watch *w
     }
     /* ZooKeeper counts a persistent watch in both the data table and the child
      * table. */
-    if ((kind == WATCH_CHILD && !conn_has_watch_of_kind(table, watch, WATCH_PERSISTENT)) ||
-        (kind == WATCH_PERSISTENT && !conn_has_watch_of_kind(table, watch, WATCH_CHILD))) {
+    if ((kind == WATCH_CHILD &&
+         !conn_has_watch_of_kind(table, watch, WATCH_PERSISTENT)) ||
+        (kind == WATCH_PERSISTENT &&
+         !conn_has_watch_of_kind(table, watch, WATCH_CHILD))) {
         table->child_pairs += one;
     }
 }
@@ -343,8 +349,8 @@ static bool is_watched(const struct watch_path *path)
 
 /* Adds `by` to the connection's memory usage. To subtract, pass a negated size,
  * which wraps around. */
-static void adjust_memory_usage(struct watch_table *table, struct watch_conn *conn,
-                         size_t by)
+static void adjust_memory_usage(struct watch_table *table,
+                                struct watch_conn *conn, size_t by)
 {
     conn->bytes += by;
     if (!conn->closed) {
@@ -431,7 +437,8 @@ static void unlink_from_conn(struct watch_table *table, uint32_t number)
     if (watch->conn_prev != 0) {
         watch_at(table, watch->conn_prev)->conn_next = watch->conn_next;
     } else {
-        watch->conn->first[watch_table_for_kind(watch->kind)] = watch->conn_next;
+        watch->conn->first[watch_table_for_kind(watch->kind)] =
+            watch->conn_next;
     }
 }
 
@@ -465,7 +472,8 @@ void watch_unlink(struct watch_table *table, uint32_t number)
         transfer_path_charge(table, watch);
     }
     if (!is_watched(path)) {
-        hash_table_remove(&table->paths[watch_table_for_kind(watch->kind)], &path->link);
+        hash_table_remove(&table->paths[watch_table_for_kind(watch->kind)],
+                          &path->link);
         mem_free(path);
     }
     if (conn->count == 0) {

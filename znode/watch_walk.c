@@ -18,7 +18,8 @@ static bool is_first_of_pair(const struct watch_table *table,
 
 /* Returns the first watch in the path's lists, starting at the given list
  * index, or 0 if those lists are empty. */
-static uint32_t first_watch_from_list(const struct watch_path *path, size_t list)
+static uint32_t first_watch_from_list(const struct watch_path *path,
+                                      size_t list)
 {
     while (list < WATCH_LISTS && path->first[list] == 0) {
         list++;
@@ -31,13 +32,14 @@ static uint32_t first_watch_from_list(const struct watch_path *path, size_t list
  * approximates memory order. Following the hash table would cause several cache
  * misses per watch. */
 static const struct watch *next_watch_by_path(const struct watch_table *table,
-                                         const struct watch *at)
+                                              const struct watch *at)
 {
     uint32_t number = 0;
 
     if (at != NULL) {
         number = at->next != 0 ? at->next
-                               : first_watch_from_list(at->path, watch_list_index(at->kind) + 1);
+                               : first_watch_from_list(
+                                     at->path, watch_list_index(at->kind) + 1);
         if (number != 0) {
             return watch_at(table, number);
         }
@@ -55,7 +57,7 @@ static const struct watch *next_watch_by_path(const struct watch_table *table,
 }
 
 static bool fill_watch_view(const void **cursor, const struct watch *at,
-                 struct watch_view *view)
+                            struct watch_view *view)
 {
     *cursor = at;
     if (at == NULL) {
@@ -78,7 +80,7 @@ bool watch_next_by_path(const struct watch_table *table, const void **cursor,
 }
 
 static const struct watch *next_watch_by_conn(const struct watch_table *table,
-                                         const struct watch *at)
+                                              const struct watch *at)
 {
     struct map_link *link;
 

@@ -88,7 +88,8 @@ static bool type_is_valid(struct slice type)
             return true;
         }
     }
-    if (type.len > 4 && equals_keyword_nocase(slice_make(type.ptr, 4), "OID.")) {
+    if (type.len > 4 &&
+        equals_keyword_nocase(slice_make(type.ptr, 4), "OID.")) {
         type = slice_after(type, 4);
     }
     return is_oid(type);
@@ -113,7 +114,7 @@ static bool consume_escape(struct slice *rest)
  * `ends`. Returns false on a forbidden character or an invalid escape
  * sequence. */
 static bool consume_text(struct slice *rest, const char *ends,
-                      const char *forbidden)
+                         const char *forbidden)
 {
     while (rest->len > 0 && !is_one_of(*rest->ptr, ends)) {
         if (is_one_of(*rest->ptr, forbidden)) {

@@ -13,8 +13,8 @@
 #define LAG_MAX 10000
 #define CERTIFICATE_DAYS 14
 #define SYNC_MS_MAX 250
-/* The number of leader elections per ELECTIONS_PERIOD_MS that is tolerated without
- * a warning. A rolling restart stays within this limit. */
+/* The number of leader elections per ELECTIONS_PERIOD_MS that is tolerated
+ * without a warning. A rolling restart stays within this limit. */
 #define ELECTIONS_MAX 4
 #define ELECTIONS_PERIOD_MS 600000
 
@@ -46,7 +46,7 @@ static int64_t parse_number_field(const char *text, const char *key)
 /* Copies value up to the first character in ends. Does nothing if value is
  * NULL. */
 static void copy_token(const char *value, const char *ends, char *to,
-                      size_t size)
+                       size_t size)
 {
     if (value != NULL) {
         (void)snprintf(to, size, "%.*s", (int)strcspn(value, ends), value);
@@ -64,16 +64,17 @@ static void strip_commit_hash(char *version)
     }
 }
 
-static void parse_history_fields(struct server_history *history, const char *hlth)
+static void parse_history_fields(struct server_history *history,
+                                 const char *hlth)
 {
     const char *since = find_value(hlth, "history_since\t");
     const char *gap = hlth;
     char *rest;
 
     copy_token(find_value(hlth, "history\t"), "\r\n", history->state,
-              sizeof(history->state));
+               sizeof(history->state));
     copy_token(find_value(hlth, "history_reason\t"), "\r\n", history->reason,
-              sizeof(history->reason));
+               sizeof(history->reason));
     history->bytes = parse_number_field(hlth, "history_bytes\t");
     history->bytes_max = parse_number_field(hlth, "history_max_bytes\t");
     history->since = STATE_UNKNOWN;
@@ -109,13 +110,14 @@ static void parse_health_fields(struct server_state *state, const char *hlth)
     state->uptime_ms = parse_number_field(hlth, "uptime_ms\t");
     state->members_absent = parse_number_field(hlth, "members_absent\t");
     state->certificate_days = parse_number_field(hlth, "certificate_days\t");
-    state->certificate_ended = parse_number_field(hlth, "certificate_ended\t") == 1;
+    state->certificate_ended =
+        parse_number_field(hlth, "certificate_ended\t") == 1;
     copy_token(find_value(hlth, "waits\t"), "\r\n", state->waits,
-              sizeof(state->waits));
+               sizeof(state->waits));
 }
 
-void diagnose_parse_replies(struct server_state *state, const char *srvr, const char *mntr,
-                const char *hlth)
+void diagnose_parse_replies(struct server_state *state, const char *srvr,
+                            const char *mntr, const char *hlth)
 {
     const char *zxid = find_value(srvr, "Zxid: ");
     const char *latency = find_value(srvr, "Latency min/avg/max: ");
@@ -123,9 +125,9 @@ void diagnose_parse_replies(struct server_state *state, const char *srvr, const 
     *state = (struct server_state){.lag = STATE_UNKNOWN};
     state->answered = true;
     copy_token(find_value(srvr, "Mode: "), " \r\n", state->role,
-              sizeof(state->role));
-    copy_token(find_value(srvr, "Zookeeper version: "), ", \r\n", state->version,
-              sizeof(state->version));
+               sizeof(state->role));
+    copy_token(find_value(srvr, "Zookeeper version: "), ", \r\n",
+               state->version, sizeof(state->version));
     strip_commit_hash(state->version);
     state->zxid = zxid == NULL ? 0 : strtoull(zxid, NULL, 16);
     state->connections = parse_number_field(srvr, "Connections: ");
@@ -221,8 +223,8 @@ static int64_t compute_lag(uint64_t zxid, uint64_t leader)
 }
 
 /* Returns the recommended action for a server that is not serving clients.
- * waits is a message from zab_describe_wait_reason(), and is matched by its prefix. Returns
- * NULL if the condition resolves without intervention. */
+ * waits is a message from zab_describe_wait_reason(), and is matched by its
+ * prefix. Returns NULL if the condition resolves without intervention. */
 static const char *advice_for_wait(const char *waits)
 {
     static const struct {
@@ -269,7 +271,8 @@ static void set_problem(struct server_state *state, const char *problem,
 
 /* Records the server's most serious problem, unless it already has one. */
 static void diagnose_problem(struct server_state *state,
-                         const struct server_state *leader, bool refuses_writes)
+                             const struct server_state *leader,
+                             bool refuses_writes)
 {
     if (state->problem[0] != '\0') {
         return;
@@ -311,8 +314,8 @@ static bool is_serving(const struct server_state *state)
  * that are known not to be serving report their own problem, so they are not
  * counted here. */
 static void check_missing_followers(struct server_state *leader,
-                                   const struct server_state *states,
-                                   size_t count)
+                                    const struct server_state *states,
+                                    size_t count)
 {
     int64_t missing = leader->voters - 1 - leader->synced_followers;
 
@@ -401,7 +404,8 @@ static void diagnose_warning(struct server_state *state)
                        (long long)state->rejoins);
         advice = "its machine or its network pauses: event=role in its log "
                  "says when, and peer_down in the leader's why";
-    } else if (state->rejoins == STATE_UNKNOWN && state->looks > ELECTIONS_MAX) {
+    } else if (state->rejoins == STATE_UNKNOWN &&
+               state->looks > ELECTIONS_MAX) {
         (void)snprintf(state->warning, sizeof(state->warning),
                        "it looked for a leader %lld times in ten minutes",
                        (long long)state->looks);
@@ -469,7 +473,8 @@ static void check_leader_changes(struct server_state *states, size_t count)
 /* Corrects the diagnosis when a formerly standalone server joins new, empty
  * servers. The empty servers report that data was lost, but the operator must
  * act on the server that has the data, so their advice is removed. */
-static void correct_data_loss_diagnosis(struct server_state *states, size_t count)
+static void correct_data_loss_diagnosis(struct server_state *states,
+                                        size_t count)
 {
     static const char one[] = "only this server has data";
     static const char others[] = "too many voters have lost their data";
@@ -499,7 +504,7 @@ static bool is_member(const struct server_state *state)
 /* Returns true if the server runs standalone although other servers form an
  * ensemble. Its clients then see a different data tree. */
 static bool is_stray_standalone(const struct server_state *state,
-                         const struct server_state *states, size_t count)
+                                const struct server_state *states, size_t count)
 {
     bool members = false;
 

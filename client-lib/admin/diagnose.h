@@ -1,7 +1,7 @@
 /* Diagnoses the health of an ensemble from its servers' replies to four-letter
  * commands. Both Corral and ZooKeeper servers are supported. The caller parses
- * each server's replies with diagnose_parse_replies(), and then compares the servers with
- * diagnose_ensemble(). This module performs no I/O. */
+ * each server's replies with diagnose_parse_replies(), and then compares the
+ * servers with diagnose_ensemble(). This module performs no I/O. */
 #ifndef CORRAL_CLIENT_LIB_ADMIN_DIAGNOSE_H
 #define CORRAL_CLIENT_LIB_ADMIN_DIAGNOSE_H
 
@@ -78,8 +78,8 @@ struct server_state {
 
 /* Initializes state from a server's replies to srvr, mntr and hlth. mntr and
  * hlth are NULL if the server did not reply to them. */
-void diagnose_parse_replies(struct server_state *state, const char *srvr, const char *mntr,
-                const char *hlth);
+void diagnose_parse_replies(struct server_state *state, const char *srvr,
+                            const char *mntr, const char *hlth);
 /* Returns true if the reply to srvr or envi names a release that supports
  * hlth. */
 bool diagnose_supports_hlth(const char *reply);

@@ -74,7 +74,8 @@ static void free_update(struct fence_update *update)
 }
 
 /* Reports the result to the caller and frees the operation. */
-static void complete_update(struct fence_update *update, int code, const char *why)
+static void complete_update(struct fence_update *update, int code,
+                            const char *why)
 {
     update->change->why = why;
     update->done(update->arg, &(struct corral_result){.code = code});
@@ -102,7 +103,7 @@ static const char *explain_invalid_acl(const struct corral_acl_list *acl)
 
 /* Returns a static message that explains why the multi failed, or NULL. */
 static const char *explain_multi_error(const struct fence_update *update,
-                                 const struct corral_result *result)
+                                       const struct corral_result *result)
 {
     switch (result->code) {
         case CORRAL_INVALID_ACL:
@@ -131,8 +132,8 @@ static int read_fences(struct fence_update *update)
 {
     fence_list_finish(&update->list);
     update->tries++;
-    return fence_list_read(update->client, update->change->path,
-                           &update->list, on_fences_read, update);
+    return fence_list_read(update->client, update->change->path, &update->list,
+                           on_fences_read, update);
 }
 
 static void on_fences_written(void *arg, const struct corral_result *result)
@@ -144,7 +145,8 @@ static void on_fences_written(void *arg, const struct corral_result *result)
         code != CORRAL_NOT_EMPTY) {
         complete_update(update, code, explain_multi_error(update, result));
     } else if (update->tries == TRIES) {
-        complete_update(update, CORRAL_BAD_VERSION,
+        complete_update(
+            update, CORRAL_BAD_VERSION,
             "somebody else changes fences at this moment: try again");
     } else if ((code = read_fences(update)) != CORRAL_OK) {
         complete_update(update, code, NULL);
@@ -158,7 +160,7 @@ static struct corral_op make_delete_op(const char *path)
 }
 
 static struct corral_op make_create_op(const char *path,
-                                 const struct corral_acl_list *acl)
+                                       const struct corral_acl_list *acl)
 {
     return (struct corral_op){
         .type = CORRAL_OP_CREATE, .path = path, .create.acl = acl};
@@ -241,8 +243,9 @@ static void on_fences_read(void *arg, const struct corral_result *result)
     }
     if (update->list.parent == FENCES_PARENT_FOREIGN) {
         complete_update(update, CORRAL_NODE_EXISTS,
-            "somebody has made a node " FENCES_PATH " for another purpose: "
-            "save what it has, then corral deleteall " FENCES_PATH);
+                        "somebody has made a node " FENCES_PATH
+                        " for another purpose: "
+                        "save what it has, then corral deleteall " FENCES_PATH);
         return;
     }
     if (check_fence_exists(change) != NULL) {

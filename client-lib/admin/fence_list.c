@@ -69,8 +69,8 @@ static void read_next_acl(struct fence_reader *reader)
         complete_read(reader, CORRAL_OK);
         return;
     }
-    node = copy_slice_to_string(fence_node_path(slice_from_text(fence->path), fence->kind,
-                                   reader->arena));
+    node = copy_slice_to_string(fence_node_path(slice_from_text(fence->path),
+                                                fence->kind, reader->arena));
     code = corral_get_acl(reader->client, node, on_acl, reader);
     mem_free(node);
     complete_on_error(reader, code);
@@ -111,7 +111,8 @@ static void on_fence_names(void *arg, const struct corral_result *result)
     struct fence_list *list = reader->list;
 
     if (result->code != CORRAL_OK) {
-        complete_read(reader, result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code);
+        complete_read(reader, result->code == CORRAL_NO_NODE ? CORRAL_OK
+                                                             : result->code);
         return;
     }
     list->children = result->names_count;
@@ -123,8 +124,8 @@ static void on_fence_names(void *arg, const struct corral_result *result)
         if (fence_name_parse(slice_from_text(result->names[i]), reader->arena,
                              &path, &kind) &&
             fence_overlaps_path(path, reader->path)) {
-            list->items[list->count++] =
-                (struct listed_fence){.path = copy_slice_to_string(path), .kind = kind};
+            list->items[list->count++] = (struct listed_fence){
+                .path = copy_slice_to_string(path), .kind = kind};
         }
     }
     qsort(list->items, list->count, sizeof(*list->items), compare_fences);
@@ -135,10 +136,11 @@ static void on_report(void *arg, const struct corral_result *result)
 {
     struct fence_reader *reader = arg;
 
-    complete_on_error(reader, result->code != CORRAL_OK
-                              ? result->code
-                              : corral_children(reader->client, FENCES_PATH,
-                                                NULL, on_fence_names, reader));
+    complete_on_error(reader,
+                      result->code != CORRAL_OK
+                          ? result->code
+                          : corral_children(reader->client, FENCES_PATH, NULL,
+                                            on_fence_names, reader));
 }
 
 /* Returns true if /zookeeper/fences has the ACL that marks it as the parent of
@@ -158,7 +160,8 @@ static void on_parent_acl(void *arg, const struct corral_result *result)
     struct fence_reader *reader = arg;
 
     if (result->code != CORRAL_OK) {
-        complete_read(reader, result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code);
+        complete_read(reader, result->code == CORRAL_NO_NODE ? CORRAL_OK
+                                                             : result->code);
     } else if (!is_fences_parent(result)) {
         reader->list->parent = FENCES_PARENT_FOREIGN;
         complete_read(reader, CORRAL_OK);
@@ -167,8 +170,9 @@ static void on_parent_acl(void *arg, const struct corral_result *result)
          * that do not enforce them. Request the fence report to detect this,
          * because such servers do not support it. */
         reader->list->parent = FENCES_PARENT_OURS;
-        complete_on_error(reader, client_report(reader->client, ZK_OP_LOAD,
-                                            FENCES_QUERY, on_report, reader));
+        complete_on_error(reader,
+                          client_report(reader->client, ZK_OP_LOAD,
+                                        FENCES_QUERY, on_report, reader));
     }
 }
 
@@ -178,11 +182,11 @@ static void on_synced(void *arg, const struct corral_result *result)
 {
     struct fence_reader *reader = arg;
 
-    complete_on_error(
-        reader,
-        result->code != CORRAL_OK && result->code != CORRAL_NOT_READ_ONLY
-            ? result->code
-            : corral_get_acl(reader->client, FENCES_PATH, on_parent_acl, reader));
+    complete_on_error(reader, result->code != CORRAL_OK &&
+                                      result->code != CORRAL_NOT_READ_ONLY
+                                  ? result->code
+                                  : corral_get_acl(reader->client, FENCES_PATH,
+                                                   on_parent_acl, reader));
 }
 
 int fence_list_read(struct corral *client, const char *path,
@@ -192,10 +196,10 @@ int fence_list_read(struct corral *client, const char *path,
     int code;
 
     *reader = (struct fence_reader){.client = client,
-                                .list = list,
-                                .arena = arena_create(4096),
-                                .done = done,
-                                .arg = arg};
+                                    .list = list,
+                                    .arena = arena_create(4096),
+                                    .done = done,
+                                    .arg = arg};
     reader->path = arena_copy(reader->arena, slice_from_text(path));
     /* Sync first, because the latest change may have been made through another
      * server. */
@@ -242,7 +246,7 @@ struct listed_fence *fence_list_find(const struct fence_list *list,
 /* ---- Counts of denied requests ---- */
 
 static void add_client_denials(struct listed_fence *fence, const char *name,
-                         int64_t requests)
+                               int64_t requests)
 {
     for (size_t i = 0; i < fence->clients_count; i++) {
         if (strcmp(fence->clients[i].name, name) == 0) {
@@ -277,7 +281,7 @@ static void add_report_line(struct fence_list *list, const cJSON *line)
 
         if (name != NULL) {
             add_client_denials(fence, name,
-                         (int64_t)json_get_number(client, "requests", 0));
+                               (int64_t)json_get_number(client, "requests", 0));
         }
     }
 }

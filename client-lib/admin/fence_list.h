@@ -23,8 +23,8 @@ struct listed_fence {
     char *path;
     enum fence_kind kind;
     struct corral_result *node; /* the ACL and stat of the fence's znode */
-    /* The denied requests, set by fence_list_add_denials(). Clients are sorted by
-     * their number of denied requests, highest first. */
+    /* The denied requests, set by fence_list_add_denials(). Clients are sorted
+     * by their number of denied requests, highest first. */
     int64_t refused;
     struct refused_client *clients;
     size_t clients_count, clients_capacity;

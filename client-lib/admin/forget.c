@@ -8,8 +8,8 @@
  * fails. For a non-recursive request, also limits options to older versions, so
  * that the current value, which has replaced the secret, is not redacted. */
 static bool check_live_tree(struct corral *client,
-                         const struct forget_request *request,
-                         struct corral_history_options *options)
+                            const struct forget_request *request,
+                            struct corral_history_options *options)
 {
     struct corral_result *result = NULL;
     int code = corral_exists_wait(client, request->path, NULL, &result);
@@ -29,7 +29,8 @@ static bool check_live_tree(struct corral *client,
     return has;
 }
 
-static int redact_on_server(struct corral *client, const void *arg, struct report *report)
+static int redact_on_server(struct corral *client, const void *arg,
+                            struct report *report)
 {
     const struct forget_request *request = arg;
     struct corral_history_options options = {
@@ -54,10 +55,11 @@ static int redact_on_server(struct corral *client, const void *arg, struct repor
 }
 
 int forget_on_all_servers(const struct server_access *access,
-                      const struct forget_request *request,
-                      struct reports *reports, const char **why)
+                          const struct forget_request *request,
+                          struct reports *reports, const char **why)
 {
-    return reports_collect_with(access, redact_on_server, request, reports, why);
+    return reports_collect_with(access, redact_on_server, request, reports,
+                                why);
 }
 
 bool forget_is_replicated(const struct reports *reports)
@@ -73,7 +75,7 @@ bool forget_is_replicated(const struct reports *reports)
 
 /* Writes an array of the servers whose report has the given flag. */
 static void write_servers_with_flag(const struct reports *reports, int note,
-                        const char *key, struct json *json)
+                                    const char *key, struct json *json)
 {
     json_open(json, key, '[');
     for (size_t i = 0; i < reports->count; i++) {
@@ -94,7 +96,8 @@ void forget_json(const struct reports *reports, struct json *json)
     reports_json(reports, json);
     json_bool(json, "still_in_tree", (notes & FORGET_STILL_IN_TREE) != 0);
     json_bool(json, "replicated", forget_is_replicated(reports));
-    write_servers_with_flag(reports, CORRAL_PAGE_STILL_ON_DISK, "still_on_disk", json);
+    write_servers_with_flag(reports, CORRAL_PAGE_STILL_ON_DISK, "still_on_disk",
+                            json);
     write_servers_with_flag(reports, CORRAL_PAGE_HAS_ARCHIVE, "archives", json);
     json_text(json, "backups", FORGET_BACKUPS);
 }

@@ -17,11 +17,11 @@ struct forget_request {
 };
 
 /* Redacts the values on all servers, and returns one report per server. Errors
- * are the same as for reports_collect(). A server whose history is disabled counts
- * as a failure, because it may still have history files. */
+ * are the same as for reports_collect(). A server whose history is disabled
+ * counts as a failure, because it may still have history files. */
 int forget_on_all_servers(const struct server_access *access,
-                      const struct forget_request *request,
-                      struct reports *reports, const char **why);
+                          const struct forget_request *request,
+                          struct reports *reports, const char **why);
 /* Returns true if any server has replicated the redaction. */
 bool forget_is_replicated(const struct reports *reports);
 /* Writes the fields of reports_json() to the current JSON object, followed by

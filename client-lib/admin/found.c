@@ -130,7 +130,7 @@ void found_json_sums(struct json *json, const struct found_sums *sums)
 }
 
 void found_json_summary(struct json *json, const struct search_request *asked,
-                    const struct found_totals *totals)
+                        const struct found_totals *totals)
 {
     if (asked->sums) {
         found_json_sums(json, &totals->found);

@@ -61,6 +61,6 @@ void found_json(struct json *json, int32_t kind,
 void found_json_sums(struct json *json, const struct found_sums *sums);
 /* Writes the JSON fields of the summary line that ends the output. */
 void found_json_summary(struct json *json, const struct search_request *asked,
-                    const struct found_totals *totals);
+                        const struct found_totals *totals);
 
 #endif

@@ -124,7 +124,8 @@ void json_feed_event(struct json *json, const struct corral_feed_event *event)
     }
     if (event->type == CORRAL_FEED_END) {
         json_error_with_message(json, event->code,
-                      event->reason[0] != '\0' ? event->reason
-                                               : corral_code_text(event->code));
+                                event->reason[0] != '\0'
+                                    ? event->reason
+                                    : corral_code_text(event->code));
     }
 }

@@ -86,7 +86,8 @@ void json_acl(struct json *json, const char *key, const struct corral_acl *acl,
     json_close(json, ']');
 }
 
-static void write_limit_if_set(struct json *json, const char *key, int64_t value)
+static void write_limit_if_set(struct json *json, const char *key,
+                               int64_t value)
 {
     if (value >= 0) {
         json_int(json, key, value);

@@ -26,7 +26,8 @@ void json_quota(struct json *json, const struct quota *quota);
  * message unless it is NULL. */
 void json_error(struct json *json, int code, const char *about);
 void json_error_with_message(struct json *json, int code, const char *message);
-int http_status_for_code(int code); /* Returns the HTTP status for a client error code. */
+int http_status_for_code(
+    int code); /* Returns the HTTP status for a client error code. */
 
 /* The following functions look up a field of a parsed object. They return NULL
  * if the field is missing or object is NULL. */

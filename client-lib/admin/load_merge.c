@@ -66,7 +66,7 @@ static bool names_equal(const char *a, const char *b)
 /* Adds requests and bytes to the entry with the given name, and creates the
  * entry if necessary. */
 static void add_rate(struct rates *rates, const char *name, double requests,
-                double bytes)
+                     double bytes)
 {
     size_t i = 0;
 
@@ -104,16 +104,17 @@ static int compare_by_latency(const void *a, const void *b)
     return left < right ? 1 : left > right ? -1 : 0;
 }
 
-static void add_top_list(struct rates *rates, const cJSON *server, const char *list,
-                     const char *key, double seconds)
+static void add_top_list(struct rates *rates, const cJSON *server,
+                         const char *list, const char *key, double seconds)
 {
     const cJSON *loudest = json_get(server, "loudest");
     const cJSON *item;
 
     cJSON_ArrayForEach(item, json_get(loudest, list))
     {
-        add_rate(rates, json_get_text(item, key), get_number(item, "requests") / seconds,
-            get_number(item, "bytes") / seconds);
+        add_rate(rates, json_get_text(item, key),
+                 get_number(item, "requests") / seconds,
+                 get_number(item, "bytes") / seconds);
     }
 }
 
@@ -128,8 +129,8 @@ static void add_server_report(struct merge *merge, const cJSON *server)
     cJSON_ArrayForEach(item, json_get(server, "operations"))
     {
         if (is_valid_key(item->string) && cJSON_IsNumber(item)) {
-            add_rate(&merge->operations, item->string, item->valuedouble / seconds,
-                0);
+            add_rate(&merge->operations, item->string,
+                     item->valuedouble / seconds, 0);
         }
     }
     add_top_list(&merge->addresses, server, "addresses", "address", seconds);
@@ -227,7 +228,7 @@ static bool describe_missing_servers(const struct merge *merge, struct buf *out)
 /* Returns the index of the server with the highest p99 latency for kind, which
  * is "reads" or "writes". */
 static size_t find_slowest_server(const struct merge *merge, const char *kind,
-                           double *p99_ms)
+                                  double *p99_ms)
 {
     size_t found = 0;
 
@@ -306,7 +307,8 @@ static bool describe_slowest_request(const struct merge *merge, struct buf *out)
     if (slowest != NULL) {
         buf_printf(out, "One request at %s took %.1f s%s.",
                    merge->reports->items[at].server,
-                   get_number(slowest, "ms") / 1000, explain_write_latency(slowest));
+                   get_number(slowest, "ms") / 1000,
+                   explain_write_latency(slowest));
     }
     return slowest != NULL;
 }
@@ -330,7 +332,7 @@ static bool describe_slow_reads(const struct merge *merge, struct buf *out)
  * or NULL if there is none. A list with a single entry has no dominant
  * entry. */
 static const struct rate *find_dominant_by_requests(const struct merge *merge,
-                                    const struct rates *rates)
+                                                    const struct rates *rates)
 {
     return rates->count > 1 && merge->requests >= BUSY_REQUESTS_PER_SECOND &&
                    rates->items[0].name != NULL &&
@@ -342,8 +344,8 @@ static const struct rate *find_dominant_by_requests(const struct merge *merge,
 /* Returns the fraction of all requests that rate accounts for. The rates are
  * sampled, so their sum can exceed the total, in which case the sum is used as
  * the total. */
-static double request_share(const struct merge *merge, const struct rates *rates,
-                       const struct rate *rate)
+static double request_share(const struct merge *merge,
+                            const struct rates *rates, const struct rate *rate)
 {
     double all = 0;
 
@@ -356,16 +358,20 @@ static double request_share(const struct merge *merge, const struct rates *rates
 
 static bool describe_dominant_client(const struct merge *merge, struct buf *out)
 {
-    const struct rate *address = find_dominant_by_requests(merge, &merge->addresses);
-    const struct rate *identity = find_dominant_by_requests(merge, &merge->identities);
-    const struct rate *subtree = find_dominant_by_requests(merge, &merge->subtrees);
+    const struct rate *address =
+        find_dominant_by_requests(merge, &merge->addresses);
+    const struct rate *identity =
+        find_dominant_by_requests(merge, &merge->identities);
+    const struct rate *subtree =
+        find_dominant_by_requests(merge, &merge->subtrees);
 
     if (address != NULL) {
         buf_printf(
             out,
             "%s makes %.0f %% of all requests: corral sessions --address "
             "%s",
-            address->name, request_share(merge, &merge->addresses, address) * 100,
+            address->name,
+            request_share(merge, &merge->addresses, address) * 100,
             address->name);
     } else if (identity != NULL) {
         /* Keep the identity out of the suggested command, because the client
@@ -424,7 +430,8 @@ static void build_summary(const struct merge *merge, struct buf *out)
         describe_load_source(merge, out);
         return;
     }
-    if (describe_dominant_client(merge, out) || describe_slowest_request(merge, out)) {
+    if (describe_dominant_client(merge, out) ||
+        describe_slowest_request(merge, out)) {
         return;
     }
     buf_append_text(out, "Nothing stands out.");
@@ -442,7 +449,8 @@ static void write_rate(struct json *json, const char *key, double value)
     json_double(json, key, (double)(int64_t)(value * 10 + 0.5) / 10);
 }
 
-static void copy_json_value(struct json *json, const char *key, const cJSON *value)
+static void copy_json_value(struct json *json, const char *key,
+                            const cJSON *value)
 {
     const cJSON *item;
 
@@ -484,7 +492,8 @@ static void write_top_clients(const struct merge *merge, struct json *json)
     json_open(json, "loudest", '{');
     for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
         json_open(json, lists[i].list, '[');
-        for (size_t k = 0; k < lists[i].rates->count && k < TOP_CLIENTS_MAX; k++) {
+        for (size_t k = 0; k < lists[i].rates->count && k < TOP_CLIENTS_MAX;
+             k++) {
             const struct rate *rate = &lists[i].rates->items[k];
             double share = request_share(merge, lists[i].rates, rate);
 
@@ -508,7 +517,8 @@ static void copy_unmerged_fields(struct json *json, const cJSON *object)
 
     cJSON_ArrayForEach(field, object)
     {
-        if (is_valid_key(field->string) && strcmp(field->string, "server") != 0 &&
+        if (is_valid_key(field->string) &&
+            strcmp(field->string, "server") != 0 &&
             strcmp(field->string, "problem") != 0 &&
             strcmp(field->string, "slowest") != 0 &&
             strcmp(field->string, "loudest") != 0) {
@@ -547,7 +557,7 @@ static void write_slowest_requests(const struct merge *merge, struct json *json)
 }
 
 static void write_server_report(const struct report *report, const cJSON *read,
-                       struct json *json)
+                                struct json *json)
 {
     json_open(json, NULL, '{');
     json_text(json, "server", report->server);
@@ -559,7 +569,8 @@ static void write_server_report(const struct report *report, const cJSON *read,
     json_close(json, '}');
 }
 
-void load_merge(const struct reports *reports, bool show_clients, struct json *json)
+void load_merge(const struct reports *reports, bool show_clients,
+                struct json *json)
 {
     struct buf summary = {0};
     struct merge merge;
@@ -577,7 +588,7 @@ void load_merge(const struct reports *reports, bool show_clients, struct json *j
     json_open(json, "operations_per_second", '{');
     for (size_t i = 0; i < merge.operations.count; i++) {
         write_rate(json, merge.operations.items[i].name,
-                 merge.operations.items[i].requests);
+                   merge.operations.items[i].requests);
     }
     json_close(json, '}');
     write_top_clients(&merge, json);

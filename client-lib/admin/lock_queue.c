@@ -18,8 +18,9 @@ int64_t lock_queue_node_age_ms(const struct corral_result *node)
     return age < 0 ? 0 : age;
 }
 
-const struct listed_session *lock_queue_find_session(const struct corral_result *node,
-                                               const struct session_list *list)
+const struct listed_session *
+lock_queue_find_session(const struct corral_result *node,
+                        const struct session_list *list)
 {
     for (size_t i = 0; list != NULL && i < list->count; i++) {
         if (node->stat != NULL &&
@@ -31,7 +32,8 @@ const struct listed_session *lock_queue_find_session(const struct corral_result 
 }
 
 void lock_queue_node_json(const struct corral_result *node,
-                    const struct listed_session *session, struct json *json)
+                          const struct listed_session *session,
+                          struct json *json)
 {
     const struct corral_stat *stat = node->stat;
 

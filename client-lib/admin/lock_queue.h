@@ -13,11 +13,13 @@
 int64_t lock_queue_node_age_ms(const struct corral_result *node);
 /* Returns the session in list that owns the znode, or NULL if it is not listed.
  * list may be NULL. */
-const struct listed_session *lock_queue_find_session(const struct corral_result *node,
-                                               const struct session_list *list);
+const struct listed_session *
+lock_queue_find_session(const struct corral_result *node,
+                        const struct session_list *list);
 /* Writes the znode and its client to the current JSON object. session may be
  * NULL. */
 void lock_queue_node_json(const struct corral_result *node,
-                    const struct listed_session *session, struct json *json);
+                          const struct listed_session *session,
+                          struct json *json);
 
 #endif

@@ -188,8 +188,8 @@ static uint16_t find_port(const struct host_name *names, size_t count,
 
 /* Returns true if the client port of any member is one of the ports in
  * names. */
-static bool any_member_uses_port(const char *text, const struct host_name *names,
-                           size_t count)
+static bool any_member_uses_port(const char *text,
+                                 const struct host_name *names, size_t count)
 {
     struct client_endpoint end;
     char port[8];
@@ -216,7 +216,7 @@ static size_t count_hosts(struct slice hosts)
 }
 
 size_t members_client_addresses(const char *text, const char *given, bool tls,
-                       struct buf *out)
+                                struct buf *out)
 {
     const struct host_name *names;
     struct client_endpoint end;
@@ -247,13 +247,15 @@ size_t members_client_addresses(const char *text, const char *given, bool tls,
         /* A wildcard address such as 0.0.0.0 is not reachable from other
          * machines. Assume that it belongs to the server that replied, because
          * no better address is known. */
-        append_address(
-            out, is_wildcard_address(end.host) ? slice_from_text(here) : end.host,
-            end.port);
+        append_address(out,
+                       is_wildcard_address(end.host) ? slice_from_text(here)
+                                                     : end.host,
+                       end.port);
     }
     /* Fall back to the given servers if no additional members were found. A
      * standalone server has no member list, and a chroot hides the list. */
-    if (out->len == 0 || (!all_ports_known && count_hosts(buf_bytes(out)) <= count)) {
+    if (out->len == 0 ||
+        (!all_ports_known && count_hosts(buf_bytes(out)) <= count)) {
         buf_clear(out);
         buf_append_text(out, given);
     }

@@ -20,7 +20,7 @@ const char *members_text_to_list(char *text);
  * listed ports are plaintext ports, unless one of those ports appears in given.
  * If this finds no additional servers, given itself is appended. */
 size_t members_client_addresses(const char *text, const char *given, bool tls,
-                       struct buf *out);
+                                struct buf *out);
 /* Returns the server ID of the member whose client address is "host:port", or 0
  * if it cannot be determined. */
 uint64_t members_find_server_id(const char *text, const char *address);

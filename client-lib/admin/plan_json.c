@@ -9,13 +9,13 @@
 #define ARENA_SIZE 256
 
 typedef void write_entry_fn(struct json *json, const struct corral_entry *entry,
-                    bool with_data);
+                            bool with_data);
 
 /* Writes an entry as an object under key, with the password hashes in its ACL
  * masked. Writes null if entry is NULL. */
 static void write_masked_entry(struct json *json, const char *key,
-                      const struct corral_entry *entry, bool with_data,
-                      write_entry_fn *put)
+                               const struct corral_entry *entry, bool with_data,
+                               write_entry_fn *put)
 {
     struct corral_entry shown;
     struct arena *arena;
@@ -65,7 +65,7 @@ void json_diff(struct json *json, const struct corral_diff *diff,
 }
 
 static void write_plan_step(struct json *json, const struct corral_step *step,
-                     bool with_data)
+                            bool with_data)
 {
     bool has_why = step->why != CORRAL_WHY_NONE;
 

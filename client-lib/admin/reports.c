@@ -27,7 +27,7 @@ struct report_query {
 
 /* Requests all pages of a report and appends them to report->lines. */
 static int fetch_report_pages(struct corral *client, const void *arg,
-                     struct report *report)
+                              struct report *report)
 {
     const struct report_query *query = arg;
     struct buf *lines = &report->lines;
@@ -115,7 +115,8 @@ static void begin_report(struct report *report, const struct server *server)
 }
 
 int reports_collect_with(const struct server_access *access, report_fn *ask,
-                     const void *arg, struct reports *reports, const char **why)
+                         const void *arg, struct reports *reports,
+                         const char **why)
 {
     struct report_task *tasks;
     struct servers servers;
@@ -132,21 +133,24 @@ int reports_collect_with(const struct server_access *access, report_fn *ask,
     for (size_t i = 0; i < reports->count; i++) {
         begin_report(&reports->items[i], &servers.items[i]);
         tasks[i] = (struct report_task){.access = access,
-                                         .ask = ask,
-                                         .arg = arg,
-                                         .report = &reports->items[i]};
+                                        .ask = ask,
+                                        .arg = arg,
+                                        .report = &reports->items[i]};
     }
-    thread_run_parallel(fetch_server_report, tasks, reports->count, sizeof(*tasks));
+    thread_run_parallel(fetch_server_report, tasks, reports->count,
+                        sizeof(*tasks));
     mem_free(tasks);
     servers_finish(&servers);
     return 0;
 }
 
 int reports_collect(const struct server_access *access, enum zk_op op,
-                const char *query, struct reports *reports, const char **why)
+                    const char *query, struct reports *reports,
+                    const char **why)
 {
-    return reports_collect_with(access, fetch_report_pages, &(struct report_query){op, query},
-                            reports, why);
+    return reports_collect_with(access, fetch_report_pages,
+                                &(struct report_query){op, query}, reports,
+                                why);
 }
 
 void reports_finish(struct reports *reports)

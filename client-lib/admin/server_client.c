@@ -10,7 +10,7 @@
 #define SESSION_MS 10000
 
 void owned_access_init(struct owned_access *own,
-                     const struct corral_options *options, int timeout_ms)
+                       const struct corral_options *options, int timeout_ms)
 {
     struct corral_options *client = &own->access.client;
     const char **const texts[] = {
@@ -40,7 +40,8 @@ void owned_access_finish(struct owned_access *own)
 }
 
 /* Keeps the client's last warning, up to the first semicolon. */
-static void save_last_warning(void *arg, enum corral_log_level level, const char *line)
+static void save_last_warning(void *arg, enum corral_log_level level,
+                              const char *line)
 {
     struct server_client *opened = arg;
 

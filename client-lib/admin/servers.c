@@ -30,11 +30,12 @@ struct status_query {
 
 /* Sends a four-letter command and stores the NUL-terminated reply in answer. On
  * failure, returns false and sets *why. */
-static bool send_four_letter_command(const struct status_query *query, const char *word,
-                struct buf *answer, const char **why)
+static bool send_four_letter_command(const struct status_query *query,
+                                     const char *word, struct buf *answer,
+                                     const char **why)
 {
     bool came = four_letter_send_to_host(query->name, query->secure, word,
-                              query->timeout_ms, answer, why) == 0;
+                                         query->timeout_ms, answer, why) == 0;
 
     buf_append(answer, slice_make("", 1));
     return came;
@@ -78,8 +79,9 @@ static bool supports_hlth(const struct status_query *query, const char *srvr)
         return diagnose_supports_hlth(srvr);
     }
     /* A server that does not serve clients reports its version only in envi. */
-    knows = send_four_letter_command(query, FRAME_VERSION_QUERY, &envi, &ignored) &&
-            diagnose_supports_hlth((char *)envi.data);
+    knows =
+        send_four_letter_command(query, FRAME_VERSION_QUERY, &envi, &ignored) &&
+        diagnose_supports_hlth((char *)envi.data);
     buf_finish(&envi);
     return knows;
 }
@@ -102,13 +104,14 @@ static void *query_server_status(void *arg)
     } else {
         bool more = send_four_letter_command(query, "mntr", &mntr, &ignored) &&
                     strncmp((char *)mntr.data, "zk_", 3) == 0;
-        bool health = supports_hlth(query, (char *)srvr.data) &&
-                      send_four_letter_command(query, "hlth", &hlth, &ignored) &&
-                      strncmp((char *)hlth.data, "server\t", 7) == 0;
+        bool health =
+            supports_hlth(query, (char *)srvr.data) &&
+            send_four_letter_command(query, "hlth", &hlth, &ignored) &&
+            strncmp((char *)hlth.data, "server\t", 7) == 0;
 
         diagnose_parse_replies(&server->state, (char *)srvr.data,
-                   more ? (char *)mntr.data : NULL,
-                   health ? (char *)hlth.data : NULL);
+                               more ? (char *)mntr.data : NULL,
+                               health ? (char *)hlth.data : NULL);
         server->mntr_refused =
             !more && !health && server->state.role[0] != '\0';
         server->members = health ? copy_members((char *)hlth.data) : NULL;
@@ -147,8 +150,8 @@ static void format_address(const struct host_name *name, char *text,
 /* Queries the servers in the connect string hosts concurrently. Servers that
  * appear in earlier are not queried again. */
 static int query_hosts(const char *hosts, const struct secure *secure,
-                     int timeout_ms, struct servers *earlier,
-                     struct servers *servers, const char **why)
+                       int timeout_ms, struct servers *earlier,
+                       struct servers *servers, const char **why)
 {
     struct status_query *queries;
     const struct host_name *names;
@@ -169,9 +172,9 @@ static int query_hosts(const char *hosts, const struct secure *secure,
         format_address(&names[i], server->address, sizeof(server->address));
         if (!reuse_earlier_status(earlier, server)) {
             queries[count++] = (struct status_query){.server = server,
-                                                   .name = &names[i],
-                                                   .secure = secure,
-                                                   .timeout_ms = timeout_ms};
+                                                     .name = &names[i],
+                                                     .secure = secure,
+                                                     .timeout_ms = timeout_ms};
         }
     }
     thread_run_parallel(query_server_status, queries, count, sizeof(*queries));
@@ -302,7 +305,7 @@ static bool is_in_connect_string(const char *hosts, const char *address)
  * connection is refused although all members are running, the guess was wrong,
  * and the member must be reported as unknown instead of failed. */
 static void drop_wrong_port_guesses(struct servers *servers, const char *hosts,
-                               const char *members)
+                                    const char *members)
 {
     bool all_running = false;
     size_t kept = 0;
@@ -324,7 +327,7 @@ static void drop_wrong_port_guesses(struct servers *servers, const char *hosts,
 
 /* Diagnoses each server and computes the status of the ensemble as a whole. */
 static void diagnose_servers(struct servers *servers, const char *members,
-                          size_t members_count)
+                             size_t members_count)
 {
     struct server_state *states =
         MEM_ARRAY(struct server_state, servers->count + 1);
@@ -402,7 +405,7 @@ static bool may_list_members_in_config(const struct servers *servers)
  * ZooKeeper and older Corral releases do not report it through hlth. Returns
  * true if a membership was found. */
 static bool read_membership_znode(const struct server_access *access,
-                         const struct servers *servers, char **known)
+                                  const struct servers *servers, char **known)
 {
     struct corral_result *result = NULL;
     struct server_client opened;
@@ -432,8 +435,9 @@ static bool read_membership_znode(const struct server_access *access,
 /* Queries all members, and repeats the discovery whenever a server reports a
  * newer membership. */
 static int discover_and_query_servers(const struct server_access *access,
-                   const struct secure *secure, const char *members,
-                   struct servers *servers, const char **why)
+                                      const struct secure *secure,
+                                      const char *members,
+                                      struct servers *servers, const char **why)
 {
     const char *hosts = access->client.hosts;
     char *known = mem_copy_text(members == NULL ? "" : members);
@@ -447,11 +451,12 @@ static int discover_and_query_servers(const struct server_access *access,
     /* Query the servers in the connect string first, to learn the membership
      * from them. */
     if (by_name) {
-        err =
-            query_hosts(hosts, secure, access->timeout_ms, &named, servers, why);
-        learned = err == 0 &&
-                  (update_known_membership(servers, &known) ||
-                   (members == NULL && read_membership_znode(access, servers, &known)));
+        err = query_hosts(hosts, secure, access->timeout_ms, &named, servers,
+                          why);
+        learned =
+            err == 0 && (update_known_membership(servers, &known) ||
+                         (members == NULL &&
+                          read_membership_znode(access, servers, &known)));
     }
     while (learned) {
         struct servers earlier = *servers;
@@ -462,7 +467,7 @@ static int discover_and_query_servers(const struct server_access *access,
         if (earlier.items == NULL ||
             !slice_equal_text(buf_bytes(&all), hosts)) {
             err = query_hosts(buf_text(&all), secure, access->timeout_ms,
-                            &earlier, servers, why);
+                              &earlier, servers, why);
             learned = err == 0 && update_known_membership(servers, &known);
             if (by_name && named.items == NULL) {
                 named = earlier;
@@ -482,8 +487,9 @@ static int discover_and_query_servers(const struct server_access *access,
     return err;
 }
 
-int servers_query_status(const struct server_access *access, const char *members,
-                struct servers *servers, const char **why)
+int servers_query_status(const struct server_access *access,
+                         const char *members, struct servers *servers,
+                         const char **why)
 {
     struct secure *secure;
     int err;
@@ -499,12 +505,14 @@ int servers_query_status(const struct server_access *access, const char *members
 
 /* ---- JSON output ---- */
 
-static void write_text_or_null(struct json *json, const char *key, const char *text)
+static void write_text_or_null(struct json *json, const char *key,
+                               const char *text)
 {
     json_text(json, key, text[0] == '\0' ? NULL : text);
 }
 
-static void write_number_or_null(struct json *json, const char *key, int64_t value)
+static void write_number_or_null(struct json *json, const char *key,
+                                 int64_t value)
 {
     if (value == STATE_UNKNOWN) {
         json_null(json, key);
@@ -513,7 +521,8 @@ static void write_number_or_null(struct json *json, const char *key, int64_t val
     }
 }
 
-static void write_history_status(struct json *json, const struct server_history *history)
+static void write_history_status(struct json *json,
+                                 const struct server_history *history)
 {
     if (history->state[0] == '\0') {
         json_null(json, "history");
@@ -554,7 +563,8 @@ static void write_server_status(struct json *json, const struct server *server)
     json_open(json, NULL, '{');
     json_text(json, "server", server->address);
     write_number_or_null(json, "number",
-               state->number == 0 ? STATE_UNKNOWN : (int64_t)state->number);
+                         state->number == 0 ? STATE_UNKNOWN
+                                            : (int64_t)state->number);
     write_text_or_null(json, "role", state->role);
     write_text_or_null(json, "problem", state->problem);
     write_text_or_null(json, "warning", state->warning);
@@ -588,7 +598,8 @@ void servers_json(const struct servers *servers, struct json *json)
     json_bool(json, "whole", servers->whole);
     json_int(json, "missing", (int64_t)servers->missing);
     write_number_or_null(json, "voters",
-               servers->voters == 0 ? STATE_UNKNOWN : (int64_t)servers->voters);
+                         servers->voters == 0 ? STATE_UNKNOWN
+                                              : (int64_t)servers->voters);
     json_int(json, "voters_up", (int64_t)servers->voters_up);
     json_bool(json, "refuses_writes", servers->refuses_writes);
     json_bool(json, "limits_open", servers->limits_open);

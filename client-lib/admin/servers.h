@@ -49,8 +49,9 @@ struct servers {
  * called on a client's thread. Returns ERR_MALFORMED and sets *why to a static
  * message if the hosts are invalid. Returns ERR_IO if TLS cannot be
  * initialized; corral_reason() has the details. */
-int servers_query_status(const struct server_access *access, const char *members,
-                struct servers *servers, const char **why);
+int servers_query_status(const struct server_access *access,
+                         const char *members, struct servers *servers,
+                         const char **why);
 void servers_finish(struct servers *servers);
 /* Writes the status of the ensemble as a JSON object. Unknown values are
  * written as null. */

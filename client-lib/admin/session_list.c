@@ -55,8 +55,8 @@ static char *format_identities(const cJSON *ids)
 /* Returns the report of the server with the given ID, or NULL if there is none.
  * A server's ID is derived from the ID of the session that requested its
  * report. */
-static const struct report *find_report_by_server_id(const struct reports *reports,
-                                       int64_t number)
+static const struct report *
+find_report_by_server_id(const struct reports *reports, int64_t number)
 {
     for (size_t i = 0; i < reports->count; i++) {
         const struct report *report = &reports->items[i];
@@ -70,8 +70,8 @@ static const struct report *find_report_by_server_id(const struct reports *repor
 }
 
 static void parse_session(const struct session_list *list,
-                         const struct report *report, const cJSON *object,
-                         struct listed_session *session)
+                          const struct report *report, const cJSON *object,
+                          struct listed_session *session)
 {
     const char *id = json_get_text(object, "session");
     const cJSON *owner = json_get(object, "owner");
@@ -94,8 +94,8 @@ static void parse_session(const struct session_list *list,
         session->server = report->server;
         session->ends_ms = SESSION_UNKNOWN;
     } else if (owner->valuedouble > 0) {
-        const struct report *last =
-            find_report_by_server_id(&list->reports, (int64_t)owner->valuedouble);
+        const struct report *last = find_report_by_server_id(
+            &list->reports, (int64_t)owner->valuedouble);
 
         session->maybe_connected = last == NULL || last->code != CORRAL_OK;
     }
@@ -217,7 +217,8 @@ void session_list_finish(struct session_list *list)
     *list = (struct session_list){0};
 }
 
-static void write_number_or_null(struct json *json, const char *key, int64_t value)
+static void write_number_or_null(struct json *json, const char *key,
+                                 int64_t value)
 {
     if (value == SESSION_UNKNOWN) {
         json_null(json, key);

@@ -168,9 +168,9 @@ static void on_children(void *arg, const struct corral_result *result)
 static void request_children(struct step *step)
 {
     (void)track_request(step,
-               corral_children(step->walk->client, step->path, NULL,
-                               on_children, step),
-               true);
+                        corral_children(step->walk->client, step->path, NULL,
+                                        on_children, step),
+                        true);
 }
 
 static void on_content(void *arg, const struct corral_result *result)
@@ -210,14 +210,15 @@ static void request_next_znode(struct walk *walk)
     step->walk = walk;
     path = memcpy(step->path, path, size);
     if (walk->reads == WALK_DATA_AND_ACL) {
-        ok =
-            track_request(step, corral_get_acl(walk->client, path, on_acl, step), false);
+        ok = track_request(
+            step, corral_get_acl(walk->client, path, on_acl, step), false);
     }
     if (ok && walk->reads != WALK_PATHS) {
-        ok = track_request(step,
-                  (walk->reads == WALK_STAT ? corral_exists : corral_get)(
-                      walk->client, path, NULL, on_content, step),
-                  false);
+        ok = track_request(
+            step,
+            (walk->reads == WALK_STAT ? corral_exists : corral_get)(
+                walk->client, path, NULL, on_content, step),
+            false);
     }
     if (ok && (walk->reads == WALK_PATHS || walk->list_leaves)) {
         request_children(step);

@@ -70,7 +70,8 @@ static void load_gssapi(void)
 /* Formats a GSSAPI error into kerberos->reason. Prefers the mechanism's minor
  * status, which is more specific than the major status. */
 static const char *format_gss_error(struct kerberos *kerberos, OM_uint32 major,
-                           OM_uint32 minor, const char *what, const char *which)
+                                    OM_uint32 minor, const char *what,
+                                    const char *which)
 {
     OM_uint32 ignored, more = 0;
     gss_buffer_desc text = GSS_C_EMPTY_BUFFER;
@@ -88,20 +89,21 @@ static const char *format_gss_error(struct kerberos *kerberos, OM_uint32 major,
     return kerberos->reason;
 }
 
-static const char *format_credentials_error(struct kerberos *kerberos, OM_uint32 major,
-                              OM_uint32 minor)
+static const char *format_credentials_error(struct kerberos *kerberos,
+                                            OM_uint32 major, OM_uint32 minor)
 {
     return kerberos->keytab == NULL
                ? format_gss_error(kerberos, major, minor, "", "")
                : format_gss_error(kerberos, major, minor, "no tickets by ",
-                         kerberos->keytab);
+                                  kerberos->keytab);
 }
 
 /* Acquires credentials into cache, or checks the default cache if cache is
  * NULL. Returns NULL or an error message. This is done before calling GNU SASL,
  * which only uses the thread's default credentials and hides Kerberos error
  * details. */
-static const char *acquire_credentials(struct kerberos *kerberos, const char *cache)
+static const char *acquire_credentials(struct kerberos *kerberos,
+                                       const char *cache)
 {
     /* The OID of the Kerberos principal name type: 1.2.840.113554.1.2.2.1. */
     static char oid[] = "\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01";
@@ -160,8 +162,8 @@ const char *kerberos_select_credentials(struct kerberos *kerberos)
     return reason;
 }
 
-const char *kerberos_ticket_error(struct kerberos *kerberos, const char *service,
-                             const char *host)
+const char *kerberos_ticket_error(struct kerberos *kerberos,
+                                  const char *service, const char *host)
 {
     /* GSS_C_NT_HOSTBASED_SERVICE: 1.2.840.113554.1.2.1.4 */
     static char oid[] = "\x2a\x86\x48\x86\xf7\x12\x01\x02\x01\x04";
@@ -174,9 +176,9 @@ const char *kerberos_ticket_error(struct kerberos *kerberos, const char *service
     struct buf service_name = {.len = 0};
 
     buf_printf(&service_name, "%s@%s", service, host);
-    major = library.gss_import_name(&minor,
-                                    &(gss_buffer_desc){service_name.len, service_name.data},
-                                    &service_type, &name);
+    major = library.gss_import_name(
+        &minor, &(gss_buffer_desc){service_name.len, service_name.data},
+        &service_type, &name);
     if (!GSS_ERROR(major)) {
         major = library.gss_init_sec_context(
             &minor, GSS_C_NO_CREDENTIAL, &context, name, GSS_C_NO_OID, 0, 0,
@@ -186,7 +188,7 @@ const char *kerberos_ticket_error(struct kerberos *kerberos, const char *service
     if (GSS_ERROR(major)) {
         buf_append(&service_name, slice_make("", 1));
         reason = format_gss_error(kerberos, major, minor, "no ticket for ",
-                         (const char *)service_name.data);
+                                  (const char *)service_name.data);
     }
     (void)library.gss_delete_sec_context(&ignored, &context, GSS_C_NO_BUFFER);
     (void)library.gss_release_buffer(&ignored, &token);

@@ -25,9 +25,9 @@ void kerberos_finish(struct kerberos *kerberos); /* accepts a zeroed struct */
  * error message that is valid until kerberos_finish(). */
 const char *kerberos_select_credentials(struct kerberos *kerberos);
 /* Tries to get a ticket for service@host in order to diagnose a failure. Must
- * be called after kerberos_select_credentials(). Returns NULL on success, or an error
- * message that is valid until kerberos_finish(). */
-const char *kerberos_ticket_error(struct kerberos *kerberos, const char *service,
-                             const char *host);
+ * be called after kerberos_select_credentials(). Returns NULL on success, or an
+ * error message that is valid until kerberos_finish(). */
+const char *kerberos_ticket_error(struct kerberos *kerberos,
+                                  const char *service, const char *host);
 
 #endif

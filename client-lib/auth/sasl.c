@@ -57,7 +57,8 @@ struct sasl {
     const char *reason;
 };
 
-static int validate_sasl_options(const struct corral_options *options, const char **mechanism)
+static int validate_sasl_options(const struct corral_options *options,
+                                 const char **mechanism)
 {
     const char *given = options->sasl;
 
@@ -66,13 +67,15 @@ static int validate_sasl_options(const struct corral_options *options, const cha
                        options->sasl_service == NULL &&
                        options->sasl_keytab == NULL
                    ? CORRAL_OK
-                   : reason_bad_arguments("SASL: sasl_... options without sasl");
+                   : reason_bad_arguments(
+                         "SASL: sasl_... options without sasl");
     }
     if (strcasecmp(given, "DIGEST-MD5") == 0) {
         *mechanism = "DIGEST-MD5";
         return options->sasl_user != NULL && options->sasl_password != NULL
                    ? CORRAL_OK
-                   : reason_bad_arguments("SASL: DIGEST-MD5 needs a user and a password");
+                   : reason_bad_arguments(
+                         "SASL: DIGEST-MD5 needs a user and a password");
     }
     if (strcasecmp(given, "GSSAPI") == 0) {
         *mechanism = "GSSAPI";
@@ -84,7 +87,7 @@ static int validate_sasl_options(const struct corral_options *options, const cha
         if (options->sasl_keytab != NULL &&
             !kerberos_keytab_readable(options->sasl_keytab)) {
             return reason_bad_arguments("SASL: %s: %s", options->sasl_keytab,
-                              errno_text(errno));
+                                        errno_text(errno));
         }
         return options->sasl_user == NULL || options->sasl_keytab != NULL
                    ? CORRAL_OK
@@ -122,7 +125,8 @@ int sasl_user_create(const struct corral_options *options,
     }
     CHECK(pthread_once(&library.once, load_gsasl) == 0);
     if (library.context == NULL) {
-        (void)reason_bad_arguments("SASL: it needs " LIBRARY ", which cannot be loaded");
+        (void)reason_bad_arguments("SASL: it needs " LIBRARY
+                                   ", which cannot be loaded");
         return CORRAL_SYSTEM_ERROR;
     }
     made = MEM_NEW(struct sasl_user);

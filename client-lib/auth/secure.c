@@ -35,7 +35,8 @@ static int validate_tls_options(const struct corral_options *options)
         case CORRAL_TLS_OFF:
             if (options->tls_ca != NULL || options->tls_cert != NULL ||
                 options->tls_key != NULL || options->tls_password != NULL) {
-                return reason_bad_arguments("TLS: tls_... options, but tls is off");
+                return reason_bad_arguments(
+                    "TLS: tls_... options, but tls is off");
             }
             return CORRAL_OK;
         case CORRAL_TLS_ON:
@@ -86,7 +87,8 @@ static int load_tls_context(struct secure *secure)
         secure->stamps[i] = get_file_stamp(secure->files[i]);
     }
     if (tls_context_create(&settings, &secure->context, &why) != 0) {
-        code = reason_bad_arguments("TLS: %.*s", (int)why.len, (const char *)why.data);
+        code = reason_bad_arguments("TLS: %.*s", (int)why.len,
+                                    (const char *)why.data);
     }
     buf_finish(&why);
     return code;
@@ -178,7 +180,7 @@ struct secure *secure_ref(struct secure *secure)
 }
 
 struct tls_stream *secure_create_stream(const struct secure *secure, int fd,
-                                 const char *host)
+                                        const char *host)
 {
     return tls_stream_create(secure->context, fd,
                              secure->mode == CORRAL_TLS_ON ? host : NULL);

@@ -28,6 +28,6 @@ int secure_reload_if_changed(struct secure **secure);
  * certificate must match host, which is a name or an address. The other modes
  * ignore host. */
 struct tls_stream *secure_create_stream(const struct secure *secure, int fd,
-                                 const char *host);
+                                        const char *host);
 
 #endif

@@ -43,11 +43,11 @@ zhandle_t *zookeeper_init_ssl(const char *host, const char *cert, watcher_fn fn,
                               void *context, int flags)
 {
     const struct init_args opening = {.host = host,
-                                    .watcher = fn,
-                                    .recv_timeout = recv_timeout,
-                                    .session = clientid,
-                                    .context = context,
-                                    .flags = flags};
+                                      .watcher = fn,
+                                      .recv_timeout = recv_timeout,
+                                      .session = clientid,
+                                      .context = context,
+                                      .flags = flags};
     struct corral_options options = {.tls = tls_mode()};
     char *parts, *rest;
     size_t len;
@@ -216,12 +216,12 @@ zhandle_t *zookeeper_init_sasl(const char *host, watcher_fn fn,
                                zoo_sasl_params_t *sasl_params)
 {
     const struct init_args opening = {.host = host,
-                                    .watcher = fn,
-                                    .recv_timeout = recv_timeout,
-                                    .session = clientid,
-                                    .context = context,
-                                    .flags = flags,
-                                    .log_callback = log_callback};
+                                      .watcher = fn,
+                                      .recv_timeout = recv_timeout,
+                                      .session = clientid,
+                                      .context = context,
+                                      .flags = flags,
+                                      .log_callback = log_callback};
 
     return sasl_params == NULL /* NULL disables SASL, as documented */
                ? handle_open(&opening, NULL)
@@ -230,7 +230,8 @@ zhandle_t *zookeeper_init_sasl(const char *host, watcher_fn fn,
 
 /* ---- callbacks for zoo_sasl_make_basic_callbacks() ----------------------- */
 
-static int sasl_string_callback(void *context, int id, const char **result, unsigned *len)
+static int sasl_string_callback(void *context, int id, const char **result,
+                                unsigned *len)
 {
     const char *text = context;
 
@@ -248,7 +249,7 @@ static int sasl_string_callback(void *context, int id, const char **result, unsi
 /* Reads the password from the first line of the file named by context. The
  * secret is valid until this thread's next call. */
 static int sasl_password_callback(void *conn, void *context, int id,
-                       struct sasl_secret **secret)
+                                  struct sasl_secret **secret)
 {
     static _Thread_local union {
         struct sasl_secret secret;
@@ -261,8 +262,9 @@ static int sasl_password_callback(void *conn, void *context, int id,
     if (conn == NULL || secret == NULL || id != CALLBACK_PASSWORD) {
         return CYRUS_BAD_PARAMETER;
     }
-    ok = context != NULL && text_file_read_first_line(context, &line, &why) == 0 &&
-            line.len <= PASSWORD_MAX;
+    ok = context != NULL &&
+         text_file_read_first_line(context, &line, &why) == 0 &&
+         line.len <= PASSWORD_MAX;
     if (ok) {
         kept.secret.len = line.len - 1; /* exclude the terminating NUL */
         memcpy(kept.room + offsetof(struct sasl_secret, data), line.data,
@@ -284,7 +286,8 @@ struct sasl_callback *zoo_sasl_make_basic_callbacks(const char *user,
          (void *)(uintptr_t)user},
         {CALLBACK_REALM, (int (*)(void))(void (*)(void))sasl_string_callback,
          (void *)(uintptr_t)realm},
-        {CALLBACK_PASSWORD, (int (*)(void))(void (*)(void))sasl_password_callback,
+        {CALLBACK_PASSWORD,
+         (int (*)(void))(void (*)(void))sasl_password_callback,
          (void *)(uintptr_t)password_file},
         {CALLBACK_END, NULL, NULL}};
     /* Use malloc(), because the application releases the result with free(). */

@@ -34,7 +34,8 @@ void answers_copy_string(const char *from, char *to, int size)
     to[len] = '\0';
 }
 
-int answers_copy_children(const struct corral_result *from, struct String_vector *to)
+int answers_copy_children(const struct corral_result *from,
+                          struct String_vector *to)
 {
     if (allocate_String_vector(to, (int32_t)from->names_count) != 0) {
         return -ENOMEM;
@@ -71,7 +72,7 @@ int answers_copy_acl(const struct corral_result *from, struct ACL_vector *to)
 /* Saves the output pointers now, because the application may free ops before
  * the reply arrives. */
 void answers_prepare_multi(int count, const zoo_op_t *ops,
-                         zoo_op_result_t *results)
+                           zoo_op_result_t *results)
 {
     for (int i = 0; i < count; i++) {
         results[i].value = NULL;
@@ -88,7 +89,7 @@ void answers_prepare_multi(int count, const zoo_op_t *ops,
 }
 
 void answers_copy_multi(int count, zoo_op_result_t *results,
-                   const struct corral_result *from)
+                        const struct corral_result *from)
 {
     for (size_t i = 0; i < from->parts_count && i < (size_t)count; i++) {
         const struct corral_result *part = &from->parts[i];

@@ -48,7 +48,8 @@ static void on_reply(void *arg, const struct corral_result *result)
 
 /* Calls the completion on the client's thread. Other callbacks often wait for
  * such a completion, and Apache's library does not delay it either. */
-static void complete_on_client_thread(void *arg, const struct corral_result *result)
+static void complete_on_client_thread(void *arg,
+                                      const struct corral_result *result)
 {
     struct app_completion *completion = arg;
 
@@ -75,7 +76,8 @@ static void fill_multi_results(struct app_completion *completion)
  * callback's arguments are valid only during the call. */
 static void invoke_completion(struct delivery *delivery)
 {
-    struct app_completion *completion = (struct app_completion *)(void *)delivery;
+    struct app_completion *completion =
+        (struct app_completion *)(void *)delivery;
     const struct corral_result *result = delivery->result;
     const void *data = completion->data;
     struct String_vector names = {.count = (int32_t)result->names_count,
@@ -134,8 +136,10 @@ static void invoke_completion(struct delivery *delivery)
     mem_free(completion);
 }
 
-static struct app_completion *begin_async_call(zhandle_t *zh, enum completion_type answers,
-                                const void *data, struct reply_callback *answer)
+static struct app_completion *begin_async_call(zhandle_t *zh,
+                                               enum completion_type answers,
+                                               const void *data,
+                                               struct reply_callback *answer)
 {
     struct app_completion *completion = MEM_NEW(struct app_completion);
 
@@ -150,7 +154,8 @@ static struct app_completion *begin_async_call(zhandle_t *zh, enum completion_ty
 
 /* Finishes an asynchronous call and returns code. If the call failed, frees the
  * completion without invoking it. */
-static int end_async_call(zhandle_t *zh, int code, struct app_completion *completion)
+static int end_async_call(zhandle_t *zh, int code,
+                          struct app_completion *completion)
 {
     adaptor_leave(zh);
     if (code != ZOK) {
@@ -162,11 +167,12 @@ static int end_async_call(zhandle_t *zh, int code, struct app_completion *comple
 /* Expands to the body of an asynchronous API function that has the parameters
  * zh, completion and data. type names the completion's member of the union.
  * call is the expression that submits the request, and must pass &answer. */
-#define ASYNC_CALL(type, call)                                           \
-    struct reply_callback answer;                                               \
-    struct app_completion *rest = begin_async_call(zh, ANSWERS_##type, data, &answer); \
-                                                                        \
-    rest->fn.type = completion;                                         \
+#define ASYNC_CALL(type, call)                               \
+    struct reply_callback answer;                            \
+    struct app_completion *rest =                            \
+        begin_async_call(zh, ANSWERS_##type, data, &answer); \
+                                                             \
+    rest->fn.type = completion;                              \
     return end_async_call(zh, call, rest)
 
 /* ---- create ---- */
@@ -359,11 +365,13 @@ int zoo_add_auth(zhandle_t *zh, const char *scheme, const char *cert,
                  int certLen, void_completion_t completion, const void *data)
 {
     struct reply_callback answer;
-    struct app_completion *rest = begin_async_call(zh, ANSWERS_nothing, data, &answer);
+    struct app_completion *rest =
+        begin_async_call(zh, ANSWERS_nothing, data, &answer);
 
     rest->fn.nothing = completion;
     answer.done = complete_on_client_thread;
-    return end_async_call(zh, calls_add_auth(zh, scheme, cert, certLen, &answer), rest);
+    return end_async_call(
+        zh, calls_add_auth(zh, scheme, cert, certLen, &answer), rest);
 }
 
 /* Submits the removal of watches. Apache's API declares the completion as a
@@ -382,9 +390,9 @@ int zoo_aremove_watches(zhandle_t *zh, const char *path, ZooWatcherType wtype,
                         void_completion_t *completion, const void *data)
 {
     struct watch_removal removal = {.path = path,
-                              .type = (int)wtype,
-                              .watcher = {watcher, watcherCtx},
-                              .local = local};
+                                    .type = (int)wtype,
+                                    .watcher = {watcher, watcherCtx},
+                                    .local = local};
 
     return remove_watches(zh, &removal, completion, data);
 }

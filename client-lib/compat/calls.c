@@ -37,7 +37,8 @@ static int check_handle_and_path(zhandle_t *zh, const char *path)
 /* Validates the handle and the path of a request. At debug level, also logs the
  * request under the name of Apache's function, because some applications search
  * the log for that name. */
-static int check_and_log_request(zhandle_t *zh, const char *function, const char *path)
+static int check_and_log_request(zhandle_t *zh, const char *function,
+                                 const char *path)
 {
     int code = check_handle_and_path(zh, path);
     char shown[SHOWN_SIZE], server[64];
@@ -110,8 +111,8 @@ int calls_delete(zhandle_t *zh, const char *path, int version,
 
     return code != ZOK
                ? code
-               : handle_map_call_error(corral_delete(zh->client, path, version,
-                                                answer->done, answer->arg));
+               : handle_map_call_error(corral_delete(
+                     zh->client, path, version, answer->done, answer->arg));
 }
 
 /* A pending read request that may set a watch. */
@@ -135,9 +136,10 @@ typedef int get_fn(struct corral *client, const char *path,
                    const struct corral_watch *watch, corral_done_fn *done,
                    void *arg);
 
-static int submit_read_with_watch(zhandle_t *zh, const char *function, get_fn *get,
-                       const char *path, struct watcher watcher,
-                       const struct reply_callback *answer)
+static int submit_read_with_watch(zhandle_t *zh, const char *function,
+                                  get_fn *get, const char *path,
+                                  struct watcher watcher,
+                                  const struct reply_callback *answer)
 {
     struct watched_read *watched;
     struct corral_watch watch, *taken;
@@ -169,33 +171,34 @@ static int submit_read_with_watch(zhandle_t *zh, const char *function, get_fn *g
 int calls_exists(zhandle_t *zh, const char *path, struct watcher watcher,
                  const struct reply_callback *answer)
 {
-    return submit_read_with_watch(zh, "zoo_awexists", corral_exists, path, watcher,
-                       answer);
+    return submit_read_with_watch(zh, "zoo_awexists", corral_exists, path,
+                                  watcher, answer);
 }
 
 int calls_get(zhandle_t *zh, const char *path, struct watcher watcher,
               const struct reply_callback *answer)
 {
-    return submit_read_with_watch(zh, "zoo_awget", corral_get, path, watcher, answer);
+    return submit_read_with_watch(zh, "zoo_awget", corral_get, path, watcher,
+                                  answer);
 }
 
 int calls_children(zhandle_t *zh, const char *path, struct watcher watcher,
                    const struct reply_callback *answer)
 {
-    return submit_read_with_watch(zh, "zoo_awget_children", corral_children, path, watcher,
-                       answer);
+    return submit_read_with_watch(zh, "zoo_awget_children", corral_children,
+                                  path, watcher, answer);
 }
 
 /* Like corral_get(), but does not prepend the chroot to path. */
 static int get_without_chroot(struct corral *client, const char *path,
-                     const struct corral_watch *watch, corral_done_fn *done,
-                     void *arg)
+                              const struct corral_watch *watch,
+                              corral_done_fn *done, void *arg)
 {
     struct slice whole = slice_from_text(path);
-    struct completion asked = {
-        .done = done,
-        .arg = arg,
-        .extra = watch_action_create(WATCH_ACTION_SET, WATCH_DATA, whole, watch)};
+    struct completion asked = {.done = done,
+                               .arg = arg,
+                               .extra = watch_action_create(
+                                   WATCH_ACTION_SET, WATCH_DATA, whole, watch)};
     struct client_request request = {
         .op = ZK_OP_GET_DATA,
         .path_watch = {.path = whole, .watch = watch != NULL}};
@@ -206,8 +209,8 @@ static int get_without_chroot(struct corral *client, const char *path,
 int calls_get_config(zhandle_t *zh, struct watcher watcher,
                      const struct reply_callback *answer)
 {
-    return submit_read_with_watch(zh, "zoo_awgetconfig", get_without_chroot, ZOO_CONFIG_NODE,
-                       watcher, answer);
+    return submit_read_with_watch(zh, "zoo_awgetconfig", get_without_chroot,
+                                  ZOO_CONFIG_NODE, watcher, answer);
 }
 
 int calls_reconfig(zhandle_t *zh, const struct corral_reconfig *change,
@@ -236,7 +239,8 @@ int calls_set(zhandle_t *zh, const struct create_args *node, int version,
                    data_length(node->len), version, answer->done, answer->arg));
 }
 
-int calls_sync(zhandle_t *zh, const char *path, const struct reply_callback *answer)
+int calls_sync(zhandle_t *zh, const char *path,
+               const struct reply_callback *answer)
 {
     int code = check_and_log_request(zh, "zoo_async", path);
 
@@ -245,7 +249,8 @@ int calls_sync(zhandle_t *zh, const char *path, const struct reply_callback *ans
                              zh->client, path, answer->done, answer->arg));
 }
 
-int calls_get_acl(zhandle_t *zh, const char *path, const struct reply_callback *answer)
+int calls_get_acl(zhandle_t *zh, const char *path,
+                  const struct reply_callback *answer)
 {
     int code = check_and_log_request(zh, "zoo_aget_acl", path);
 
@@ -255,7 +260,8 @@ int calls_get_acl(zhandle_t *zh, const char *path, const struct reply_callback *
 }
 
 int calls_set_acl(zhandle_t *zh, const char *path, int version,
-                  const struct ACL_vector *acl, const struct reply_callback *answer)
+                  const struct ACL_vector *acl,
+                  const struct reply_callback *answer)
 {
     struct acls acls;
     int code = check_and_log_request(zh, "zoo_aset_acl", path);
@@ -292,7 +298,7 @@ static bool is_create(int type)
 }
 
 static int convert_multi_op(const zoo_op_t *from, struct corral_op *to,
-                   struct acls *acls)
+                            struct acls *acls)
 {
     acls_init(acls, NULL);
     if (is_create(from->type)) {
@@ -395,7 +401,8 @@ static void watch_lookup(void *arg)
     const struct corral *client = watch_lookup->zh->client;
     struct full_path whole;
 
-    watch_lookup->code = full_path_init(&whole, client, watch_lookup->removal->path, false);
+    watch_lookup->code =
+        full_path_init(&whole, client, watch_lookup->removal->path, false);
     if (watch_lookup->code == CORRAL_OK) {
         if (!watches_has(client->conn.session.watches, whole.path,
                          watch_lookup->removal->type, watch_lookup->watch)) {
@@ -453,11 +460,12 @@ int calls_remove_watches(zhandle_t *zh, const struct watch_removal *removal,
     }
     lookup.watch = found;
     (void)check_and_log_request(zh, "zoo_aremove_watches", removal->path);
-    code = adaptor_run_on_client(zh, watch_lookup, &lookup) ? lookup.code : CORRAL_CLOSING;
+    code = adaptor_run_on_client(zh, watch_lookup, &lookup) ? lookup.code
+                                                            : CORRAL_CLOSING;
     if (code == CORRAL_OK) {
         rest = MEM_NEW(struct pending_removal);
-        *rest = (struct pending_removal){.answer = *answer,
-                                 .interest = found == NULL ? NULL : found->arg};
+        *rest = (struct pending_removal){
+            .answer = *answer, .interest = found == NULL ? NULL : found->arg};
         code = corral_remove_watches(
             zh->client, removal->path,
             removal->type |

@@ -46,10 +46,13 @@ int calls_set(zhandle_t *zh, const struct create_args *node, int version,
               const struct reply_callback *answer);
 int calls_children(zhandle_t *zh, const char *path, struct watcher watcher,
                    const struct reply_callback *answer);
-int calls_sync(zhandle_t *zh, const char *path, const struct reply_callback *answer);
-int calls_get_acl(zhandle_t *zh, const char *path, const struct reply_callback *answer);
+int calls_sync(zhandle_t *zh, const char *path,
+               const struct reply_callback *answer);
+int calls_get_acl(zhandle_t *zh, const char *path,
+                  const struct reply_callback *answer);
 int calls_set_acl(zhandle_t *zh, const char *path, int version,
-                  const struct ACL_vector *acl, const struct reply_callback *answer);
+                  const struct ACL_vector *acl,
+                  const struct reply_callback *answer);
 int calls_add_auth(zhandle_t *zh, const char *scheme, const char *cert, int len,
                    const struct reply_callback *answer);
 int calls_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
@@ -73,14 +76,16 @@ void answers_copy_stat(const struct corral_stat *from, struct Stat *to);
 void answers_copy_string(const char *from, char *to, int size);
 /* These functions copy the child names and the ACL, respectively, from a
  * result. The caller must deallocate the vector. They return 0 or -ENOMEM. */
-int answers_copy_children(const struct corral_result *from, struct String_vector *to);
+int answers_copy_children(const struct corral_result *from,
+                          struct String_vector *to);
 int answers_copy_acl(const struct corral_result *from, struct ACL_vector *to);
-/* answers_prepare_multi() saves the output pointers of ops in results before the
- * multi is sent. answers_copy_multi() later copies the reply to those locations. */
+/* answers_prepare_multi() saves the output pointers of ops in results before
+ * the multi is sent. answers_copy_multi() later copies the reply to those
+ * locations. */
 void answers_prepare_multi(int count, const zoo_op_t *ops,
-                         zoo_op_result_t *results);
+                           zoo_op_result_t *results);
 void answers_copy_multi(int count, zoo_op_result_t *results,
-                   const struct corral_result *from);
+                        const struct corral_result *from);
 
 /* ---- acls.c ---- */
 

@@ -166,12 +166,12 @@ zhandle_t *zookeeper_init2(const char *host, watcher_fn fn, int recv_timeout,
                            log_callback_fn log_callback)
 {
     return handle_open(&(struct init_args){.host = host,
-                                         .watcher = fn,
-                                         .recv_timeout = recv_timeout,
-                                         .session = clientid,
-                                         .context = context,
-                                         .flags = flags,
-                                         .log_callback = log_callback},
+                                           .watcher = fn,
+                                           .recv_timeout = recv_timeout,
+                                           .session = clientid,
+                                           .context = context,
+                                           .flags = flags,
+                                           .log_callback = log_callback},
                        NULL);
 }
 

@@ -76,8 +76,8 @@ static inline bool handle_is_connected(int state)
 /* Frees the handle itself, but not its client or adaptor. */
 void handle_free(zhandle_t *zh);
 /* These functions convert a libcorral code to a ZooKeeper error code. Use
- * handle_map_call_error() for the return value of a call, and handle_map_reply_error() for the
- * code in a reply. */
+ * handle_map_call_error() for the return value of a call, and
+ * handle_map_reply_error() for the code in a reply. */
 int handle_map_call_error(int code);
 int handle_map_reply_error(int code);
 
@@ -97,10 +97,11 @@ int servers_resolve(const char *text, char *first, size_t size, char **chroot);
 
 /* Acquires a reference to the watcher (a function and its context), fills in
  * *watch and returns watch. Returns NULL if watcher is NULL. watch->release
- * drops the reference. The watch is considered pending until watchers_request_done()
- * is called. */
+ * drops the reference. The watch is considered pending until
+ * watchers_request_done() is called. */
 struct corral_watch *watchers_acquire(zhandle_t *zh, watcher_fn watcher,
-                                   void *context, struct corral_watch *watch);
+                                      void *context,
+                                      struct corral_watch *watch);
 /* Marks a watch as no longer pending, because its request has completed or
  * could not be submitted. arg is watch->arg. */
 void watchers_request_done(void *arg);

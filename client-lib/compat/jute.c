@@ -22,8 +22,8 @@ static int deserialize_String(struct iarchive *in, const char *tag, char **v)
 
 /* Grows a vector's array, if necessary, to hold one more element, and updates
  * the capacity in *room. Returns the array, or NULL if the allocation fails. */
-static void *grow_vector(void *data, int32_t used, int32_t *capacity, int32_t count,
-                   size_t size)
+static void *grow_vector(void *data, int32_t used, int32_t *capacity,
+                         int32_t count, size_t size)
 {
     if (used < *capacity) {
         return data;
@@ -130,24 +130,25 @@ static void *grow_vector(void *data, int32_t used, int32_t *capacity, int32_t co
 #define DO(type) deserialize_##type
 /* After an error, the vector contains the elements read so far, and the caller
  * must deallocate it. */
-#define VECTOR(type, element)                                               \
-    int deserialize_##type(struct iarchive *in, const char *tag,            \
-                           struct type *v)                                  \
-    {                                                                       \
-        int32_t count = 0, capacity = 0;                                        \
-        v->count = 0;                                                       \
-        v->data = NULL;                                                     \
-        int rc = in->start_vector(in, tag, &count);                         \
-        for (int32_t i = 0; rc == 0 && i < count; i++) {                    \
-            void *data = grow_vector(v->data, i, &capacity, count, sizeof(*v->data)); \
-            if (!data) {                                                    \
-                return -ENOMEM;                                             \
-            }                                                               \
-            v->data = data;                                                 \
-            memset(&v->data[i], 0, sizeof(*v->data));                       \
-            v->count = i + 1;                                               \
-            rc = deserialize_##element(in, "value", &v->data[i]);           \
-        }                                                                   \
-        return rc ? rc : in->end_vector(in, tag);                           \
+#define VECTOR(type, element)                                                \
+    int deserialize_##type(struct iarchive *in, const char *tag,             \
+                           struct type *v)                                   \
+    {                                                                        \
+        int32_t count = 0, capacity = 0;                                     \
+        v->count = 0;                                                        \
+        v->data = NULL;                                                      \
+        int rc = in->start_vector(in, tag, &count);                          \
+        for (int32_t i = 0; rc == 0 && i < count; i++) {                     \
+            void *data =                                                     \
+                grow_vector(v->data, i, &capacity, count, sizeof(*v->data)); \
+            if (!data) {                                                     \
+                return -ENOMEM;                                              \
+            }                                                                \
+            v->data = data;                                                  \
+            memset(&v->data[i], 0, sizeof(*v->data));                        \
+            v->count = i + 1;                                                \
+            rc = deserialize_##element(in, "value", &v->data[i]);            \
+        }                                                                    \
+        return rc ? rc : in->end_vector(in, tag);                            \
     }
 #include "client-lib/compat/jute_records.def"

@@ -98,7 +98,8 @@ int adaptor_open(zhandle_t *zh, const struct corral_options *options)
     (void)pthread_mutex_init(&adaptor->lock, NULL);
     (void)pthread_cond_init(&adaptor->some, NULL);
     (void)pthread_rwlock_init(&adaptor->calls, NULL);
-    if (portable_thread_create(&adaptor->thread, completion_thread_main, zh) != 0) {
+    if (portable_thread_create(&adaptor->thread, completion_thread_main, zh) !=
+        0) {
         destroy_adaptor(zh);
         return CORRAL_SYSTEM_ERROR;
     }

@@ -91,7 +91,7 @@ static int write_bool(struct oarchive *oa, const char *name, const int32_t *v)
 }
 
 static int write_buffer(struct oarchive *oa, const char *name,
-                      const struct buffer *b)
+                        const struct buffer *b)
 {
     static const int32_t none = -1;
     if (!b || b->len < 0) {

@@ -207,7 +207,8 @@ int zookeeper_process(zhandle_t *zh, int events)
     if (is_unrecoverable(zh) != ZOK) {
         return ZINVALIDSTATE;
     }
-    run_io_step(zh, (events & ZOOKEEPER_READ) != 0, (events & ZOOKEEPER_WRITE) != 0);
+    run_io_step(zh, (events & ZOOKEEPER_READ) != 0,
+                (events & ZOOKEEPER_WRITE) != 0);
     code = last_step_error_code(zh);
     if (zh->adaptor->depth == 0 && zh->adaptor->closing) {
         close_client(zh);

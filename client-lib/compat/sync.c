@@ -28,11 +28,13 @@ static void on_reply(void *arg, const struct corral_result *result)
     struct sync_call *wait = arg;
 
     watchers_before_reply(wait->zh, result->code);
-    waiter_complete_with_value(wait->waiter, CORRAL_OK, result_copy(result), discard_result);
+    waiter_complete_with_value(wait->waiter, CORRAL_OK, result_copy(result),
+                               discard_result);
     mem_free(wait);
 }
 
-static struct reply_callback begin_sync_call(zhandle_t *zh, struct waiter **waiter)
+static struct reply_callback begin_sync_call(zhandle_t *zh,
+                                             struct waiter **waiter)
 {
     struct sync_call *wait = MEM_NEW(struct sync_call);
 
@@ -73,13 +75,15 @@ static void copy_data(const struct corral_result *result,
     *to->data_len = (int)size;
 }
 
-static int copy_result(const struct corral_result *result, const struct output_buffers *to)
+static int copy_result(const struct corral_result *result,
+                       const struct output_buffers *to)
 {
     answers_copy_string(result->path, to->path, to->path_size);
     if (to->data_len != NULL) {
         copy_data(result, to);
     }
-    if ((to->strings != NULL && answers_copy_children(result, to->strings) != 0) ||
+    if ((to->strings != NULL &&
+         answers_copy_children(result, to->strings) != 0) ||
         (to->acl != NULL && answers_copy_acl(result, to->acl) != 0)) {
         return ZSYSTEMERROR;
     }
@@ -92,7 +96,8 @@ static int copy_result(const struct corral_result *result, const struct output_b
 /* Waits for the reply if the request was submitted successfully, and copies the
  * reply to the output buffers. Returns the call's final error code. */
 static int end_sync_call(zhandle_t *zh, int code, struct waiter *waiter,
-               const struct reply_callback *answer, const struct output_buffers *to)
+                         const struct reply_callback *answer,
+                         const struct output_buffers *to)
 {
     struct corral_result *result;
 
@@ -118,11 +123,12 @@ static int end_sync_call(zhandle_t *zh, int code, struct waiter *waiter,
  * call is the expression that submits the request, and must pass &answer. The
  * remaining arguments initialize the output buffers; pass 0 if there are
  * none. */
-#define BLOCK_ON(call, ...)                    \
-    struct waiter *waiter;                     \
+#define BLOCK_ON(call, ...)                                      \
+    struct waiter *waiter;                                       \
     struct reply_callback answer = begin_sync_call(zh, &waiter); \
-                                               \
-    return end_sync_call(zh, call, waiter, &answer, &(struct output_buffers){__VA_ARGS__})
+                                                                 \
+    return end_sync_call(zh, call, waiter, &answer,              \
+                         &(struct output_buffers){__VA_ARGS__})
 
 /* ---- create ---- */
 
@@ -309,9 +315,9 @@ int zoo_remove_watches(zhandle_t *zh, const char *path, ZooWatcherType wtype,
                        watcher_fn watcher, void *watcherCtx, int local)
 {
     struct watch_removal removal = {.path = path,
-                              .type = (int)wtype,
-                              .watcher = {watcher, watcherCtx},
-                              .local = local};
+                                    .type = (int)wtype,
+                                    .watcher = {watcher, watcherCtx},
+                                    .local = local};
 
     BLOCK_ON(calls_remove_watches(zh, &removal, &answer), 0);
 }

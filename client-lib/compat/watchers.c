@@ -44,7 +44,7 @@ static void invoke_watcher(struct delivery *delivery)
 }
 
 static void deliver_event(zhandle_t *zh, const struct key *to,
-                    const struct event *what, const char *path)
+                          const struct event *what, const char *path)
 {
     size_t size = strlen(path) + 1;
     struct event *event;
@@ -71,8 +71,8 @@ static void on_watch_event(void *arg, const struct corral_event *event)
     struct event what = {.type = (int)event->type,
                          .state = ZOO_CONNECTED_STATE};
 
-    /* Forward only znode events. deliver_session_event() delivers session events, and
-     * Apache's API has no equivalent of the other types. */
+    /* Forward only znode events. deliver_session_event() delivers session
+     * events, and Apache's API has no equivalent of the other types. */
     if (event->type >= CORRAL_EVENT_CREATED &&
         event->type <= CORRAL_EVENT_CHILDREN) {
         deliver_event(interest->zh, &interest->key, &what, event->path);
@@ -117,7 +117,7 @@ static struct key make_key(watcher_fn watcher, void *context)
 }
 
 struct corral_watch *watchers_acquire(zhandle_t *zh, watcher_fn watcher,
-                                   void *context, struct corral_watch *watch)
+                                      void *context, struct corral_watch *watch)
 {
     struct key key = make_key(watcher, context);
     struct watcher_entry *interest;

@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-static struct saved_session make_saved_session(const struct corral_session *session,
-                                  int timeout_ms)
+static struct saved_session
+make_saved_session(const struct corral_session *session, int timeout_ms)
 {
     struct saved_session made = {.id = (uint64_t)session->id,
                                  .timeout_ms = timeout_ms};
@@ -26,8 +26,9 @@ void guarded_remove_session(struct guarded *guarded)
     }
 }
 
-bool guarded_record_session(struct guarded *guarded, const struct corral_session *session,
-                  int timeout_ms)
+bool guarded_record_session(struct guarded *guarded,
+                            const struct corral_session *session,
+                            int timeout_ms)
 {
     struct saved_session ours = make_saved_session(session, timeout_ms);
     bool written = true;

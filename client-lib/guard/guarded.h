@@ -35,8 +35,9 @@ void guarded_finish(struct guarded *guarded);
 
 /* Records the client's current session in the state file and the helper.
  * Returns false and sets errno if the file could not be written. */
-bool guarded_record_session(struct guarded *guarded, const struct corral_session *session,
-                  int timeout_ms);
+bool guarded_record_session(struct guarded *guarded,
+                            const struct corral_session *session,
+                            int timeout_ms);
 /* Removes the session from the state file and the helper, because the session
  * has ended or has been handed over to another client. This function is
  * thread-safe. */

@@ -140,9 +140,11 @@ static void send_options(const struct helper *helper,
 /* Spawns the helper with fd as its standard input. The helper blocks all
  * signals and leaves the process group, so that signals meant for the program
  * do not kill it. Returns 0 or an errno value. */
-static int spawn_helper(const char *program, enum helper_kind kind, int fd, pid_t *pid)
+static int spawn_helper(const char *program, enum helper_kind kind, int fd,
+                        pid_t *pid)
 {
-    char name[] = "corral", word[] = HELPER_SUBCOMMAND, detach[] = HELPER_DETACH;
+    char name[] = "corral", word[] = HELPER_SUBCOMMAND,
+         detach[] = HELPER_DETACH;
     char *argv[] = {name, word, kind == HELPER_DETACHED ? detach : NULL, NULL};
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
@@ -232,11 +234,13 @@ int helper_start(const char *program, enum helper_kind kind,
         return report_start_failure(program, errno_text(err));
     }
     made = MEM_NEW(struct helper);
-    *made = (struct helper){.fd = descriptor_move_to_high_fd(fds[0]), .child = child};
+    *made = (struct helper){.fd = descriptor_move_to_high_fd(fds[0]),
+                            .child = child};
     if (kind == HELPER_DETACHED) {
         if (!wait_until_detached(made)) {
             helper_stop(made);
-            return report_start_failure(program, "it is no corral of release 0.3 or later");
+            return report_start_failure(
+                program, "it is no corral of release 0.3 or later");
         }
         reap_child(child);
         made->child = 0;

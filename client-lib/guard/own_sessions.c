@@ -26,7 +26,7 @@ struct own_sessions {
     bool inherited; /* the file was locked before this process called exec */
 
     pthread_mutex_t lock;
-    struct state state;         /* state.fd is -1 if there is no file */
+    struct state state;        /* state.fd is -1 if there is no file */
     struct session_file stale; /* stale sessions; also listed in state */
 };
 
@@ -78,7 +78,8 @@ static bool save_state_file(struct own_sessions *own)
     return own->state.fd < 0 || state_save(&own->state) == 0;
 }
 
-static struct own_sessions *find_open_instance(const struct own_sessions *wanted)
+static struct own_sessions *
+find_open_instance(const struct own_sessions *wanted)
 {
     LIST_EACH (&files, at, after) {
         struct own_sessions *own = LIST_ENTRY(at, struct own_sessions, link);
@@ -106,7 +107,8 @@ static int acquire_state_file(struct own_sessions *own, const char *path)
         return CORRAL_OK;
     }
     if (!state_lock_wait(&own->state)) {
-        (void)reason_bad_arguments("state_file: another process has it: %s", path);
+        (void)reason_bad_arguments("state_file: another process has it: %s",
+                                   path);
         return CORRAL_BUSY;
     }
     for (size_t i = 0; i < file->count; i++) {
@@ -117,7 +119,8 @@ static int acquire_state_file(struct own_sessions *own, const char *path)
     file->processes[0] = self;
     file->port = 0;
     if (!save_state_file(own)) {
-        return reason_bad_arguments("state_file: %s: %s", errno_text(errno), path);
+        return reason_bad_arguments("state_file: %s: %s", errno_text(errno),
+                                    path);
     }
     /* Let child processes inherit the lock. */
     CHECK(fcntl(own->state.fd, F_SETFD, 0) == 0);
@@ -216,7 +219,8 @@ void own_sessions_mark_stale(struct own_sessions *own, uint64_t id)
     (void)pthread_mutex_unlock(&own->lock);
 }
 
-bool own_sessions_peek_stale(struct own_sessions *own, struct saved_session *stale)
+bool own_sessions_peek_stale(struct own_sessions *own,
+                             struct saved_session *stale)
 {
     bool found;
 

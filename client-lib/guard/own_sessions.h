@@ -10,9 +10,9 @@
 struct own_sessions;
 
 /* Opens and locks a state file, and marks the sessions left by the previous run
- * as stale. Appends any warnings from state_append_warnings() to the last argument.
- * Returns BAD_ARGUMENTS if the file is unusable, or BUSY if another process has
- * locked it, with details in corral_reason(). */
+ * as stale. Appends any warnings from state_append_warnings() to the last
+ * argument. Returns BAD_ARGUMENTS if the file is unusable, or BUSY if another
+ * process has locked it, with details in corral_reason(). */
 int own_sessions_open(const char *path, struct own_sessions **own,
                       struct buf *warnings);
 /* Creates an instance that has no file and contains only the given stale
@@ -33,6 +33,7 @@ void own_sessions_remove(struct own_sessions *own, uint64_t id);
 void own_sessions_mark_stale(struct own_sessions *own, uint64_t id);
 /* Copies out one stale session, or returns false if there is none. The session
  * stays in the list until own_sessions_remove() is called. */
-bool own_sessions_peek_stale(struct own_sessions *own, struct saved_session *stale);
+bool own_sessions_peek_stale(struct own_sessions *own,
+                             struct saved_session *stale);
 
 #endif

@@ -38,7 +38,8 @@ int descriptor_move_to_high_fd(int fd)
  * copied file does not share the original's lock, so its sessions may belong to
  * a running program. After a reboot, unrelated processes may have the recorded
  * PIDs and start times. */
-static void discard_foreign_records(struct state *state, const struct stat *status)
+static void discard_foreign_records(struct state *state,
+                                    const struct stat *status)
 {
     struct session_file *file = &state->file;
     struct buf boot = {0};
@@ -49,7 +50,8 @@ static void discard_foreign_records(struct state *state, const struct stat *stat
         session_file_finish(file);
     }
     file->inode = status->st_ino;
-    if (text_file_read_first_line("/proc/sys/kernel/random/boot_id", &boot, &why) == 0) {
+    if (text_file_read_first_line("/proc/sys/kernel/random/boot_id", &boot,
+                                  &why) == 0) {
         if (file->boot[0] != '\0' && strcmp(file->boot, buf_text(&boot)) != 0) {
             memset(file->processes, 0, sizeof(file->processes));
         }
@@ -196,7 +198,8 @@ int state_add(struct state *state, const struct saved_session *session)
     }
     session_file_format_line(session, &text);
     buf_append_text(&text, SESSION_FILE_END);
-    return write_and_truncate(state, &text, state->written - strlen(SESSION_FILE_END));
+    return write_and_truncate(state, &text,
+                              state->written - strlen(SESSION_FILE_END));
 }
 
 /* ---- processes ----------------------------------------------------------- */
@@ -219,7 +222,8 @@ struct saved_process saved_process_from_pid(int64_t pid)
     const char *rest;
 
     (void)snprintf(path, sizeof(path), "/proc/%" PRId64 "/stat", pid);
-    if (pid > 0 && procfs_matches_namespace() && text_file_read_raw(path, 4096, &text) == 0 &&
+    if (pid > 0 && procfs_matches_namespace() &&
+        text_file_read_raw(path, 4096, &text) == 0 &&
         (rest = strrchr(buf_text(&text), ')')) != NULL &&
         sscanf(rest,
                ") %c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d "

@@ -45,7 +45,8 @@ SIZED_ASSERT_NO_PADDING(struct corral_diff_options, cancelled);
 
 static void on_page(void *arg, const struct corral_page *page);
 
-static void finish_comparison(struct comparison *job, int code, const char *reason)
+static void finish_comparison(struct comparison *job, int code,
+                              const char *reason)
 {
     corral_page_free(job->from.page);
     corral_page_free(job->to.page);
@@ -109,7 +110,8 @@ static int request_page(struct comparison *job, struct side *side)
 
 /* Adds an item to the diff if the two states of path differ. */
 static void record_difference(struct comparison *job, const char *path,
-                 const struct corral_entry *from, const struct corral_entry *to)
+                              const struct corral_entry *from,
+                              const struct corral_entry *to)
 {
     int differs = entries_differ(from, to);
     struct corral_difference *item;
@@ -137,14 +139,16 @@ static void record_difference(struct comparison *job, const char *path,
  * callback has been invoked. */
 static bool compare_next_path(struct comparison *job)
 {
-    const struct corral_entry *from = peek_entry(&job->from), *to = peek_entry(&job->to);
+    const struct corral_entry *from = peek_entry(&job->from),
+                              *to = peek_entry(&job->to);
     const char *path;
     int order;
 
     if (from == NULL && to == NULL) {
         finish_comparison(job,
-            job->from.missing && job->to.missing ? CORRAL_NO_NODE : CORRAL_OK,
-            "");
+                          job->from.missing && job->to.missing ? CORRAL_NO_NODE
+                                                               : CORRAL_OK,
+                          "");
         return false;
     }
     order = from == NULL ? 1
@@ -153,16 +157,18 @@ static bool compare_next_path(struct comparison *job)
     path = order <= 0 ? from->path : to->path;
     if (path_text_compare(buf_text(&job->last), path) >= 0) {
         finish_comparison(job, CORRAL_DATA_INCONSISTENCY,
-            "the server's nodes are out of order");
+                          "the server's nodes are out of order");
         return false;
     }
     buf_clear(&job->last);
     buf_append_text(&job->last, path);
-    record_difference(job, path, order <= 0 ? from : NULL, order >= 0 ? to : NULL);
+    record_difference(job, path, order <= 0 ? from : NULL,
+                      order >= 0 ? to : NULL);
     job->from.used += order <= 0;
     job->to.used += order >= 0;
     if (arena_used(job->arena) > job->options.bytes_max) {
-        finish_comparison(job, CORRAL_MARSHALLING_ERROR,
+        finish_comparison(
+            job, CORRAL_MARSHALLING_ERROR,
             "the differences are too large to keep: take a smaller subtree");
         return false;
     }
@@ -243,7 +249,7 @@ int corral_compare_sized(struct corral *client, const char *path,
     }
     if ((options.flags & ~CORRAL_HISTORY_EXACT_ACLS) != 0) {
         return reason_bad_arguments("a comparison does not have the flags %d",
-                          options.flags);
+                                    options.flags);
     }
     if (options.bytes_max == 0) {
         options.bytes_max = ENTRIES_BYTES_MAX;

@@ -168,7 +168,7 @@ struct corral_history_options entries_zxid_query(enum corral_moment moment,
 }
 
 int64_t entries_zxid_from_page(enum corral_moment moment,
-                           const struct corral_page *page)
+                               const struct corral_page *page)
 {
     size_t i = page->chapters_count;
 

@@ -43,13 +43,13 @@ int entries_differ(const struct corral_entry *from,
 const char *entries_difference_name(int bit);
 
 /* Returns a query that resolves a point in time to a zxid. Pass the resulting
- * page to entries_zxid_from_page(). A STATE query is unsuitable, because it reports
- * no zxid if the znode does not exist. */
+ * page to entries_zxid_from_page(). A STATE query is unsuitable, because it
+ * reports no zxid if the znode does not exist. */
 struct corral_history_options entries_zxid_query(enum corral_moment moment,
                                                  int64_t at);
 /* Returns the zxid of a point in time, given the result of the query from
  * entries_zxid_query(). */
 int64_t entries_zxid_from_page(enum corral_moment moment,
-                           const struct corral_page *page);
+                               const struct corral_page *page);
 
 #endif

@@ -78,7 +78,7 @@ bool feed_is_cursor(const char *text)
 }
 
 const char *feed_parse_start(const char *text, int64_t now_ms,
-                                 struct corral_follow_options *options)
+                             struct corral_follow_options *options)
 {
     struct moment moment = {.kind = CORRAL_AT_NOW};
     bool is_id = feed_is_cursor(text);
@@ -143,9 +143,9 @@ void feed_destroy(struct feed *feed)
 
 /* ---- events -------------------------------------------------------------- */
 
-static const struct corral_feed_event *make_event(struct feed *feed,
-                                            enum corral_feed_type type,
-                                            const struct corral_entry *entry)
+static const struct corral_feed_event *
+make_event(struct feed *feed, enum corral_feed_type type,
+           const struct corral_entry *entry)
 {
     feed->event =
         (struct corral_feed_event){.type = type, .reason = "", .entry = entry};
@@ -154,10 +154,9 @@ static const struct corral_feed_event *make_event(struct feed *feed,
 
 /* Advances the feed's position to zxid, and returns an event that carries the
  * corresponding cursor. */
-static const struct corral_feed_event *make_event_with_cursor(struct feed *feed,
-                                               enum corral_feed_type type,
-                                               const struct corral_entry *entry,
-                                               int64_t zxid)
+static const struct corral_feed_event *
+make_event_with_cursor(struct feed *feed, enum corral_feed_type type,
+                       const struct corral_entry *entry, int64_t zxid)
 {
     char tag[TAG_DIGITS + 1] = "";
 
@@ -217,7 +216,8 @@ static const struct corral_feed_event *next_state_event(struct feed *feed)
     }
     feed->subtree = NULL;
     return feed->appeared == NULL
-               ? make_event_with_cursor(feed, CORRAL_FEED_MARK, NULL, feed->zxid)
+               ? make_event_with_cursor(feed, CORRAL_FEED_MARK, NULL,
+                                        feed->zxid)
                : NULL;
 }
 
@@ -240,7 +240,8 @@ static const struct corral_feed_event *finish_changes_page(struct feed *feed)
     if (feed->at_end && !feed->current) {
         feed->current = true;
         feed->wants_mark = false;
-        return make_event_with_cursor(feed, CORRAL_FEED_CURRENT, NULL, feed->zxid);
+        return make_event_with_cursor(feed, CORRAL_FEED_CURRENT, NULL,
+                                      feed->zxid);
     }
     if (feed->wants_mark || was_open) {
         feed->wants_mark = false;
@@ -262,7 +263,8 @@ static const struct corral_feed_event *next_change_event(struct feed *feed)
     }
     entry = &changes->page->entries[changes->at];
     if (feed->partial_zxid != 0 && entry->zxid != feed->partial_zxid) {
-        return make_event_with_cursor(feed, CORRAL_FEED_MARK, NULL, feed->partial_zxid);
+        return make_event_with_cursor(feed, CORRAL_FEED_MARK, NULL,
+                                      feed->partial_zxid);
     }
     changes->at++;
     feed->partial_zxid = entry->zxid;
@@ -271,7 +273,8 @@ static const struct corral_feed_event *next_change_event(struct feed *feed)
         feed->subtree = entry->path;
         feed->appeared = entry;
     } else if ((entry->flags & CORRAL_ENTRY_ENDS_TXN) != 0) {
-        return make_event_with_cursor(feed, CORRAL_FEED_ENTRY, entry, entry->zxid);
+        return make_event_with_cursor(feed, CORRAL_FEED_ENTRY, entry,
+                                      entry->zxid);
     }
     return make_event(feed, CORRAL_FEED_ENTRY, entry);
 }
@@ -330,7 +333,7 @@ static void build_start_query(const struct feed *feed,
 }
 
 const char *feed_next_query(const struct feed *feed,
-                          struct corral_history_options *options)
+                            struct corral_history_options *options)
 {
     *options = (struct corral_history_options){
         .question = CORRAL_HISTORY_CHANGES,
@@ -373,15 +376,16 @@ static int64_t oldest_contiguous_zxid(const struct corral_page *page)
 }
 
 static enum feed_outcome resolve_start_zxid(struct feed *feed,
-                                        const struct corral_page *page)
+                                            const struct corral_page *page)
 {
     if (feed->moment == CORRAL_AT_ZXID && feed->at > page->zxid) {
         return FEED_AHEAD;
     }
     feed->found = true;
-    feed->zxid = feed->moment == CORRAL_AT_ZXID    ? feed->at
-                 : feed->moment == CORRAL_AT_START ? oldest_contiguous_zxid(page)
-                                                   : page->zxid;
+    feed->zxid = feed->moment == CORRAL_AT_ZXID ? feed->at
+                 : feed->moment == CORRAL_AT_START
+                     ? oldest_contiguous_zxid(page)
+                     : page->zxid;
     (void)snprintf(feed->cluster, sizeof(feed->cluster), "%s", page->cluster);
     if (feed->with_state) {
         feed->subtree = feed->path;
@@ -423,11 +427,14 @@ bool feed_use_credentials(struct feed *feed, const uint16_t *tags, size_t count)
     return included;
 }
 
-enum feed_outcome feed_handle_page(struct feed *feed, const struct corral_page *page)
+enum feed_outcome feed_handle_page(struct feed *feed,
+                                   const struct corral_page *page)
 {
-    struct page_reader *pages = feed->subtree != NULL ? &feed->state : &feed->changes;
+    struct page_reader *pages =
+        feed->subtree != NULL ? &feed->state : &feed->changes;
 
-    if (page->code != CORRAL_OK && !error_means_empty_subtree(feed, page->code)) {
+    if (page->code != CORRAL_OK &&
+        !error_means_empty_subtree(feed, page->code)) {
         return FEED_REFUSED;
     }
     if (!feed->found) {

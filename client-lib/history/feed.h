@@ -16,7 +16,7 @@ bool feed_is_cursor(const char *text);
  * moment_parse()), into options, and zeroes the other fields. Returns NULL on
  * success, or a static error message. */
 const char *feed_parse_start(const char *text, int64_t now_ms,
-                                 struct corral_follow_options *options);
+                             struct corral_follow_options *options);
 /* Returns the name of an event: "change", "mark", "current", "stale", "too-old"
  * or "failed". */
 const char *feed_event_name(const struct corral_feed_event *event);
@@ -37,12 +37,13 @@ bool feed_is_at_end(const struct feed *feed);
 /* Fills options with the next query and returns the path to query. Call this
  * function after feed_next() has returned NULL. */
 const char *feed_next_query(const struct feed *feed,
-                          struct corral_history_options *options);
+                            struct corral_history_options *options);
 
-/* Sets the credentials of the feed. Call this function before feed_handle_page(), with
- * the tags from client_history_credentials(). Returns false if earlier events
- * were read with credentials that the client does not have, because the server
- * would then omit changes to znodes that the subscriber has already seen. */
+/* Sets the credentials of the feed. Call this function before
+ * feed_handle_page(), with the tags from client_history_credentials(). Returns
+ * false if earlier events were read with credentials that the client does not
+ * have, because the server would then omit changes to znodes that the
+ * subscriber has already seen. */
 bool feed_use_credentials(struct feed *feed, const uint16_t *tags,
                           size_t count);
 
@@ -51,13 +52,14 @@ enum feed_outcome {
     FEED_AHEAD,  /* the server has not reached the starting zxid yet */
     FEED_REFUSED /* the query failed; see the page's error code */
 };
-/* Processes the result of the query from feed_next_query(). The feed retains its
- * own reference to the page if necessary. */
-enum feed_outcome feed_handle_page(struct feed *feed, const struct corral_page *page);
+/* Processes the result of the query from feed_next_query(). The feed retains
+ * its own reference to the page if necessary. */
+enum feed_outcome feed_handle_page(struct feed *feed,
+                                   const struct corral_page *page);
 
-/* feed_request_stale_event() requests a STALE event, which is emitted only if the feed
- * was up to date. feed_request_bookmark() requests a bookmark (MARK) event after the
- * next page. */
+/* feed_request_stale_event() requests a STALE event, which is emitted only if
+ * the feed was up to date. feed_request_bookmark() requests a bookmark (MARK)
+ * event after the next page. */
 void feed_request_stale_event(struct feed *feed);
 void feed_request_bookmark(struct feed *feed);
 

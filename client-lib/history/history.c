@@ -40,7 +40,8 @@ struct history_query {
 
 /* Invokes the query's callback with page, and then frees the query and the
  * page. */
-static void complete_query(struct history_query *question, struct corral_page *page)
+static void complete_query(struct history_query *question,
+                           struct corral_page *page)
 {
     if (page->code != CORRAL_OK) {
         reason_set(page->reason);
@@ -55,15 +56,16 @@ static void complete_query(struct history_query *question, struct corral_page *p
 static void fail_query(struct history_query *question, int code)
 {
     complete_query(question,
-           history_page_create_error(code, code == CORRAL_UNIMPLEMENTED
-                                         ? "this server has no history: it is "
-                                           "Apache's, or of release 0.2.0 or "
-                                           "older"
-                                         : corral_reason()));
+                   history_page_create_error(
+                       code, code == CORRAL_UNIMPLEMENTED
+                                 ? "this server has no history: it is "
+                                   "Apache's, or of release 0.2.0 or "
+                                   "older"
+                                 : corral_reason()));
 }
 
-static void submit_request(struct history_query *question, struct client_request *request,
-                   corral_done_fn *done)
+static void submit_request(struct history_query *question,
+                           struct client_request *request, corral_done_fn *done)
 {
     struct completion asked = {.done = done, .arg = question};
     int code = client_submit(question->client, request, &asked);
@@ -146,7 +148,8 @@ int client_history_probe(struct corral *client, corral_done_fn *done, void *arg)
                : CORRAL_UNIMPLEMENTED;
 }
 
-void client_history_add_listener(struct corral *client, struct history_listener *bell)
+void client_history_add_listener(struct corral *client,
+                                 struct history_listener *bell)
 {
     list_push_back(&client->conn.session.history_listeners, &bell->link);
 }
@@ -204,7 +207,7 @@ size_t client_history_credentials(const struct corral *client, uint16_t *tags,
     if (client->conn.user != NULL && count < max) {
         tags[count++] =
             credential_tag(SLICE_LITERAL("sasl"),
-                   slice_from_text(sasl_user_name(client->conn.user)));
+                           slice_from_text(sasl_user_name(client->conn.user)));
     }
     LIST_EACH (&client->conn.session.auths, at, after) {
         struct slice frame =
@@ -214,7 +217,8 @@ size_t client_history_credentials(const struct corral *client, uint16_t *tags,
         if (count < max &&
             client_request_decode(slice_after(frame, sizeof(int32_t)), arena,
                                   &request) == 0) {
-            tags[count++] = credential_tag(request.auth.scheme, request.auth.auth);
+            tags[count++] =
+                credential_tag(request.auth.scheme, request.auth.auth);
         }
     }
     arena_destroy(arena);
@@ -228,12 +232,13 @@ int client_history_check_moment(enum corral_moment moment, int64_t at)
     switch (moment) {
         case CORRAL_AT_NOW:
         case CORRAL_AT_START:
-            return at == 0
-                       ? CORRAL_OK
-                       : reason_bad_arguments("`at` needs the moment CORRAL_AT_ZXID or "
-                                    "CORRAL_AT_TIME");
+            return at == 0 ? CORRAL_OK
+                           : reason_bad_arguments(
+                                 "`at` needs the moment CORRAL_AT_ZXID or "
+                                 "CORRAL_AT_TIME");
         case CORRAL_AT_ZXID:
-            return at >= 0 ? CORRAL_OK : reason_bad_arguments("a negative zxid");
+            return at >= 0 ? CORRAL_OK
+                           : reason_bad_arguments("a negative zxid");
         case CORRAL_AT_TIME:
             return CORRAL_OK;
         default: /* the application passed an invalid value */
@@ -245,12 +250,13 @@ int client_history_check_size(const struct corral *client)
 {
     return client->options.reply_size_max >= REPLY_SIZE_MIN
                ? CORRAL_OK
-               : reason_bad_arguments("the feed needs a reply_size_max of %d at least",
-                            REPLY_SIZE_MIN);
+               : reason_bad_arguments(
+                     "the feed needs a reply_size_max of %d at least",
+                     REPLY_SIZE_MIN);
 }
 
 static void set_point_in_time(const struct corral_history_options *options,
-                       struct zk_history_request *request)
+                              struct zk_history_request *request)
 {
     request->zxid = options->moment == CORRAL_AT_ZXID    ? (uint64_t)options->at
                     : options->moment == CORRAL_AT_START ? ZK_HISTORY_START
@@ -279,7 +285,8 @@ static int make_request(const struct corral_history_options *options,
     }
     if (options->depth < CORRAL_ALL_DEPTHS ||
         (options->depth > 0 && options->question != CORRAL_HISTORY_STATE)) {
-        return reason_bad_arguments("this question has no depth %d", options->depth);
+        return reason_bad_arguments("this question has no depth %d",
+                                    options->depth);
     }
     if (options->since_zxid < 0 || options->limit < 0 || options->wait_ms < 0) {
         return reason_bad_arguments("since_zxid, limit or wait_ms is negative");
@@ -300,8 +307,8 @@ static int make_request(const struct corral_history_options *options,
 }
 
 int client_history_query(struct corral *client, const char *path,
-                       const struct corral_history_options *options,
-                       corral_page_fn *done, void *arg)
+                         const struct corral_history_options *options,
+                         corral_page_fn *done, void *arg)
 {
     struct arena *arena = arena_create(FIRST_CHUNK);
     struct history_query *question = ARENA_NEW(arena, struct history_query, 1);
@@ -352,7 +359,8 @@ int corral_history_sized(struct corral *client, const char *path,
         return code;
     }
     if ((options.flags & ~PUBLIC_FLAGS) != 0) {
-        return reason_bad_arguments("unknown flags: %d", options.flags & ~PUBLIC_FLAGS);
+        return reason_bad_arguments("unknown flags: %d",
+                                    options.flags & ~PUBLIC_FLAGS);
     }
     return client_history_query(client, path, &options, done, arg);
 }
@@ -364,7 +372,8 @@ static void discard_page(void *page)
 
 static void wake_waiter(void *waiter, const struct corral_page *page)
 {
-    waiter_complete_with_value(waiter, page->code, corral_page_keep(page), discard_page);
+    waiter_complete_with_value(waiter, page->code, corral_page_keep(page),
+                               discard_page);
 }
 
 int corral_history_wait_sized(struct corral *client, const char *path,

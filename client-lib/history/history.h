@@ -12,8 +12,8 @@
 /* Like corral_history(), but accepts all flags of enum zk_history_option,
  * including the internal flags. */
 int client_history_query(struct corral *client, const char *path,
-                       const struct corral_history_options *options,
-                       corral_page_fn *done, void *arg);
+                         const struct corral_history_options *options,
+                         corral_page_fn *done, void *arg);
 /* Requests the stat of ZK_HISTORY_PROBE. Returns UNIMPLEMENTED unless an
  * earlier probe on this connection has shown that the server supports the
  * history. Must be called on the client's thread. */
@@ -35,7 +35,8 @@ struct history_listener {
     void (*fn)(void *arg); /* must not add or remove listeners */
     void *arg;
 };
-void client_history_add_listener(struct corral *client, struct history_listener *bell);
+void client_history_add_listener(struct corral *client,
+                                 struct history_listener *bell);
 
 /* Returns the cluster ID from the last page received on this connection, or ""
  * if there was none. Must be called on the client's thread. */

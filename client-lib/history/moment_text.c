@@ -150,8 +150,10 @@ static bool parse_date(const char **text, struct civil_time *civil)
     } else if (strspn(*text, DIGITS) == 4) {
         civil->has_date = true;
         civil->tm.tm_year = (int)parse_digits(text, 4, 4) - 1900;
-        civil->tm.tm_mon = skip_word(text, "-") ? (int)parse_digits(text, 1, 2) - 1 : -1;
-        civil->tm.tm_mday = skip_word(text, "-") ? (int)parse_digits(text, 1, 2) : -1;
+        civil->tm.tm_mon =
+            skip_word(text, "-") ? (int)parse_digits(text, 1, 2) - 1 : -1;
+        civil->tm.tm_mday =
+            skip_word(text, "-") ? (int)parse_digits(text, 1, 2) : -1;
         (void)skip_word(text, "t"); /* "T" or whitespace precedes the time */
     }
     skip_blanks(text);
@@ -180,13 +182,14 @@ static bool parse_time_of_day(const char **text, struct civil_time *civil)
  * "UTC+2". Returns false if the zone is invalid or other text follows it. */
 static bool parse_zone(const char *text, struct civil_time *civil)
 {
-    civil->has_zone =
-        skip_word(&text, "z") || skip_word(&text, "utc") || skip_word(&text, "gmt");
+    civil->has_zone = skip_word(&text, "z") || skip_word(&text, "utc") ||
+                      skip_word(&text, "gmt");
     if (*text == '+' || *text == '-') {
         int64_t sign = *text++ == '+' ? 1 : -1;
         int64_t hours = parse_digits(&text, 1, 2);
-        int64_t minutes =
-            skip_word(&text, ":") || !only_blanks_remain(text) ? parse_digits(&text, 2, 2) : 0;
+        int64_t minutes = skip_word(&text, ":") || !only_blanks_remain(text)
+                              ? parse_digits(&text, 2, 2)
+                              : 0;
 
         if (hours < 0 || hours > 14 || minutes < 0 || minutes > 59) {
             return false;
@@ -215,7 +218,8 @@ static void set_relative_date(struct civil_time *civil, int64_t now_ms)
 /* Converts civil to milliseconds since the Unix epoch, passing the second
  * argument to mktime() as tm_isdst. Returns false if the time does not exist,
  * such as February 30, or 02:30 on the day that daylight saving time begins. */
-static bool civil_to_unix_ms(const struct civil_time *civil, int is_dst, int64_t *ms)
+static bool civil_to_unix_ms(const struct civil_time *civil, int is_dst,
+                             int64_t *ms)
 {
     const struct tm *given = &civil->tm;
     struct tm tm = *given;
@@ -230,7 +234,8 @@ static bool civil_to_unix_ms(const struct civil_time *civil, int is_dst, int64_t
 /* Converts civil to milliseconds since the Unix epoch. Returns NULL on success,
  * or an error message if the time does not exist or daylight saving time makes
  * it ambiguous. */
-static const char *resolve_civil_time(const struct civil_time *civil, int64_t *ms)
+static const char *resolve_civil_time(const struct civil_time *civil,
+                                      int64_t *ms)
 {
     int64_t summer_ms;
     bool in_summer = civil_to_unix_ms(civil, 1, &summer_ms);
@@ -271,7 +276,8 @@ static bool local_zone_is_known(void)
     return access(path, R_OK) == 0;
 }
 
-static const char *parse_date_time(const char *text, int64_t now_ms, int64_t *ms)
+static const char *parse_date_time(const char *text, int64_t now_ms,
+                                   int64_t *ms)
 {
     struct civil_time civil = {0};
     const char *error;
@@ -317,7 +323,8 @@ const char *moment_parse(const char *text, int64_t now_ms,
     if (skip_word(&rest, "@")) {
         moment->at = parse_digits(&rest, 1, 11) * 1000;
         moment->at += moment->at < 0 ? 0 : parse_fraction_ms(&rest);
-        return moment->at >= 0 && only_blanks_remain(rest) ? NULL : not_a_moment;
+        return moment->at >= 0 && only_blanks_remain(rest) ? NULL
+                                                           : not_a_moment;
     }
     if (*text != '\0' && only_blanks_remain(text + strspn(text, DIGITS))) {
         return "a number alone is ambiguous: add a unit (90s, 10m), or write a "

@@ -49,7 +49,7 @@ static const char *encode_hex(struct slice bytes, struct arena *arena)
 }
 
 static const char *format_page_token(const struct zk_history_response *from,
-                           const char *cluster, struct arena *arena)
+                                     const char *cluster, struct arena *arena)
 {
     const char *next = encode_hex(from->next, arena);
     size_t size = 16 + strlen(cluster) + strlen(next) + 3;
@@ -82,7 +82,7 @@ bool history_parse_cluster(const char *text, struct arena *arena,
 }
 
 bool history_parse_page_token(const char *text, struct arena *arena,
-                        struct zk_history_request *request)
+                              struct zk_history_request *request)
 {
     struct slice zxid = decode_hex(&text, arena);
 
@@ -121,7 +121,7 @@ const char *corral_entry_text(enum corral_entry_kind kind)
 /* Splits the author of a change, in the form "ADDRESS USERS", into the entry's
  * address and users fields. */
 static void parse_author(struct slice who, struct arena *arena,
-                     struct corral_entry *entry)
+                         struct corral_entry *entry)
 {
     size_t len = 0;
 
@@ -132,7 +132,8 @@ static void parse_author(struct slice who, struct arena *arena,
         len++;
     }
     entry->address = result_copy_string(slice_make(who.ptr, len), arena);
-    entry->users = result_copy_string(slice_after(who, len + (len < who.len)), arena);
+    entry->users =
+        result_copy_string(slice_after(who, len + (len < who.len)), arena);
 }
 
 static void decode_node_kind(uint64_t owner, struct corral_entry *entry)
@@ -155,7 +156,7 @@ static void decode_node_kind(uint64_t owner, struct corral_entry *entry)
 }
 
 static struct corral_entry convert_entry(const struct zk_history_entry *from,
-                                    size_t chroot_len, struct arena *arena)
+                                         size_t chroot_len, struct arena *arena)
 {
     struct corral_entry entry = {
         .kind = (enum corral_entry_kind)from->kind,
@@ -164,7 +165,8 @@ static struct corral_entry convert_entry(const struct zk_history_entry *from,
         .time = from->time,
         .path = result_convert_path(from->path, chroot_len, arena),
         .session = (int64_t)from->session,
-        .acl = {result_convert_acl(from->acl, from->acl_count, arena), from->acl_count},
+        .acl = {result_convert_acl(from->acl, from->acl_count, arena),
+                from->acl_count},
         .stat = result_convert_stat(&from->stat),
     };
 
@@ -184,8 +186,10 @@ static struct owned_page *page_create(int code, struct slice reason)
     struct arena *arena = arena_create(FIRST_CHUNK);
     struct owned_page *owned = ARENA_NEW(arena, struct owned_page, 1);
 
-    owned->page = (struct corral_page){
-        .code = code, .reason = result_copy_string(reason, arena), .cluster = ""};
+    owned->page =
+        (struct corral_page){.code = code,
+                             .reason = result_copy_string(reason, arena),
+                             .cluster = ""};
     atomic_init(&owned->refs, 1);
     owned->arena = arena;
     return owned;

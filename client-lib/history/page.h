@@ -21,6 +21,6 @@ struct corral_page *history_page_create_error(int code, const char *reason);
 bool history_parse_cluster(const char *text, struct arena *arena,
                            struct zk_history_request *request);
 bool history_parse_page_token(const char *text, struct arena *arena,
-                        struct zk_history_request *request);
+                              struct zk_history_request *request);
 
 #endif

@@ -14,7 +14,8 @@
 #define REASON_MAX 2048
 /* The command to suggest when a single multi cannot restore the znodes. This
  * format string takes a zxid. */
-#define EXPORT_IMPORT_HINT "corral export --at 0x%" PRIx64 " PATH | corral import"
+#define EXPORT_IMPORT_HINT \
+    "corral export --at 0x%" PRIx64 " PATH | corral import"
 
 static void set_plan_result(struct plan *plan, int code, const char *reason)
 {
@@ -55,15 +56,17 @@ static void fail_too_large(struct plan *plan, const char *how)
                        "; or copy old nodes one by one: " EXPORT_IMPORT_HINT,
                        (uint64_t)plan->out.zxid);
     }
-    plan_complete(plan, CORRAL_MARSHALLING_ERROR,
-             "%zu changes do not fit into one transaction (%s). Take smaller "
-             "subtrees%s%s",
-             plan->out.changes, how,
-             deletions > 0 ? "; or delete new nodes with corral deleteall" : "",
-             by_copy);
+    plan_complete(
+        plan, CORRAL_MARSHALLING_ERROR,
+        "%zu changes do not fit into one transaction (%s). Take smaller "
+        "subtrees%s%s",
+        plan->out.changes, how,
+        deletions > 0 ? "; or delete new nodes with corral deleteall" : "",
+        by_copy);
 }
 
-static void fail_permission_denied(struct plan *plan, const struct corral_op *op)
+static void fail_permission_denied(struct plan *plan,
+                                   const struct corral_op *op)
 {
     const struct plan_row *row = plan_find_row(plan, slice_from_text(op->path));
     const struct plan_row *parent = row == NULL ? NULL : row->parent;
@@ -80,15 +83,15 @@ static void fail_permission_denied(struct plan *plan, const struct corral_op *op
         return;
     }
     plan_complete(plan, CORRAL_NO_AUTH, "you may not %s %.512s",
-             op->type == CORRAL_OP_CREATE   ? "create"
-             : op->type == CORRAL_OP_DELETE ? "delete"
-             : op->type == CORRAL_OP_SET    ? "set"
-                                            : "read",
-             op->path);
+                  op->type == CORRAL_OP_CREATE   ? "create"
+                  : op->type == CORRAL_OP_DELETE ? "delete"
+                  : op->type == CORRAL_OP_SET    ? "set"
+                                                 : "read",
+                  op->path);
 }
 
 static void report_op_failure(struct plan *plan, const struct corral_op *op,
-                            int code)
+                              int code)
 {
     for (size_t i = 0; i < plan->out.steps_count; i++) {
         if (plan->steps[i].action != CORRAL_STEP_STAYS &&
@@ -98,9 +101,10 @@ static void report_op_failure(struct plan *plan, const struct corral_op *op,
     }
     if (code == CORRAL_NO_NODE && op->type == CORRAL_OP_CREATE &&
         strcmp(op->path, "/") == 0) {
-        plan_complete(plan, code,
-                 "the parent of the chroot is missing: connect without the "
-                 "chroot, and name the whole path");
+        plan_complete(
+            plan, code,
+            "the parent of the chroot is missing: connect without the "
+            "chroot, and name the whole path");
         return;
     }
     switch (code) {
@@ -108,24 +112,24 @@ static void report_op_failure(struct plan *plan, const struct corral_op *op,
         case CORRAL_NO_NODE:
         case CORRAL_NODE_EXISTS:
         case CORRAL_NOT_EMPTY:
-            plan_complete(plan, CORRAL_BAD_VERSION,
-                     "%.512s has changed since the plan was made (%s)",
-                     op->path,
-                     code == CORRAL_BAD_VERSION   ? "written, or created again"
-                     : code == CORRAL_NODE_EXISTS ? "created"
-                     : code == CORRAL_NOT_EMPTY   ? "it has new children"
-                     : op->type == CORRAL_OP_CREATE ? "its parent is missing"
-                                                    : "deleted");
+            plan_complete(
+                plan, CORRAL_BAD_VERSION,
+                "%.512s has changed since the plan was made (%s)", op->path,
+                code == CORRAL_BAD_VERSION     ? "written, or created again"
+                : code == CORRAL_NODE_EXISTS   ? "created"
+                : code == CORRAL_NOT_EMPTY     ? "it has new children"
+                : op->type == CORRAL_OP_CREATE ? "its parent is missing"
+                                               : "deleted");
             return;
         case CORRAL_NO_AUTH:
             fail_permission_denied(plan, op);
             return;
         default:
             plan_complete(plan, code, "%s: %.512s",
-                     code == CORRAL_UNIMPLEMENTED
-                         ? "the servers have TTL nodes turned off"
-                         : corral_code_text(code),
-                     op->path);
+                          code == CORRAL_UNIMPLEMENTED
+                              ? "the servers have TTL nodes turned off"
+                              : corral_code_text(code),
+                          op->path);
     }
 }
 
@@ -151,7 +155,7 @@ static void report_multi_failure(struct plan *plan, int code)
             corral_code_text(code));
     } else {
         plan_complete(plan, code, "%s",
-                 code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
+                      code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
     }
 }
 
@@ -167,7 +171,8 @@ static size_t first_failed_op_index(const struct corral_result *result)
     return i;
 }
 
-static void report_failure(struct plan *plan, const struct corral_result *result)
+static void report_failure(struct plan *plan,
+                           const struct corral_result *result)
 {
     size_t i = first_failed_op_index(result);
 
@@ -184,7 +189,8 @@ static void on_dry_run_done(void *arg, const struct corral_result *result)
 {
     struct plan *plan = arg;
 
-    if (result->parts_count > 0 && first_failed_op_index(result) == plan->ops_count) {
+    if (result->parts_count > 0 &&
+        first_failed_op_index(result) == plan->ops_count) {
         invoke_callback(plan);
     } else {
         report_failure(plan, result);
@@ -216,8 +222,8 @@ void plan_dry_run(struct plan *plan)
                            .path = plan->ops[0].path,
                            .data = &impossible,
                            .len = sizeof(impossible)};
-    code = corral_multi(plan->client, plan->ops, plan->ops_count + 1, on_dry_run_done,
-                        plan);
+    code = corral_multi(plan->client, plan->ops, plan->ops_count + 1,
+                        on_dry_run_done, plan);
     if (code != CORRAL_OK) {
         report_multi_failure(plan, code);
     }
@@ -228,7 +234,7 @@ void plan_dry_run(struct plan *plan)
 static void on_acl_set(void *arg, const struct corral_result *result);
 
 static void record_acl_failure(struct plan *plan, struct corral_step *step,
-                            int code, const char *what)
+                               int code, const char *what)
 {
     char reason[REASON_MAX];
 
@@ -270,14 +276,15 @@ static void on_acl_set(void *arg, const struct corral_result *result)
     step->done = result->code == CORRAL_OK;
     if (!step->done) {
         record_acl_failure(plan, step, result->code,
-                        result->code == CORRAL_CONNECTION_LOSS
-                            ? "may not be set"
-                            : "was not set");
+                           result->code == CORRAL_CONNECTION_LOSS
+                               ? "may not be set"
+                               : "was not set");
     } else if (result->stat->czxid != step->now->stat.czxid) {
         /* setACL checks only the aversion, so it also succeeds on a znode that
          * was deleted and re-created. */
-        record_acl_failure(plan, step, CORRAL_BAD_VERSION,
-                        "was set on a node that had just been created again");
+        record_acl_failure(
+            plan, step, CORRAL_BAD_VERSION,
+            "was set on a node that had just been created again");
     }
     set_next_acl(plan);
 }

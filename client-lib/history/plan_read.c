@@ -22,7 +22,8 @@ struct plan_reader {
     struct corral_plan_options options;
     /* The query in progress, and the function that handles its result. */
     struct corral_history_options question;
-    void (*handle_page)(struct plan_reader *job, const struct corral_page *page);
+    void (*handle_page)(struct plan_reader *job,
+                        const struct corral_page *page);
     struct map_link *row;  /* the next row whose states must be fetched */
     enum plan_state state; /* the state that the current query fetches */
     bool saw_gap; /* the search for a deletion crossed a gap in the history */
@@ -50,7 +51,7 @@ static void on_page(void *arg, const struct corral_page *page)
         fail_plan(job, page->code, page->reason);
     } else if (arena_used(plan->arena) > job->options.bytes_max) {
         fail_plan(job, CORRAL_MARSHALLING_ERROR,
-             "the plan is too large to keep: take a smaller subtree");
+                  "the plan is too large to keep: take a smaller subtree");
     } else {
         job->handle_page(job, page);
     }
@@ -66,7 +67,8 @@ static bool is_cancelled(void *arg)
 
 /* Sends the job's current query for path. next is the token from the previous
  * page, or NULL for the first page. */
-static void send_query(struct plan_reader *job, const char *path, const char *next)
+static void send_query(struct plan_reader *job, const char *path,
+                       const char *next)
 {
     int code = CORRAL_CLOSING;
 
@@ -77,7 +79,8 @@ static void send_query(struct plan_reader *job, const char *path, const char *ne
                               job);
     }
     if (code != CORRAL_OK) {
-        fail_plan(job, code, code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
+        fail_plan(job, code,
+                  code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
     }
 }
 
@@ -129,7 +132,8 @@ static void fetch_missing_states(struct plan_reader *job)
     plan_dry_run(plan);
 }
 
-static void handle_state_page(struct plan_reader *job, const struct corral_page *page)
+static void handle_state_page(struct plan_reader *job,
+                              const struct corral_page *page)
 {
     struct plan_row *row = MAP_ENTRY(job->row, struct plan_row, link);
     const struct corral_entry unreadable = {.flags = CORRAL_ENTRY_NAME_ONLY,
@@ -182,7 +186,7 @@ static void record_change(struct plan *plan, const struct corral_entry *given)
 }
 
 static void handle_transaction_page(struct plan_reader *job,
-                             const struct corral_page *page)
+                                    const struct corral_page *page)
 {
     struct plan *plan = job->plan;
     uint64_t zxid = (uint64_t)job->options.at;
@@ -192,7 +196,8 @@ static void handle_transaction_page(struct plan_reader *job,
 
         if (entry->kind == CORRAL_ENTRY_GAP && entry->zxid >= job->options.at) {
             plan_complete(plan, CORRAL_HISTORY_UNKNOWN,
-                     "this server's history does not have 0x%" PRIx64, zxid);
+                          "this server's history does not have 0x%" PRIx64,
+                          zxid);
             return;
         }
         if (entry->kind != CORRAL_ENTRY_GAP && entry->zxid == job->options.at &&
@@ -204,9 +209,10 @@ static void handle_transaction_page(struct plan_reader *job,
         send_query(job, job->path, page->next);
     } else if (plan->out.cause == NULL) {
         plan_complete(plan, CORRAL_NO_NODE,
-                 "no transaction 0x%" PRIx64 " has changed a node that you may "
-                 "read, at or below this path",
-                 zxid);
+                      "no transaction 0x%" PRIx64
+                      " has changed a node that you may "
+                      "read, at or below this path",
+                      zxid);
     } else {
         start_fetching_states(job);
     }
@@ -239,16 +245,18 @@ static void on_compared(void *arg, struct corral_diff *diff)
     plan->out.chapters = diff->chapters;
     plan->out.chapters_count = diff->chapters_count;
     if (diff->code != CORRAL_OK) {
-        fail_plan(job, diff->code,
-             diff->code == CORRAL_NO_NODE
-                 ? "the node was not there at that moment, and is not there now"
-                 : diff->reason);
+        fail_plan(
+            job, diff->code,
+            diff->code == CORRAL_NO_NODE
+                ? "the node was not there at that moment, and is not there now"
+                : diff->reason);
         return;
     }
     if ((diff->notes & CORRAL_PAGE_NO_SUCH_ZXID) != 0) {
         plan_complete(plan, CORRAL_NO_NODE,
-                 "there was no transaction 0x%" PRIx64 ": is a digit missing?",
-                 (uint64_t)diff->from_zxid);
+                      "there was no transaction 0x%" PRIx64
+                      ": is a digit missing?",
+                      (uint64_t)diff->from_zxid);
         return;
     }
     for (size_t i = 0; i < diff->count; i++) {
@@ -263,9 +271,9 @@ static void on_compared(void *arg, struct corral_diff *diff)
         if (job->options.kind == CORRAL_PLAN_REVERT && item->from == NULL &&
             strcmp(item->path, job->path) == 0) {
             plan_complete(plan, CORRAL_NO_NODE,
-                     "the node was not there at 0x%" PRIx64
-                     ": name a later moment, or delete it yourself",
-                     (uint64_t)diff->from_zxid);
+                          "the node was not there at 0x%" PRIx64
+                          ": name a later moment, or delete it yourself",
+                          (uint64_t)diff->from_zxid);
             return;
         }
         if ((may_lack || job->options.kind == CORRAL_PLAN_REVERT) &&
@@ -297,7 +305,8 @@ static void begin_revert(struct plan_reader *job, enum corral_moment moment,
                               on_compared, job);
 
     if (code != CORRAL_OK) {
-        fail_plan(job, code, code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
+        fail_plan(job, code,
+                  code == CORRAL_BAD_ARGUMENTS ? corral_reason() : "");
     }
 }
 
@@ -308,7 +317,8 @@ static void begin_revert(struct plan_reader *job, enum corral_moment moment,
  * plan->out.cause is the earliest one found so far. Returns false if the
  * recursive deletion began after entry. Session IDs are 0 unless the client is
  * an administrator. */
-static bool extend_recursive_deletion(struct plan *plan, const struct corral_entry *entry)
+static bool extend_recursive_deletion(struct plan *plan,
+                                      const struct corral_entry *entry)
 {
     const struct corral_entry *first = plan->out.cause;
 
@@ -335,7 +345,8 @@ static bool extend_recursive_deletion(struct plan *plan, const struct corral_ent
  * the log of the znode itself back to its last deletion, and then the log of
  * the subtree backward from that point. If the znode was never deleted, the
  * subtree search starts at the present. */
-static void handle_deletions_page(struct plan_reader *job, const struct corral_page *page)
+static void handle_deletions_page(struct plan_reader *job,
+                                  const struct corral_page *page)
 {
     struct plan *plan = job->plan;
     bool alone = job->question.depth == 0, more = true;
@@ -366,8 +377,9 @@ static void handle_deletions_page(struct plan_reader *job, const struct corral_p
     } else if (cause != NULL) {
         begin_revert(job, CORRAL_AT_ZXID, cause->zxid - 1);
     } else {
-        fail_plan(job, job->saw_gap ? CORRAL_HISTORY_UNKNOWN : CORRAL_NO_NODE,
-             "this server's history has no deletion there that you may read");
+        fail_plan(
+            job, job->saw_gap ? CORRAL_HISTORY_UNKNOWN : CORRAL_NO_NODE,
+            "this server's history has no deletion there that you may read");
     }
 }
 
@@ -375,7 +387,8 @@ static void handle_deletions_page(struct plan_reader *job, const struct corral_p
 
 /* Records the zxid on which the plan is based, and starts the queries for the
  * requested kind of plan. */
-static void handle_base_zxid_page(struct plan_reader *job, const struct corral_page *page)
+static void handle_base_zxid_page(struct plan_reader *job,
+                                  const struct corral_page *page)
 {
     struct plan *plan = job->plan;
 
@@ -383,17 +396,17 @@ static void handle_base_zxid_page(struct plan_reader *job, const struct corral_p
     job->cluster = entries_copy_text(plan->arena, page->cluster);
     if (job->options.base > page->zxid) {
         plan_complete(plan, CORRAL_BAD_ARGUMENTS,
-                 "no plan has the base 0x%" PRIx64
-                 ": the last transaction is 0x%" PRIx64,
-                 (uint64_t)job->options.base, (uint64_t)page->zxid);
+                      "no plan has the base 0x%" PRIx64
+                      ": the last transaction is 0x%" PRIx64,
+                      (uint64_t)job->options.base, (uint64_t)page->zxid);
     } else if (job->options.moment == CORRAL_AT_ZXID &&
                job->options.at > page->zxid) {
-        plan_complete(plan,
-                 job->options.kind == CORRAL_PLAN_UNDO ? CORRAL_NO_NODE
-                                                       : CORRAL_BAD_ARGUMENTS,
-                 "there is no transaction 0x%" PRIx64
-                 ": the last is 0x%" PRIx64,
-                 (uint64_t)job->options.at, (uint64_t)page->zxid);
+        plan_complete(
+            plan,
+            job->options.kind == CORRAL_PLAN_UNDO ? CORRAL_NO_NODE
+                                                  : CORRAL_BAD_ARGUMENTS,
+            "there is no transaction 0x%" PRIx64 ": the last is 0x%" PRIx64,
+            (uint64_t)job->options.at, (uint64_t)page->zxid);
     } else if (job->options.kind == CORRAL_PLAN_UNDO) {
         begin_undo(job);
     } else if (job->options.kind == CORRAL_PLAN_UNDELETE &&
@@ -470,8 +483,8 @@ int corral_plan_make_sized(struct corral *client, const char *path,
     plan->arg = arg;
     job = ARENA_NEW(plan->arena, struct plan_reader, 1);
     *job = (struct plan_reader){.plan = plan,
-                            .path = entries_copy_text(plan->arena, path),
-                            .options = options};
+                                .path = entries_copy_text(plan->arena, path),
+                                .options = options};
     code = corral_sync(client, path, on_synced, job);
     if (code != CORRAL_OK) {
         corral_plan_free(&plan->out);

@@ -88,7 +88,7 @@ struct plan_row *plan_add_row(struct plan *plan, struct slice path)
  * action is impossible, and a CORRAL_STEP_STAYS step with that reason is
  * appended instead. */
 static void add_step(struct plan_row *row, enum corral_action action,
-                enum corral_why skip_reason)
+                     enum corral_why skip_reason)
 {
     CHECK(row->steps_count < ARRAY_SIZE(row->steps));
     if (skip_reason != CORRAL_WHY_NONE && row->steps_count > 0 &&
@@ -104,7 +104,8 @@ static void add_step(struct plan_row *row, enum corral_action action,
     };
 }
 
-static bool row_has_action(const struct plan_row *row, enum corral_action action)
+static bool row_has_action(const struct plan_row *row,
+                           enum corral_action action)
 {
     for (size_t i = 0; i < row->steps_count; i++) {
         if (row->steps[i].action == action) {
@@ -147,7 +148,7 @@ static enum corral_why create_skip_reason(const struct plan_row *row)
 }
 
 static enum corral_why delete_skip_reason(const struct corral_entry *after,
-                                      const struct corral_entry *now)
+                                          const struct corral_entry *now)
 {
     if (now->node_kind == CORRAL_EPHEMERAL) {
         return CORRAL_WHY_HELD;
@@ -172,8 +173,8 @@ static void add_update_steps(struct plan_row *row)
         (now->node_kind == CORRAL_EPHEMERAL ||
          then->node_kind == CORRAL_EPHEMERAL)) {
         add_step(row, CORRAL_STEP_STAYS,
-            now->node_kind == CORRAL_EPHEMERAL ? CORRAL_WHY_HELD
-                                               : CORRAL_WHY_EPHEMERAL);
+                 now->node_kind == CORRAL_EPHEMERAL ? CORRAL_WHY_HELD
+                                                    : CORRAL_WHY_EPHEMERAL);
         return;
     }
     /* If the old ACL cannot be restored, do not restore the old data either,
@@ -185,15 +186,15 @@ static void add_update_steps(struct plan_row *row)
     }
     if ((changed & ENTRIES_ANY_DATA) != 0 && (wanted & ENTRIES_ANY_DATA) != 0) {
         add_step(row, CORRAL_STEP_SET,
-            (since & (ENTRIES_ANY_DATA | CORRAL_DIFFERS_REPLACED)) != 0
-                ? CORRAL_WHY_CHANGED
-                : entry_missing_data_reason(then));
+                 (since & (ENTRIES_ANY_DATA | CORRAL_DIFFERS_REPLACED)) != 0
+                     ? CORRAL_WHY_CHANGED
+                     : entry_missing_data_reason(then));
     }
     if ((changed & ENTRIES_ANY_ACL) != 0 && (wanted & ENTRIES_ANY_ACL) != 0) {
         add_step(row, CORRAL_STEP_SET_ACL,
-            (since & (ENTRIES_ANY_ACL | CORRAL_DIFFERS_REPLACED)) != 0
-                ? CORRAL_WHY_CHANGED
-                : acl_skip_reason(then));
+                 (since & (ENTRIES_ANY_ACL | CORRAL_DIFFERS_REPLACED)) != 0
+                     ? CORRAL_WHY_CHANGED
+                     : acl_skip_reason(then));
     }
     if (then->node_kind != now->node_kind || then->ttl_ms != now->ttl_ms) {
         add_step(row, CORRAL_STEP_STAYS, CORRAL_WHY_KIND);
@@ -322,7 +323,7 @@ static void add_write_op(struct plan *plan, const struct corral_step *step)
 }
 
 static void build_multi_ops(struct plan *plan, struct plan_row *const *rows,
-                       size_t count)
+                            size_t count)
 {
     plan->ops = ARENA_NEW(plan->arena, struct corral_op, 2 * count + 1);
     for (size_t i = 0; i < count; i++) {

@@ -17,8 +17,7 @@ static void on_barrier_updated(void *arg, const struct corral_result *result)
     int code = result->code;
 
     if (update->done != NULL) {
-        update->done(update->arg,
-                       code == CORRAL_NO_NODE ? CORRAL_OK : code);
+        update->done(update->arg, code == CORRAL_NO_NODE ? CORRAL_OK : code);
     }
     mem_free(update);
 }
@@ -36,12 +35,14 @@ int corral_barrier_raise(struct corral *client, const char *path,
     struct barrier_update update = {
         .call = {.client = client, .path = path}, .done = done, .arg = arg};
 
-    return path_call_start(&update.call, sizeof(update), send_raise, on_barrier_updated);
+    return path_call_start(&update.call, sizeof(update), send_raise,
+                           on_barrier_updated);
 }
 
 int corral_barrier_raise_wait(struct corral *client, const char *path)
 {
-    WAIT_FOR(NULL, corral_barrier_raise(client, path, waiter_complete_with_code, waiting));
+    WAIT_FOR(NULL, corral_barrier_raise(client, path, waiter_complete_with_code,
+                                        waiting));
 }
 
 static int send_lift(void *arg, corral_done_fn *done, void *done_arg)
@@ -57,12 +58,14 @@ int corral_barrier_lift(struct corral *client, const char *path,
     struct barrier_update update = {
         .call = {.client = client, .path = path}, .done = done, .arg = arg};
 
-    return path_call_start(&update.call, sizeof(update), send_lift, on_barrier_updated);
+    return path_call_start(&update.call, sizeof(update), send_lift,
+                           on_barrier_updated);
 }
 
 int corral_barrier_lift_wait(struct corral *client, const char *path)
 {
-    WAIT_FOR(NULL, corral_barrier_lift(client, path, waiter_complete_with_code, waiting));
+    WAIT_FOR(NULL, corral_barrier_lift(client, path, waiter_complete_with_code,
+                                       waiting));
 }
 
 /* ---- waiting for a barrier ----------------------------------------------- */
@@ -121,8 +124,8 @@ static void start_wait(void *arg)
         recipe_timer_set(&await->timer,
                          recipe_timeout_ms(client, await->wait_ms));
     }
-    recipe_watch(&await->watch, client, RECIPE_EXISTS, await->path, on_barrier_exists,
-                 await);
+    recipe_watch(&await->watch, client, RECIPE_EXISTS, await->path,
+                 on_barrier_exists, await);
 }
 
 static void on_wait_timeout(void *await)
@@ -135,8 +138,8 @@ static void on_session_state(void *recipe, enum corral_state state)
     struct await *await = recipe;
     int code = result_code_for_state(state);
 
-    /* Ignore state changes until start_wait() has run, because start_wait() checks the
-     * state itself. */
+    /* Ignore state changes until start_wait() has run, because start_wait()
+     * checks the state itself. */
     if (code != CORRAL_OK && await->started) {
         finish_wait(await, code);
     }
@@ -182,6 +185,6 @@ int corral_barrier_await(struct corral *client, const char *path, int wait_ms,
 
 int corral_barrier_wait(struct corral *client, const char *path, int wait_ms)
 {
-    WAIT_FOR(NULL,
-             corral_barrier_await(client, path, wait_ms, waiter_complete_with_code, waiting));
+    WAIT_FOR(NULL, corral_barrier_await(client, path, wait_ms,
+                                        waiter_complete_with_code, waiting));
 }

@@ -25,7 +25,8 @@ void cache_retry_later(struct corral_cache *cache)
     if (!cache->recipe.ended && !cache->dead) {
         /* If the client reconnects before the timer fires, the state callback
          * refreshes the cache immediately. */
-        recipe_timer_set(&cache->retry_timer, 1 + recipe_backoff_ms(cache->tries++));
+        recipe_timer_set(&cache->retry_timer,
+                         1 + recipe_backoff_ms(cache->tries++));
     }
     recipe_unref(&cache->recipe);
 }
@@ -107,8 +108,9 @@ static void set_watch(struct corral_cache *cache)
     cache->watch_pending = true;
     recipe_ref(&cache->recipe);
     recipe_ref(&cache->recipe);
-    code = corral_add_watch(cache->recipe.client, cache->path,
-                            CORRAL_WATCH_RECURSIVE, &watch, on_watch_added, cache);
+    code =
+        corral_add_watch(cache->recipe.client, cache->path,
+                         CORRAL_WATCH_RECURSIVE, &watch, on_watch_added, cache);
     if (code != CORRAL_OK) {
         struct corral_result result = {.code = code};
 
@@ -216,8 +218,8 @@ static void cache_free(void *recipe)
 /* Creates a cache. If earlier is not NULL, the new cache starts with a copy of
  * its znodes and its history cursor. */
 static int create_cache(struct corral *client, const char *path,
-                  struct corral_cache *earlier, corral_cache_fn *fn, void *arg,
-                  struct corral_cache **cache)
+                        struct corral_cache *earlier, corral_cache_fn *fn,
+                        void *arg, struct corral_cache **cache)
 {
     static const struct recipe_type type = {
         .state = on_session_state, .end = stop_cache, .free = cache_free};
@@ -332,7 +334,8 @@ int corral_cache_get(const struct corral_cache *cache, const char *path,
     /* Cast away const to take the mutex. The cache itself is not modified. */
     struct corral_cache *locked = (struct corral_cache *)(uintptr_t)cache;
     const struct cache_node *node;
-    int code = path == NULL ? reason_null_argument("path") : recipe_check_handle(cache);
+    int code = path == NULL ? reason_null_argument("path")
+                            : recipe_check_handle(cache);
 
     if (result != NULL) {
         *result = NULL;

@@ -147,7 +147,7 @@ void cache_cancel_reads(struct corral_cache *cache);
 
 /* Handles a watch event by removing the znode or reading it again. */
 void cache_handle_event(struct corral_cache *cache,
-                      const struct corral_event *event);
+                        const struct corral_event *event);
 
 /* ---- cache_feed.c -------------------------------------------------------- */
 

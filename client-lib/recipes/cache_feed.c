@@ -63,8 +63,8 @@ static void reload_subtree(struct corral_cache *cache)
     struct corral *client = cache->recipe.client;
 
     recipe_lock(&cache->recipe);
-    cache->place =
-        (struct cache_cursor){.auth_generation = client_history_auth_hash(client)};
+    cache->place = (struct cache_cursor){.auth_generation =
+                                             client_history_auth_hash(client)};
     recipe_unlock(&cache->recipe);
     save_cluster_id(cache);
     if (cache->place.cluster[0] == '\0' &&
@@ -81,7 +81,7 @@ static void reload_subtree(struct corral_cache *cache)
 /* Requests the next page of changes. Returns false if the client could not
  * queue the query. */
 static bool request_changes(struct catch_up *catch_up, const char *next,
-                corral_page_fn *done)
+                            corral_page_fn *done)
 {
     struct corral_cache *cache = catch_up->cache;
     struct corral_history_options options = {.question = CORRAL_HISTORY_CHANGES,
@@ -109,7 +109,7 @@ static bool is_current(const struct catch_up *catch_up)
  * read as a new znode, because the history omits the changes below an
  * unreadable znode. */
 static void queue_changed_nodes(struct catch_up *catch_up,
-                         const struct corral_page *page)
+                                const struct corral_page *page)
 {
     struct corral_cache *cache = catch_up->cache;
 
@@ -250,7 +250,8 @@ static void on_permission_probe(void *arg, const struct corral_result *result)
     } else if (result->stat->mzxid <= check->from.zxid) {
         /* A server of release 0.3.0 always reports an mzxid of 0, so
          * permissions may have changed anyway. */
-        finish_permission_check(check, result->stat->mzxid == 0 ? 0 : result->zxid);
+        finish_permission_check(check,
+                                result->stat->mzxid == 0 ? 0 : result->zxid);
     } else if (check->from.cluster[0] == '\0' ||
                !request_changes(check, NULL, on_permission_page)) {
         reload_subtree(check->cache);

@@ -9,8 +9,9 @@
 
 /* Calls the application's callback. Returns false if the application has
  * destroyed the cache. */
-static bool notify_change(struct corral_cache *cache, enum corral_cache_change change,
-                   const struct cache_node *node)
+static bool notify_change(struct corral_cache *cache,
+                          enum corral_cache_change change,
+                          const struct cache_node *node)
 {
     if (!cache->recipe.ended && cache->fn != NULL) {
         cache->fn(cache->arg, change, node == NULL ? NULL : node->path,
@@ -33,7 +34,8 @@ void cache_set_stale(struct corral_cache *cache)
 /* Completes the pending corral_cache_await() calls. */
 static void wake_waiters(struct corral_cache *cache)
 {
-    settled_set_result(&cache->settled, cache->denied ? CORRAL_NO_AUTH : CORRAL_OK);
+    settled_set_result(&cache->settled,
+                       cache->denied ? CORRAL_NO_AUTH : CORRAL_OK);
 }
 
 void cache_set_denied(struct corral_cache *cache, bool denied)
@@ -73,9 +75,9 @@ void cache_report_stored(struct corral_cache *cache,
 {
     if (stored != STORED_SAME) {
         (void)notify_change(cache,
-                     stored == STORED_NEW ? CORRAL_CACHE_ADDED
-                                          : CORRAL_CACHE_CHANGED,
-                     node);
+                            stored == STORED_NEW ? CORRAL_CACHE_ADDED
+                                                 : CORRAL_CACHE_CHANGED,
+                            node);
     }
 }
 
@@ -150,7 +152,8 @@ static struct cache_node *add_node(struct corral_cache *cache,
 static void set_data(struct cache_node *node, struct slice data)
 {
     mem_free(node->data);
-    node->data = data.ptr == NULL ? NULL : recipe_copy_bytes(data.ptr, data.len);
+    node->data =
+        data.ptr == NULL ? NULL : recipe_copy_bytes(data.ptr, data.len);
     node->len = data.len;
 }
 
@@ -206,7 +209,7 @@ static struct cache_node *first_node(const struct list *nodes)
 /* Returns the znode that follows node in pre-order, or NULL after the last
  * one. */
 static struct cache_node *next_node_preorder(const struct corral_cache *cache,
-                                  const struct cache_node *node)
+                                             const struct cache_node *node)
 {
     if (!list_empty(&node->children)) {
         return first_node(&node->children);

@@ -9,8 +9,8 @@ enum { READS_MAX = 64 };
 
 enum job_kind {
     JOB_NODE,
-    JOB_LIST, /* list a znode's children */
-    JOB_CURSOR  /* send an exists request just to learn the current zxid */
+    JOB_LIST,  /* list a znode's children */
+    JOB_CURSOR /* send an exists request just to learn the current zxid */
 };
 
 /* A read request that is queued or in flight. */
@@ -67,7 +67,8 @@ static void add_job(struct corral_cache *cache, const char *path,
 
 /* Queues a read of path, unless one is already queued, in which case that read
  * will see the latest change. */
-static void queue_node_read(struct corral_cache *cache, const char *path, bool walks)
+static void queue_node_read(struct corral_cache *cache, const char *path,
+                            bool walks)
 {
     struct map_link *link =
         map_find_bytes(&cache->queued, slice_from_text(path));
@@ -88,8 +89,9 @@ static void queue_node_read(struct corral_cache *cache, const char *path, bool w
 
 /* Applies the result of a data read to the cache, and queues a listing of the
  * znode's children if necessary. */
-static void handle_node_data(struct corral_cache *cache, const struct read_job *job,
-                      const struct corral_result *result)
+static void handle_node_data(struct corral_cache *cache,
+                             const struct read_job *job,
+                             const struct corral_result *result)
 {
     struct cache_node *node;
     enum cache_stored stored;
@@ -119,8 +121,9 @@ static void handle_node_data(struct corral_cache *cache, const struct read_job *
 
 /* Queues a read for each listed child, and removes the cached children that are
  * no longer listed. */
-static void handle_child_list(struct corral_cache *cache, const struct read_job *job,
-                      const struct corral_result *result)
+static void handle_child_list(struct corral_cache *cache,
+                              const struct read_job *job,
+                              const struct corral_result *result)
 {
     struct cache_node *node = cache_find(cache, job->path);
 
@@ -155,8 +158,8 @@ static void handle_child_list(struct corral_cache *cache, const struct read_job 
  * as up to date. If no reads remain, also advances the cursor to the reply's
  * zxid, which is safe because all events up to that zxid arrived before the
  * reply. */
-static void record_job_done(struct corral_cache *cache, const struct read_job *job,
-                         int64_t zxid)
+static void record_job_done(struct corral_cache *cache,
+                            const struct read_job *job, int64_t zxid)
 {
     cache->walk_left -= job->walks;
     if (cache->place.checked == 0) {
@@ -221,10 +224,10 @@ static bool send_read(struct read_job *job)
     cache->in_flight++;
     recipe_ref(&cache->recipe);
     code = recipe_send_read(cache->recipe.client,
-                      job->kind == JOB_NODE   ? RECIPE_GET
-                      : job->kind == JOB_LIST ? RECIPE_CHILDREN
-                                              : RECIPE_EXISTS,
-                      job->path, NULL, on_read_reply, job);
+                            job->kind == JOB_NODE   ? RECIPE_GET
+                            : job->kind == JOB_LIST ? RECIPE_CHILDREN
+                                                    : RECIPE_EXISTS,
+                            job->path, NULL, on_read_reply, job);
     if (code != CORRAL_OK) {
         /* The client has too many outstanding requests or is no longer
          * usable. */
@@ -254,7 +257,8 @@ static bool send_read(struct read_job *job)
 static void send_queued_reads(struct corral_cache *cache)
 {
     while (!list_empty(&cache->jobs) && cache->in_flight < READS_MAX) {
-        struct read_job *job = LIST_ENTRY(cache->jobs.next, struct read_job, link);
+        struct read_job *job =
+            LIST_ENTRY(cache->jobs.next, struct read_job, link);
 
         list_remove(&job->link);
         if (job->kind == JOB_NODE) {
@@ -296,7 +300,7 @@ void cache_advance_cursor(struct corral_cache *cache)
 }
 
 void cache_handle_event(struct corral_cache *cache,
-                      const struct corral_event *event)
+                        const struct corral_event *event)
 {
     if (event->type == CORRAL_EVENT_DELETED) {
         (void)cache_remove(cache, cache_find(cache, event->path));

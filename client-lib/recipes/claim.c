@@ -61,7 +61,8 @@ static bool publish_released(struct corral_claim *claim, int loss)
     bool ours;
 
     recipe_lock(&claim->recipe);
-    ours = shared->ticket == claim->request.ticket && shared->phase != CLAIM_FREE;
+    ours =
+        shared->ticket == claim->request.ticket && shared->phase != CLAIM_FREE;
     if (ours) {
         shared->phase = CLAIM_FREE;
         shared->token = 0;
@@ -76,7 +77,8 @@ static bool publish_released(struct corral_claim *claim, int loss)
 /* Returns the lock to the IDLE state and removes all of its znodes. A pending
  * acquire call fails with code. cause describes why the lock was lost, as in
  * recipe_lost_error(). The caller must not use the claim afterward. */
-static void abandon_claim_with_cause(struct corral_claim *claim, int code, int cause)
+static void abandon_claim_with_cause(struct corral_claim *claim, int code,
+                                     int cause)
 {
     struct claim_request request = claim->request;
     bool held = claim->state == CLAIM_HELD;
@@ -100,7 +102,8 @@ static void abandon_claim_with_cause(struct corral_claim *claim, int code, int c
     remove_node(claim, &claim->queue_node);
     if (!held && request.done != NULL) {
         reason_set(reason);
-        request.done(request.arg, code == CORRAL_LOST ? recipe_lost_error(cause) : code);
+        request.done(request.arg,
+                     code == CORRAL_LOST ? recipe_lost_error(cause) : code);
     } else if (held && ours && !claim->recipe.ended && claim->changed != NULL) {
         claim->changed(claim->changed_arg, recipe_lost_error(cause));
     }
@@ -133,7 +136,8 @@ static void handle_node_error(struct corral_claim *claim, int code)
         recipe_read(&claim->own, claim->recipe.client, RECIPE_EXISTS,
                     claim->queue_path, on_session_checked, claim);
     } else {
-        abandon_claim_with_cause(claim, code == CORRAL_NO_NODE ? CORRAL_LOST : code, code);
+        abandon_claim_with_cause(
+            claim, code == CORRAL_NO_NODE ? CORRAL_LOST : code, code);
     }
 }
 
@@ -188,7 +192,8 @@ static bool publish_held(struct corral_claim *claim)
     bool ours;
 
     recipe_lock(&claim->recipe);
-    ours = shared->ticket == claim->request.ticket && shared->phase == CLAIM_REQUESTED;
+    ours = shared->ticket == claim->request.ticket &&
+           shared->phase == CLAIM_REQUESTED;
     if (ours) {
         shared->phase = CLAIM_TAKEN;
         shared->token = claim->czxid;
@@ -198,8 +203,8 @@ static bool publish_held(struct corral_claim *claim)
 }
 
 /* Completes an acquisition and notifies the caller. If the znode's czxid, which
- * is the fencing token, is not known yet, on_own_node_stat() calls this function again
- * later. */
+ * is the fencing token, is not known yet, on_own_node_stat() calls this
+ * function again later. */
 static void complete_acquire(struct corral_claim *claim)
 {
     struct claim_request request = claim->request;
@@ -263,15 +268,16 @@ static void watch_own_node(struct corral_claim *claim)
     mem_free(claim->shared.node);
     claim->shared.node = mem_copy_text(recipe_basename(path));
     recipe_unlock(&claim->recipe);
-    recipe_watch(&claim->own, claim->recipe.client, RECIPE_EXISTS, path, on_own_node_stat,
-                 claim);
+    recipe_watch(&claim->own, claim->recipe.client, RECIPE_EXISTS, path,
+                 on_own_node_stat, claim);
 }
 
 /* Creates a znode under parent, with a name that consists of a unique ID and
  * the given suffix in the format of the claim's layout. */
 static struct recipe_node *create_contender_node(struct corral_claim *claim,
-                                     const char *parent, const char *suffix,
-                                     corral_code_fn *done)
+                                                 const char *parent,
+                                                 const char *suffix,
+                                                 corral_code_fn *done)
 {
     struct recipe_node_options options = {.parent = parent,
                                           .kind = CORRAL_EPHEMERAL_SEQUENTIAL,
@@ -314,8 +320,9 @@ static void on_lease_limit(void *arg, const struct corral_result *result)
     memcpy(text, result->data, result->data_len);
     leases = strtol(text, &end, 10);
     if (*end == '\0' && leases != claim->leases) {
-        abandon_claim(claim, reason_bad_arguments("others use it with %ld leases, not %d", leases,
-                               claim->leases));
+        abandon_claim(
+            claim, reason_bad_arguments("others use it with %ld leases, not %d",
+                                        leases, claim->leases));
     }
 }
 
@@ -333,8 +340,8 @@ static void on_lease_created(void *arg, int code)
         /* Store the number of leases, so that kazoo clients can check their own
          * setting against it. */
         len = snprintf(text, sizeof(text), "%d", claim->leases);
-        (void)corral_set(claim->recipe.client, claim->lease_path, text, (size_t)len,
-                         0, NULL, NULL);
+        (void)corral_set(claim->recipe.client, claim->lease_path, text,
+                         (size_t)len, 0, NULL, NULL);
     }
     watch_own_node(claim);
     claim->state = CLAIM_SETTLING;
@@ -351,8 +358,8 @@ static void on_lease_list(void *arg, const struct corral_result *result)
     } else if (result->names_count < (size_t)claim->leases) {
         claim->state = CLAIM_LEASING;
         recipe_unwatch(&claim->queue_watch);
-        claim->lease =
-            create_contender_node(claim, claim->lease_path, kazoo ? "" : "lease-", on_lease_created);
+        claim->lease = create_contender_node(
+            claim, claim->lease_path, kazoo ? "" : "lease-", on_lease_created);
     } else if (claim->request.wait_ms == 0) {
         abandon_claim(claim, CORRAL_OPERATION_TIMEOUT);
     }
@@ -360,7 +367,8 @@ static void on_lease_list(void *arg, const struct corral_result *result)
 
 static void watch_free_leases(struct corral_claim *claim);
 
-static void on_lease_parent_created(void *arg, const struct corral_result *result)
+static void on_lease_parent_created(void *arg,
+                                    const struct corral_result *result)
 {
     if (result->code == CORRAL_OK) {
         watch_free_leases(arg);
@@ -419,8 +427,9 @@ static void on_wait_queue_listed(void *arg, const struct corral_result *result)
         handle_node_error(claim, result->code);
         return;
     }
-    before = lock_queue_predecessor(result->names, result->names_count,
-                           recipe_node_name(claim->queue_node), &found);
+    before =
+        lock_queue_predecessor(result->names, result->names_count,
+                               recipe_node_name(claim->queue_node), &found);
     if (!found) {
         handle_node_error(claim, CORRAL_NO_NODE);
     } else if (before != NULL && claim->request.wait_ms == 0 &&
@@ -429,8 +438,8 @@ static void on_wait_queue_listed(void *arg, const struct corral_result *result)
     } else if (before != NULL) {
         char *path = recipe_join_path(claim->queue_path, before);
 
-        recipe_watch(&claim->queue_watch, client, RECIPE_EXISTS, path, on_predecessor_stat,
-                     claim);
+        recipe_watch(&claim->queue_watch, client, RECIPE_EXISTS, path,
+                     on_predecessor_stat, claim);
         mem_free(path);
         if (claim->request.wait_ms == 0 && claim->vacancy == NULL) {
             watch_free_leases(claim);
@@ -438,8 +447,8 @@ static void on_wait_queue_listed(void *arg, const struct corral_result *result)
     } else if (claim->lease_path != NULL) {
         claim->state = CLAIM_COUNTING;
         recipe_unwatch(&claim->vacancy);
-        recipe_watch(&claim->queue_watch, client, RECIPE_CHILDREN, claim->lease_path,
-                     on_lease_list, claim);
+        recipe_watch(&claim->queue_watch, client, RECIPE_CHILDREN,
+                     claim->lease_path, on_lease_list, claim);
     } else {
         complete_acquire(claim);
     }
@@ -504,14 +513,16 @@ void claim_handle_acquire(void *arg)
     }
     claim->size_missing = false;
     if (claim->lease_path != NULL && claim->layout == CORRAL_LAYOUT_KAZOO) {
-        recipe_read(&claim->size, client, RECIPE_GET, claim->lease_path, on_lease_limit,
-                    claim);
+        recipe_read(&claim->size, client, RECIPE_GET, claim->lease_path,
+                    on_lease_limit, claim);
     }
-    claim->queue_node = create_contender_node(claim, claim->queue_path, node_name_suffix(claim), on_queue_node_created);
+    claim->queue_node =
+        create_contender_node(claim, claim->queue_path, node_name_suffix(claim),
+                              on_queue_node_created);
 }
 
-/* Completes the release call only after the znodes have been deleted. abandon_claim()
- * starts those deletions. */
+/* Completes the release call only after the znodes have been deleted.
+ * abandon_claim() starts those deletions. */
 void claim_handle_release(void *arg)
 {
     struct claim_request *request = arg;
@@ -526,7 +537,8 @@ void claim_handle_session_loss(void *arg)
 {
     struct claim_request *request = arg;
     struct corral_claim *claim = request->claim;
-    bool ours = claim->state == CLAIM_HELD && claim->request.ticket == request->ticket;
+    bool ours =
+        claim->state == CLAIM_HELD && claim->request.ticket == request->ticket;
 
     mem_free(request);
     if (ours) {

@@ -39,8 +39,8 @@ struct claim_shared {
     enum { CLAIM_FREE, CLAIM_REQUESTED, CLAIM_TAKEN } phase;
     uint64_t ticket; /* incremented by each acquire call */
     int64_t token;   /* the fencing token, or 0 if the lock is not held */
-    /* The cause of the last loss, for recipe_lost_error(), or OK if the lock was not
-     * lost. */
+    /* The cause of the last loss, for recipe_lost_error(), or OK if the lock
+     * was not lost. */
     int loss;
     char *node; /* the name of the contender's znode, or NULL */
 };
@@ -51,7 +51,8 @@ struct corral_claim {
     enum corral_layout layout;
     int leases;
     char *queue_path; /* the parent path of the znodes in the wait queue */
-    char *lease_path; /* the parent path of a semaphore's leases, otherwise NULL */
+    char *lease_path; /* the parent path of a semaphore's leases, otherwise NULL
+                       */
     struct corral_result *contents; /* the data and ACL for new znodes */
     /* True if the caller supplied no data, in which case contents holds a
      * description of the owner. */

@@ -37,7 +37,8 @@ static int check_options(const struct corral_claim_options *options)
         return reason_bad_arguments("no kind of claim: %d", (int)options->kind);
     }
     if (options->kind == CORRAL_SEMAPHORE && options->leases < 1) {
-        return reason_bad_arguments("a semaphore with %d leases", options->leases);
+        return reason_bad_arguments("a semaphore with %d leases",
+                                    options->leases);
     }
     if (options->layout != CORRAL_LAYOUT_KAZOO &&
         options->layout != CORRAL_LAYOUT_CURATOR) {
@@ -78,7 +79,8 @@ int corral_claim_create_sized(struct corral *client, const char *path,
         code = sized_copy(&options, sizeof(options), given, size);
     }
     if (code == CORRAL_OK) {
-        code = recipe_path_ok(path) ? check_options(&options) : CORRAL_BAD_ARGUMENTS;
+        code = recipe_path_ok(path) ? check_options(&options)
+                                    : CORRAL_BAD_ARGUMENTS;
     }
     if (code != CORRAL_OK) {
         return code;
@@ -110,7 +112,7 @@ void claim_describe_owner(struct corral_claim *claim, const char *description)
 
     if (claim->default_data) {
         claim->contents = recipe_copy_contents(description, strlen(description),
-                                          old->acl != NULL ? &acl : NULL);
+                                               old->acl != NULL ? &acl : NULL);
         corral_result_free(old);
     }
 }
@@ -123,8 +125,9 @@ void corral_claim_destroy(struct corral_claim *claim)
 /* Forwards a request to the client's thread. The caller must hold the recipe's
  * mutex, so that requests run in the same order as the phase changes that they
  * belong to. */
-static void forward_request(struct corral_claim *claim, void (*fn)(void *request),
-                 const struct claim_request *given)
+static void forward_request(struct corral_claim *claim,
+                            void (*fn)(void *request),
+                            const struct claim_request *given)
 {
     struct claim_request *request = MEM_NEW(struct claim_request);
 
@@ -139,7 +142,8 @@ static void forward_request(struct corral_claim *claim, void (*fn)(void *request
 int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
                          corral_code_fn *done, void *arg)
 {
-    struct claim_request request = {.wait_ms = wait_ms, .done = done, .arg = arg};
+    struct claim_request request = {
+        .wait_ms = wait_ms, .done = done, .arg = arg};
     int code = recipe_check_handle(claim);
 
     if (code != CORRAL_OK) {
@@ -196,7 +200,8 @@ int corral_claim_acquire_wait(struct corral_claim *claim, int wait_ms)
     volatile int code = waiter_begin(&waiting, recipe_client(claim), false);
 
     if (code == CORRAL_OK) {
-        code = corral_claim_acquire(claim, wait_ms, waiter_complete_with_code, waiting);
+        code = corral_claim_acquire(claim, wait_ms, waiter_complete_with_code,
+                                    waiting);
     }
     pthread_cleanup_push(release_on_cancel, claim);
     code = waiter_end(waiting, code, NULL);
@@ -208,7 +213,8 @@ int corral_claim_release_wait(struct corral_claim *claim)
 {
     struct corral *client = recipe_client(claim);
 
-    WAIT_FOR(NULL, corral_claim_release(claim, waiter_complete_with_code, waiting));
+    WAIT_FOR(NULL,
+             corral_claim_release(claim, waiter_complete_with_code, waiting));
 }
 
 /* Also checks the session timeout, because after the process has been
@@ -228,7 +234,8 @@ int64_t corral_claim_token(const struct corral_claim *claim)
         corral_time_left_ms(self->recipe.client) <= 0) {
         self->shared.token = 0;
         self->shared.loss = CORRAL_LOST;
-        forward_request(self, claim_handle_session_loss, &(struct claim_request){.wait_ms = 0});
+        forward_request(self, claim_handle_session_loss,
+                        &(struct claim_request){.wait_ms = 0});
     }
     token = self->shared.token;
     if (self->shared.loss != CORRAL_OK) {

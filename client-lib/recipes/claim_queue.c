@@ -25,7 +25,8 @@ static const struct role_suffix {
 
 static enum lock_role role_from_suffix(struct slice head)
 {
-    for (size_t i = 0; i < sizeof(role_suffixes) / sizeof(role_suffixes[0]); i++) {
+    for (size_t i = 0; i < sizeof(role_suffixes) / sizeof(role_suffixes[0]);
+         i++) {
         if (slice_ends_with(head, slice_from_text(role_suffixes[i].text))) {
             return role_suffixes[i].role;
         }
@@ -35,7 +36,8 @@ static enum lock_role role_from_suffix(struct slice head)
 
 struct lock_queue_entry lock_queue_parse_name(const char *name)
 {
-    static const struct lock_queue_entry unrecognized = {.role = LOCK_ROLE_NONE};
+    static const struct lock_queue_entry unrecognized = {.role =
+                                                             LOCK_ROLE_NONE};
     struct slice head = slice_from_text(name);
     struct lock_queue_entry place;
     size_t count;
@@ -81,7 +83,7 @@ bool lock_queue_is_before(int64_t a, int64_t b)
 }
 
 const char *lock_queue_predecessor(const char *const *names, size_t count,
-                          const char *own, bool *found)
+                                   const char *own, bool *found)
 {
     struct lock_queue_entry place = lock_queue_parse_name(own);
     struct lock_queue_entry last = {.number = 0};
@@ -96,11 +98,13 @@ const char *lock_queue_predecessor(const char *const *names, size_t count,
             continue;
         }
         if (other.role != LOCK_ROLE_WRITER &&
-            (other.role != LOCK_ROLE_READER || place.role == LOCK_ROLE_READER)) {
+            (other.role != LOCK_ROLE_READER ||
+             place.role == LOCK_ROLE_READER)) {
             continue;
         }
         if (lock_queue_is_before(other.number, place.number) &&
-            (before == NULL || lock_queue_is_before(last.number, other.number))) {
+            (before == NULL ||
+             lock_queue_is_before(last.number, other.number))) {
             before = names[i];
             last = other;
         }

@@ -23,7 +23,7 @@
 #include <stdint.h>
 
 enum lock_role {
-    LOCK_ROLE_NONE, /* the name does not belong to any known lock recipe */
+    LOCK_ROLE_NONE,   /* the name does not belong to any known lock recipe */
     LOCK_ROLE_WRITER, /* needs exclusive access */
     LOCK_ROLE_READER, /* shares the lock with other readers */
     LOCK_ROLE_LEASE   /* a semaphore lease */
@@ -45,6 +45,6 @@ bool lock_queue_is_before(int64_t a, int64_t b);
  * contender if own is a writer. Returns NULL if there is none. Sets *found to
  * whether names contains own, which the caller must check first. */
 const char *lock_queue_predecessor(const char *const *names, size_t count,
-                          const char *own, bool *found);
+                                   const char *own, bool *found);
 
 #endif

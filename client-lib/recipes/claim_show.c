@@ -25,9 +25,12 @@ struct queue_listing {
 
 /* The suffixes to append to a lock's path to get every parent that may contain
  * contenders or leases. They must match set_znode_paths() in claim_api.c. */
-static const char *const parent_suffixes[] = {"", "-__lock__", "/locks", "/leases"};
+static const char *const parent_suffixes[] = {"", "-__lock__", "/locks",
+                                              "/leases"};
 
-enum { PARENT_SUFFIX_COUNT = sizeof(parent_suffixes) / sizeof(parent_suffixes[0]) };
+enum {
+    PARENT_SUFFIX_COUNT = sizeof(parent_suffixes) / sizeof(parent_suffixes[0])
+};
 
 /* Returns the path of the parent to list next. The caller must free the
  * result. */
@@ -49,7 +52,8 @@ static struct lock_queue_entry parse_contender_path(const char *path)
 
     if (strlen(name) == RECIPE_ID_SIZE - 1 &&
         strspn(name, "0123456789abcdef") == RECIPE_ID_SIZE - 1) {
-        place.role = LOCK_ROLE_LEASE; /* kazoo names its leases with a bare ID */
+        place.role =
+            LOCK_ROLE_LEASE; /* kazoo names its leases with a bare ID */
     }
     return place;
 }
@@ -58,7 +62,8 @@ static struct lock_queue_entry parse_contender_path(const char *path)
 static int compare_contenders(const void *a, const void *b)
 {
     const char *left_path = *(char *const *)a, *right_path = *(char *const *)b;
-    struct lock_queue_entry left = parse_contender_path(left_path), right = parse_contender_path(right_path);
+    struct lock_queue_entry left = parse_contender_path(left_path),
+                            right = parse_contender_path(right_path);
 
     if ((left.role == LOCK_ROLE_LEASE) != (right.role == LOCK_ROLE_LEASE)) {
         return left.role == LOCK_ROLE_LEASE ? -1 : 1;
@@ -112,7 +117,8 @@ static int send_revoke(void *arg, corral_done_fn *done, void *done_arg)
 }
 
 /* Returns true if path is in the wait queue of a semaphore. */
-static bool waits_for_lease(const struct queue_listing *listing, const char *path)
+static bool waits_for_lease(const struct queue_listing *listing,
+                            const char *path)
 {
     const char *root = listing->call.path;
     size_t len = strcmp(root, "/") == 0 ? 0 : strlen(root);
@@ -135,7 +141,8 @@ static bool is_pending_lease(const struct corral_result *line, size_t at)
     }
     first = line->parts[at + 1].stat;
     return lease != NULL && first != NULL &&
-           parse_contender_path(line->parts[at + 1].path).role != LOCK_ROLE_LEASE &&
+           parse_contender_path(line->parts[at + 1].path).role !=
+               LOCK_ROLE_LEASE &&
            lease->ephemeral_owner == first->ephemeral_owner &&
            lease->czxid > first->czxid;
 }
@@ -177,7 +184,8 @@ static void on_revoked(void *arg, const struct corral_result *result)
     /* The holder has just left, so start over to find the next holder. */
     if (result->code == CORRAL_NO_NODE) {
         clear_paths(listing);
-        retry_until_session_lost(listing->call.client, send_list_children, on_children_listed, listing);
+        retry_until_session_lost(listing->call.client, send_list_children,
+                                 on_children_listed, listing);
     } else {
         finish_listing(listing, result->code);
     }
@@ -209,14 +217,17 @@ static void on_children_listed(void *arg, const struct corral_result *result)
         return;
     }
     if (++listing->at < PARENT_SUFFIX_COUNT) {
-        retry_until_session_lost(client, send_list_children, on_children_listed, listing);
+        retry_until_session_lost(client, send_list_children, on_children_listed,
+                                 listing);
         return;
     }
     if (listing->count > 0) {
-        qsort(listing->paths, listing->count, sizeof(char *), compare_contenders);
+        qsort(listing->paths, listing->count, sizeof(char *),
+              compare_contenders);
     }
     if (!listing->revokes) {
-        gather_node_data(client, listing->paths, listing->count, on_contender_data, listing);
+        gather_node_data(client, listing->paths, listing->count,
+                         on_contender_data, listing);
     } else if (listing->count == 0) {
         finish_listing(listing, CORRAL_NO_NODE);
     } else {
@@ -228,13 +239,14 @@ int corral_claim_line(struct corral *client, const char *path,
                       corral_done_fn *done, void *arg)
 {
     struct queue_listing listing = {.call = {.client = client, .path = path},
-                              .line_done = done,
-                              .arg = arg};
+                                    .line_done = done,
+                                    .arg = arg};
 
     if (done == NULL) {
         return reason_null_argument("done");
     }
-    return path_call_start(&listing.call, sizeof(listing), send_list_children, on_children_listed);
+    return path_call_start(&listing.call, sizeof(listing), send_list_children,
+                           on_children_listed);
 }
 
 int corral_claim_line_wait(struct corral *client, const char *path,
@@ -247,14 +259,16 @@ int corral_claim_revoke(struct corral *client, const char *path,
                         corral_code_fn *done, void *arg)
 {
     struct queue_listing listing = {.call = {.client = client, .path = path},
-                              .revokes = true,
-                              .revoke_done = done,
-                              .arg = arg};
+                                    .revokes = true,
+                                    .revoke_done = done,
+                                    .arg = arg};
 
-    return path_call_start(&listing.call, sizeof(listing), send_list_children, on_children_listed);
+    return path_call_start(&listing.call, sizeof(listing), send_list_children,
+                           on_children_listed);
 }
 
 int corral_claim_revoke_wait(struct corral *client, const char *path)
 {
-    WAIT_FOR(NULL, corral_claim_revoke(client, path, waiter_complete_with_code, waiting));
+    WAIT_FOR(NULL, corral_claim_revoke(client, path, waiter_complete_with_code,
+                                       waiting));
 }

@@ -179,9 +179,10 @@ void recipe_timer_stop(struct recipe_timer *timer);
 
 /* ---- znodes that are created exactly once --------------------------------
  *
- * The name of such a znode contains a unique ID from recipe_generate_id(). If the reply
- * to the create request is lost, the parent's children are searched for that ID
- * before the request is repeated. Missing parents are created automatically. */
+ * The name of such a znode contains a unique ID from recipe_generate_id(). If
+ * the reply to the create request is lost, the parent's children are searched
+ * for that ID before the request is repeated. Missing parents are created
+ * automatically. */
 
 struct recipe_node;
 struct recipe_node_options {
@@ -196,12 +197,13 @@ struct recipe_node_options {
  * open ACL. The caller must free the result with corral_result_free().
  * Thread-safe. */
 struct corral_result *recipe_copy_contents(const void *data, size_t len,
-                                      const struct corral_acl_list *acl);
+                                           const struct corral_acl_list *acl);
 
 /* Calls corral_create() with the data and ACL from recipe_copy_contents(). */
 int recipe_send_create(struct corral *client, const char *path,
-                  enum corral_kind kind, const struct corral_result *contents,
-                  corral_done_fn *done, void *arg);
+                       enum corral_kind kind,
+                       const struct corral_result *contents,
+                       corral_done_fn *done, void *arg);
 
 /* Starts creating a znode, and copies the options. done is called once, unless
  * the znode is removed first. If done receives OK, the znode exists and its
@@ -234,8 +236,8 @@ enum recipe_watch_kind {
 
 /* Sends a single get, exists or children request, depending on kind. */
 int recipe_send_read(struct corral *client, enum recipe_watch_kind kind,
-               const char *path, const struct corral_watch *watch,
-               corral_done_fn *done, void *arg);
+                     const char *path, const struct corral_watch *watch,
+                     corral_done_fn *done, void *arg);
 
 struct recipe_watch;
 

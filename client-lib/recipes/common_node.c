@@ -46,8 +46,8 @@ struct recipe_node {
     struct corral *client;
     enum node_state state;
     bool remove_requested; /* recipe_node_remove() has been called */
-    bool sent;     /* a request is awaiting its reply */
-    bool may_exist;   /* a create request may have succeeded without a reply */
+    bool sent;             /* a request is awaiting its reply */
+    bool may_exist; /* a create request may have succeeded without a reply */
     char *parent, *prefix; /* prefix is the name without a sequence number */
     char *path;            /* NULL until the znode is known to exist */
     enum corral_kind kind;
@@ -64,7 +64,7 @@ struct recipe_node {
 };
 
 struct corral_result *recipe_copy_contents(const void *data, size_t len,
-                                      const struct corral_acl_list *acl)
+                                           const struct corral_acl_list *acl)
 {
     static const struct corral_acl none;
     struct corral_result contents = {.data = len == 0 ? "" : data,
@@ -80,8 +80,9 @@ struct corral_result *recipe_copy_contents(const void *data, size_t len,
 }
 
 int recipe_send_create(struct corral *client, const char *path,
-                  enum corral_kind kind, const struct corral_result *contents,
-                  corral_done_fn *done, void *arg)
+                       enum corral_kind kind,
+                       const struct corral_result *contents,
+                       corral_done_fn *done, void *arg)
 {
     struct corral_acl_list acl = {contents->acl, contents->acl_count};
     struct corral_create_options options = {
@@ -149,7 +150,8 @@ static void on_deferred_failure(void *arg)
 }
 
 /* Sends the request that belongs to the current state. */
-static int send_state_request(const struct recipe_node *node, corral_done_fn *done, void *arg)
+static int send_state_request(const struct recipe_node *node,
+                              corral_done_fn *done, void *arg)
 {
     char *path;
     int code;
@@ -157,8 +159,8 @@ static int send_state_request(const struct recipe_node *node, corral_done_fn *do
     switch (node->state) {
         case NODE_CREATING:
             path = recipe_join_path(node->parent, node->prefix);
-            code = recipe_send_create(node->client, path, node->kind, node->contents,
-                                 done, arg);
+            code = recipe_send_create(node->client, path, node->kind,
+                                      node->contents, done, arg);
             mem_free(path);
             return code;
         case NODE_SYNCING:
@@ -166,8 +168,8 @@ static int send_state_request(const struct recipe_node *node, corral_done_fn *do
         case NODE_SEARCHING:
             return corral_children(node->client, node->parent, NULL, done, arg);
         case NODE_PARENTS:
-            return make_path_within_chroot(node->client, node->parent, CORRAL_CONTAINER,
-                                   done, arg);
+            return make_path_within_chroot(node->client, node->parent,
+                                           CORRAL_CONTAINER, done, arg);
         case NODE_CREATED:
         case NODE_FAILED:
             break;
@@ -257,11 +259,12 @@ static bool is_request_too_large(const struct recipe_node *node)
 }
 
 static void search_children(struct recipe_node *node,
-                        const struct corral_result *result)
+                            const struct corral_result *result)
 {
     for (size_t i = 0; i < result->names_count; i++) {
         if (is_own_name(node, result->names[i])) {
-            handle_node_exists(node, recipe_join_path(node->parent, result->names[i]));
+            handle_node_exists(
+                node, recipe_join_path(node->parent, result->names[i]));
             return;
         }
     }
@@ -285,7 +288,8 @@ static void on_reply(void *arg, const struct corral_result *result)
     if (node->state == NODE_CREATING && code == CORRAL_OK) {
         handle_node_exists(node, mem_copy_text(result->path));
     } else if (node->state == NODE_CREATING && code == CORRAL_NO_NODE &&
-               !node->remove_requested && node->parents_tries++ < PARENTS_TRIES) {
+               !node->remove_requested &&
+               node->parents_tries++ < PARENTS_TRIES) {
         enter_state(node, NODE_PARENTS);
     } else if (node->state == NODE_CREATING && code == CORRAL_QUOTA_EXCEEDED &&
                !node->remove_requested && node->optional_data &&

@@ -53,7 +53,7 @@ static void read_again(const struct recipe_watch *watch)
 /* Returns the zxid of the last change that fires this kind of watch, or -1 if
  * the znode does not exist. */
 static int64_t last_change_zxid(const struct recipe_watch *watch,
-                           const struct corral_result *result)
+                                const struct corral_result *result)
 {
     if (result->stat == NULL) {
         return -1;
@@ -115,7 +115,8 @@ static void audit_add(struct recipe_watch *watch,
     list_push_back(&audit->watches, &watch->in_audit);
     if (!audit->scheduled) {
         audit->scheduled = true;
-        corral_post(watch->client, AUDIT_EVERY_MS, audit_idle_watches, watch->client);
+        corral_post(watch->client, AUDIT_EVERY_MS, audit_idle_watches,
+                    watch->client);
     }
 }
 
@@ -199,8 +200,8 @@ static void on_read_reply(void *arg, const struct corral_result *result)
 }
 
 int recipe_send_read(struct corral *client, enum recipe_watch_kind kind,
-               const char *path, const struct corral_watch *watch,
-               corral_done_fn *done, void *arg)
+                     const char *path, const struct corral_watch *watch,
+                     corral_done_fn *done, void *arg)
 {
     switch (kind) {
         case RECIPE_GET:
@@ -226,7 +227,7 @@ static int send_read(void *arg, corral_done_fn *done, void *done_arg)
     watch->watched = !watch->once;
     watch->refs += watch->watched;
     code = recipe_send_read(watch->client, watch->kind, watch->path,
-                      watch->once ? NULL : &set, done, done_arg);
+                            watch->once ? NULL : &set, done, done_arg);
     if (code != CORRAL_OK) {
         /* Drop the watch's reference here, because a failed call never invokes
          * the release callback. */
@@ -239,10 +240,10 @@ static int send_read(void *arg, corral_done_fn *done, void *done_arg)
 /* Allocates a watch that replaces the one in *slot. It starts with two
  * references, for the owner and for the first request. */
 static struct recipe_watch *create_watch(struct recipe_watch **slot,
-                                   struct corral *client,
-                                   enum recipe_watch_kind kind,
-                                   const char *path, corral_done_fn *answer,
-                                   void *arg)
+                                         struct corral *client,
+                                         enum recipe_watch_kind kind,
+                                         const char *path,
+                                         corral_done_fn *answer, void *arg)
 {
     struct recipe_watch *watch = MEM_NEW(struct recipe_watch);
 
@@ -264,14 +265,15 @@ void recipe_watch(struct recipe_watch **slot, struct corral *client,
                   corral_done_fn *answer, void *arg)
 {
     retry_start_detached(client, send_read, on_read_reply,
-                create_watch(slot, client, kind, path, answer, arg));
+                         create_watch(slot, client, kind, path, answer, arg));
 }
 
 void recipe_read(struct recipe_watch **slot, struct corral *client,
                  enum recipe_watch_kind kind, const char *path,
                  corral_done_fn *answer, void *arg)
 {
-    struct recipe_watch *watch = create_watch(slot, client, kind, path, answer, arg);
+    struct recipe_watch *watch =
+        create_watch(slot, client, kind, path, answer, arg);
 
     watch->once = true;
     retry_start_detached(client, send_read, on_read_reply, watch);

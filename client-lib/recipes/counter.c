@@ -32,11 +32,11 @@ struct encoded_value {
 };
 
 enum counter_step {
-    STEP_READ,  /* read the value and its version */
-    STEP_PATH,  /* create the counter's znode */
-    STEP_SET_WITH_MARKER,  /* write the sum and create the marker in one multi */
-    STEP_PLAIN_SET, /* write the sum without a marker */
-    STEP_VERIFY  /* read the value to see if the plain set was applied */
+    STEP_READ,            /* read the value and its version */
+    STEP_PATH,            /* create the counter's znode */
+    STEP_SET_WITH_MARKER, /* write the sum and create the marker in one multi */
+    STEP_PLAIN_SET,       /* write the sum without a marker */
+    STEP_VERIFY /* read the value to see if the plain set was applied */
 };
 
 struct counter {
@@ -51,7 +51,7 @@ struct counter {
     size_t width;   /* bytes in Curator's format: 8, or 4 for SharedCount */
     int32_t version;
     struct encoded_value bytes; /* the raw data that was read */
-    int64_t sum;        /* the new value, which is encoded in sum_bytes */
+    int64_t sum; /* the new value, which is encoded in sum_bytes */
     struct encoded_value sum_bytes;
     char *marker; /* the path of the marker znode */
 };
@@ -170,7 +170,8 @@ static void start_step(struct counter *counter, enum counter_step step)
 {
     counter->step = step;
     counter->tries = 0;
-    retry_until_session_lost(counter->call.client, send_step, on_step_reply, counter);
+    retry_until_session_lost(counter->call.client, send_step, on_step_reply,
+                             counter);
 }
 
 static void write_sum(struct counter *counter)
@@ -218,7 +219,8 @@ static void on_read(struct counter *counter, const struct corral_result *result)
         reason_set("the znode's data is not a number in the chosen layout");
     }
     if (counter->step == STEP_VERIFY &&
-        (found ? !set_was_not_applied(counter, before) : code == CORRAL_NO_NODE)) {
+        (found ? !set_was_not_applied(counter, before)
+               : code == CORRAL_NO_NODE)) {
         finish_add(counter, CORRAL_CONNECTION_LOSS);
     } else if (code == CORRAL_OK) {
         write_sum(counter);
@@ -286,12 +288,14 @@ int corral_counter_add(struct corral *client, const char *path,
                               .done = done,
                               .arg = arg};
 
-    return path_call_start(&counter.call, sizeof(counter), send_step, on_step_reply);
+    return path_call_start(&counter.call, sizeof(counter), send_step,
+                           on_step_reply);
 }
 
 static void on_added(void *waiter, int code, int64_t value)
 {
-    waiter_complete_with_value(waiter, code, recipe_copy_bytes(&value, sizeof(value)), mem_free);
+    waiter_complete_with_value(
+        waiter, code, recipe_copy_bytes(&value, sizeof(value)), mem_free);
 }
 
 int corral_counter_add_wait(struct corral *client, const char *path,

@@ -39,14 +39,14 @@ enum barrier_step {
     STEP_WATCH, /* watch the barrier's version and the `ready` znode */
     STEP_COUNT, /* list the members */
     STEP_WAIT,
-    STEP_ADMIT,   /* admit the members, now that all have arrived */
+    STEP_ADMIT,    /* admit the members, now that all have arrived */
     STEP_WITHDRAW, /* delete the member's znode after a timeout */
     STEP_IN,
     /* Steps for leaving. */
     STEP_LIST,
     STEP_AWAIT_MEMBER, /* wait until another member has left */
-    STEP_LEAVE, /* delete the member's znode */
-    STEP_LAST   /* delete `ready` as well, as the last member to leave */
+    STEP_LEAVE,        /* delete the member's znode */
+    STEP_LAST          /* delete `ready` as well, as the last member to leave */
 };
 
 struct corral_double_barrier {
@@ -55,7 +55,7 @@ struct corral_double_barrier {
     int count;
     enum barrier_step step;
     bool timed_out; /* the current call's wait_ms has elapsed */
-    bool lost; /* the membership was lost because the state became LOST */
+    bool lost;      /* the membership was lost because the state became LOST */
     corral_code_fn *done;
     void *arg;
     struct recipe_timer deadline;
@@ -79,7 +79,8 @@ struct corral_double_barrier {
 
 struct barrier_request {
     struct corral_double_barrier *barrier;
-    enum barrier_step from; /* STEP_OUT for an enter call, STEP_IN for a leave call */
+    enum barrier_step
+        from; /* STEP_OUT for an enter call, STEP_IN for a leave call */
     int wait_ms;
     corral_code_fn *done;
     void *arg;
@@ -135,11 +136,12 @@ static int compare_names(const void *a, const void *b)
 /* Replaces the member list with a new listing. While leaving, ignores members
  * that were not in the first listing. */
 static void update_member_list(struct corral_double_barrier *barrier,
-                      const struct corral_result *result)
+                               const struct corral_result *result)
 {
     struct corral_result *list = result_copy(result);
     const char **others = MEM_ARRAY(const char *, list->names_count + 1);
-    const char *own = barrier->node == NULL ? "" : recipe_basename(barrier->node);
+    const char *own =
+        barrier->node == NULL ? "" : recipe_basename(barrier->node);
     size_t count = 0;
 
     if (barrier->step != STEP_LIST) {
@@ -172,7 +174,7 @@ static void update_member_list(struct corral_double_barrier *barrier,
  * have arrived, checks only that number of them, because the size of a multi is
  * limited. */
 static int send_admit_multi(const struct corral_double_barrier *barrier,
-                         corral_done_fn *done, void *arg)
+                            corral_done_fn *done, void *arg)
 {
     size_t count = (size_t)barrier->count;
     struct corral_op *ops = MEM_ARRAY(struct corral_op, count + 2);
@@ -185,8 +187,9 @@ static int send_admit_multi(const struct corral_double_barrier *barrier,
                                 .len = barrier->len,
                                 .version = barrier->version};
     for (size_t i = 0; i < count; i++) {
-        paths[i] = i == 0 ? mem_copy_text(barrier->node)
-                          : recipe_join_path(barrier->path, barrier->others[i - 1]);
+        paths[i] =
+            i == 0 ? mem_copy_text(barrier->node)
+                   : recipe_join_path(barrier->path, barrier->others[i - 1]);
         ops[i + 1] = (struct corral_op){
             .type = CORRAL_OP_CHECK, .path = paths[i], .version = -1};
     }
@@ -221,8 +224,8 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
         case STEP_READ:
             return corral_get(client, barrier->path, NULL, done, done_arg);
         case STEP_PARENT:
-            return make_path_within_chroot(client, barrier->path, CORRAL_CONTAINER,
-                                   done, done_arg);
+            return make_path_within_chroot(client, barrier->path,
+                                           CORRAL_CONTAINER, done, done_arg);
         case STEP_CLEAN:
             return corral_delete(client, barrier->ready, -1, done, done_arg);
         case STEP_JOIN:
@@ -245,8 +248,8 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
 
 /* ---- state transitions --------------------------------------------------- */
 
-static enum barrier_step next_step_after_count(const struct corral_double_barrier *barrier,
-                             int *code)
+static enum barrier_step
+next_step_after_count(const struct corral_double_barrier *barrier, int *code)
 {
     if (barrier->has_ready) {
         return STEP_IN;
@@ -268,8 +271,8 @@ static enum barrier_step next_step_after_count(const struct corral_double_barrie
  * result for the caller. first is true if the first operation of a multi
  * failed. */
 static enum barrier_step next_enter_step(struct corral_double_barrier *barrier,
-                                const struct corral_result *result, bool first,
-                                int *code)
+                                         const struct corral_result *result,
+                                         bool first, int *code)
 {
     bool ok = *code == CORRAL_OK, missing = *code == CORRAL_NO_NODE;
 
@@ -336,8 +339,8 @@ static enum barrier_step next_enter_step(struct corral_double_barrier *barrier,
 /* Returns the next step after a reply while leaving. The arguments are the same
  * as for next_enter_step(). */
 static enum barrier_step next_leave_step(struct corral_double_barrier *barrier,
-                               const struct corral_result *result, bool first,
-                               int *code)
+                                         const struct corral_result *result,
+                                         bool first, int *code)
 {
     bool ok = *code == CORRAL_OK, missing = *code == CORRAL_NO_NODE;
 
@@ -370,16 +373,17 @@ static enum barrier_step next_leave_step(struct corral_double_barrier *barrier,
     }
 }
 
-static void start_step(struct corral_double_barrier *barrier, enum barrier_step step,
-                  int code);
+static void start_step(struct corral_double_barrier *barrier,
+                       enum barrier_step step, int code);
 
 static void on_step_reply(void *arg, const struct corral_result *result)
 {
     struct corral_double_barrier *barrier = arg;
     int code = result->code;
     bool first = result->parts_count == 0 || result->parts[0].code == code;
-    enum barrier_step step = (barrier->step < STEP_IN ? next_enter_step : next_leave_step)(
-        barrier, result, first, &code);
+    enum barrier_step step =
+        (barrier->step < STEP_IN ? next_enter_step : next_leave_step)(
+            barrier, result, first, &code);
 
     start_step(barrier, step, code);
 }
@@ -392,10 +396,10 @@ static void on_ready_node_stat(void *arg, const struct corral_result *result)
     int code = result->code;
 
     start_step(arg,
-          code == CORRAL_OK        ? STEP_IN
-          : code == CORRAL_NO_NODE ? STEP_COUNT
-                                   : STEP_OUT,
-          code);
+               code == CORRAL_OK        ? STEP_IN
+               : code == CORRAL_NO_NODE ? STEP_COUNT
+                                        : STEP_OUT,
+               code);
 }
 
 static void on_barrier_node_read(void *arg, const struct corral_result *result)
@@ -408,7 +412,8 @@ static void on_barrier_node_read(void *arg, const struct corral_result *result)
         start_step(barrier, STEP_IN, CORRAL_OK);
     } else {
         recipe_watch(&barrier->ready_watch, barrier->recipe.client,
-                     RECIPE_EXISTS, barrier->ready, on_ready_node_stat, barrier);
+                     RECIPE_EXISTS, barrier->ready, on_ready_node_stat,
+                     barrier);
     }
 }
 
@@ -427,8 +432,8 @@ static void on_other_member_stat(void *arg, const struct corral_result *result)
 
 /* Starts the given step. STEP_IN completes the pending call with OK, and
  * STEP_OUT completes it with code. */
-static void start_step(struct corral_double_barrier *barrier, enum barrier_step step,
-                  int code)
+static void start_step(struct corral_double_barrier *barrier,
+                       enum barrier_step step, int code)
 {
     struct corral *client = barrier->recipe.client;
     char id[RECIPE_ID_SIZE];
@@ -552,8 +557,8 @@ int corral_double_barrier_create(struct corral *client, const char *path,
     }
     /* Limit the count, because the admitting multi checks every member. */
     if (count < 1 || count > 5000) {
-        return reason_bad_arguments("invalid number of members %d: expected 1 to 5000",
-                          count);
+        return reason_bad_arguments(
+            "invalid number of members %d: expected 1 to 5000", count);
     }
     made = MEM_NEW(struct corral_double_barrier);
     made->path = mem_copy_text(path);
@@ -610,8 +615,9 @@ static void handle_enter_or_leave(void *arg)
 
 /* Forwards a call to the client's thread. from is STEP_OUT to enter the
  * barrier, or STEP_IN to leave it. */
-static int submit_enter_or_leave(struct corral_double_barrier *barrier, enum barrier_step from,
-                int wait_ms, corral_code_fn *done, void *arg)
+static int submit_enter_or_leave(struct corral_double_barrier *barrier,
+                                 enum barrier_step from, int wait_ms,
+                                 corral_code_fn *done, void *arg)
 {
     int code = recipe_check_session(barrier);
 
@@ -641,7 +647,8 @@ int corral_double_barrier_enter_wait(struct corral_double_barrier *barrier,
 {
     struct corral *client = recipe_client(barrier);
 
-    WAIT_FOR(NULL, submit_enter_or_leave(barrier, STEP_OUT, wait_ms, waiter_complete_with_code, waiting));
+    WAIT_FOR(NULL, submit_enter_or_leave(barrier, STEP_OUT, wait_ms,
+                                         waiter_complete_with_code, waiting));
 }
 
 int corral_double_barrier_leave_wait(struct corral_double_barrier *barrier,
@@ -649,5 +656,6 @@ int corral_double_barrier_leave_wait(struct corral_double_barrier *barrier,
 {
     struct corral *client = recipe_client(barrier);
 
-    WAIT_FOR(NULL, submit_enter_or_leave(barrier, STEP_IN, wait_ms, waiter_complete_with_code, waiting));
+    WAIT_FOR(NULL, submit_enter_or_leave(barrier, STEP_IN, wait_ms,
+                                         waiter_complete_with_code, waiting));
 }

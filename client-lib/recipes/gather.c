@@ -17,7 +17,8 @@ struct gather_slot {
 struct gathering {
     struct gather_slot *slots;
     size_t count;
-    size_t left; /* outstanding reads, plus one until gather_node_data() returns */
+    size_t
+        left; /* outstanding reads, plus one until gather_node_data() returns */
     corral_done_fn *done;
     void *arg;
 };
@@ -82,7 +83,7 @@ static void on_data(void *arg, const struct corral_result *result)
 }
 
 void gather_node_data(struct corral *client, char **paths, size_t count,
-            corral_done_fn *done, void *arg)
+                      corral_done_fn *done, void *arg)
 {
     struct gathering *gathering = MEM_NEW(struct gathering);
 
@@ -100,7 +101,8 @@ void gather_node_data(struct corral *client, char **paths, size_t count,
     }
     mem_free(paths);
     for (size_t i = 0; i < count; i++) {
-        retry_until_session_lost(client, path_call_send_read, on_data, &gathering->slots[i]);
+        retry_until_session_lost(client, path_call_send_read, on_data,
+                                 &gathering->slots[i]);
     }
     count_completion(gathering);
 }

@@ -11,6 +11,6 @@
  * Takes ownership of paths and of each string in it, and frees them with
  * mem_free(). Must be called on the client's thread. */
 void gather_node_data(struct corral *client, char **paths, size_t count,
-            corral_done_fn *done, void *arg);
+                      corral_done_fn *done, void *arg);
 
 #endif

@@ -50,8 +50,8 @@ static void entry_free(struct group_entry *entry)
 /* ---- individual members -------------------------------------------------- */
 
 static void notify_change(struct corral_group *group,
-                      enum corral_member_change change, const char *name,
-                      const struct corral_result *result)
+                          enum corral_member_change change, const char *name,
+                          const struct corral_result *result)
 {
     if (!group->recipe.ended) {
         group->fn(group->arg, change, name,
@@ -78,7 +78,8 @@ static void remove_entry(struct group_entry *entry)
 
 /* Reports that a member has joined, rejoined or changed its data. A member
  * whose data is unreadable is still reported as having joined. */
-static void update_entry(struct group_entry *entry, const struct corral_result *result)
+static void update_entry(struct group_entry *entry,
+                         const struct corral_result *result)
 {
     struct corral_group *group = entry->group;
     int64_t czxid = result->stat == NULL ? 0 : result->stat->czxid;
@@ -99,8 +100,9 @@ static void update_entry(struct group_entry *entry, const struct corral_result *
         notify_change(group, CORRAL_MEMBER_LEFT, name, NULL);
     }
     if (changed) {
-        notify_change(group, joined ? CORRAL_MEMBER_JOINED : CORRAL_MEMBER_CHANGED,
-                  name, result);
+        notify_change(group,
+                      joined ? CORRAL_MEMBER_JOINED : CORRAL_MEMBER_CHANGED,
+                      name, result);
     }
     mem_free(name);
 }
@@ -175,7 +177,7 @@ static void add_listed_member(struct corral_group *group, const char *name)
 /* Adds the new members in a listing, and removes the members that are no longer
  * listed. */
 static void update_member_list(struct corral_group *group,
-                      const struct corral_result *result)
+                               const struct corral_result *result)
 {
     struct map_link *next;
 
@@ -286,8 +288,8 @@ static void on_session_state(void *recipe, enum corral_state state)
 {
     struct corral_group *group = recipe;
 
-    /* Ignore state changes before start_group(), because the first read will report
-     * the error. */
+    /* Ignore state changes before start_group(), because the first read will
+     * report the error. */
     if (group->started && result_code_for_state(state) != CORRAL_OK) {
         handle_group_error(group, result_code_for_state(state));
     }
@@ -309,7 +311,8 @@ int corral_group_subscribe(struct corral *client, const char *path,
 {
     static const struct recipe_type type = {
         .state = on_session_state, .end = stop_group, .free = group_free};
-    int code = fn == NULL ? reason_null_argument("fn") : recipe_check_client_path(client, path);
+    int code = fn == NULL ? reason_null_argument("fn")
+                          : recipe_check_client_path(client, path);
 
     if (group == NULL) {
         return reason_null_argument("group");

@@ -65,7 +65,7 @@ char *recipe_identity(const char *program)
     buf_append_text(&out, "@");
     recipe_identity_append(&out, slice_from_text(host));
     buf_printf(&out, " pid %ld ", (long)getpid());
-    recipe_identity_append(&out,
-                        slice_from_text(slash == NULL ? program : slash + 1));
+    recipe_identity_append(
+        &out, slice_from_text(slash == NULL ? program : slash + 1));
     return buf_text(&out);
 }

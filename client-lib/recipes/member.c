@@ -28,9 +28,9 @@ struct corral_member {
     corral_code_fn *changed;
     void *arg;
     enum member_step step;
-    bool made;     /* a create request was sent, so the znode may exist */
-    bool name_in_use;   /* NODE_EXISTS was the last result reported */
-    int64_t czxid; /* the czxid of the member's znode, or 0 if unknown */
+    bool made;        /* a create request was sent, so the znode may exist */
+    bool name_in_use; /* NODE_EXISTS was the last result reported */
+    int64_t czxid;    /* the czxid of the member's znode, or 0 if unknown */
     struct recipe_watch *watch;
     /* The pending request that creates the znode or its parents, and the
      * pending request that writes its data. */
@@ -84,7 +84,8 @@ static void report_membership_lost(struct corral_member *member, int cause)
 }
 
 /* Completes the pending corral_member_set() calls up to the given version. */
-static void complete_updates(struct corral_member *member, int64_t version, int code)
+static void complete_updates(struct corral_member *member, int64_t version,
+                             int code)
 {
     while (!list_empty(&member->updates)) {
         struct data_update *update =
@@ -222,7 +223,8 @@ int corral_member_set_wait(struct corral_member *member, const void *data,
 {
     struct corral *client = recipe_client(member);
 
-    WAIT_FOR(NULL, corral_member_set(member, data, len, waiter_complete_with_code, waiting));
+    WAIT_FOR(NULL, corral_member_set(member, data, len,
+                                     waiter_complete_with_code, waiting));
 }
 
 /* ---- the member's znode -------------------------------------------------- */
@@ -279,7 +281,7 @@ static int send_join(void *arg, corral_done_fn *done, void *done_arg)
 
     if (member->step == MEMBER_GROUP) {
         return make_path_within_chroot(member->recipe.client, member->group,
-                               CORRAL_CONTAINER, done, done_arg);
+                                       CORRAL_CONTAINER, done, done_arg);
     }
     member->sent = member->wanted;
     return corral_create(member->recipe.client, member->path, member->data,

@@ -30,8 +30,8 @@ static void on_children_listed(void *arg, const struct corral_result *result)
             paths[i] = recipe_join_path(listing->call.path, result->names[i]);
         }
         qsort(paths, result->names_count, sizeof(char *), compare_paths);
-        gather_node_data(listing->call.client, paths, result->names_count, listing->done,
-               listing->arg);
+        gather_node_data(listing->call.client, paths, result->names_count,
+                         listing->done, listing->arg);
     } else {
         listing->done(listing->arg, result);
     }
@@ -41,12 +41,14 @@ static void on_children_listed(void *arg, const struct corral_result *result)
 int corral_members(struct corral *client, const char *path,
                    corral_done_fn *done, void *arg)
 {
-    struct member_listing listing = {{client, path, RECIPE_CHILDREN}, done, arg};
+    struct member_listing listing = {
+        {client, path, RECIPE_CHILDREN}, done, arg};
 
     if (done == NULL) {
         return reason_null_argument("done");
     }
-    return path_call_start(&listing.call, sizeof(listing), path_call_send_read, on_children_listed);
+    return path_call_start(&listing.call, sizeof(listing), path_call_send_read,
+                           on_children_listed);
 }
 
 int corral_members_wait(struct corral *client, const char *path,

@@ -32,7 +32,8 @@ struct owned {
 };
 
 /* Sends the request that belongs to the current step. */
-static int send_step_request(const struct owned *owned, corral_done_fn *done, void *done_arg)
+static int send_step_request(const struct owned *owned, corral_done_fn *done,
+                             void *done_arg)
 {
     switch (owned->step) {
         case OWNED_SYNC:
@@ -63,7 +64,7 @@ static int send_request(void *arg, corral_done_fn *done, void *done_arg)
 }
 
 static bool is_own_node(const struct owned *owned,
-                    const struct corral_result *result)
+                        const struct corral_result *result)
 {
     if (result->stat->ephemeral_owner != corral_session(owned->client).id) {
         return false;
@@ -149,7 +150,7 @@ static void on_reply(void *arg, const struct corral_result *result)
 }
 
 void owned_node_remove(struct corral *client, const struct owned_node *node,
-                  bool sure, corral_code_fn *done, void *arg)
+                       bool sure, corral_code_fn *done, void *arg)
 {
     struct owned *owned = MEM_NEW(struct owned);
 

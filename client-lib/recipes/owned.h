@@ -27,7 +27,7 @@ struct owned_node {
  * is still retried afterward, because the permission may be restored during the
  * session. Must be called on the client's thread. */
 void owned_node_remove(struct corral *client, const struct owned_node *node,
-                  bool sure, corral_code_fn *done, void *arg);
+                       bool sure, corral_code_fn *done, void *arg);
 
 /* Stops retrying denied deletions of path, because the session is using that
  * znode again. Must be called on the client's thread. */

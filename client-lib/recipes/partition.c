@@ -156,7 +156,8 @@ static void acquire_free_shares(struct corral_partition *partition)
 
 void partition_rebalance(struct corral_partition *partition)
 {
-    if (partition->recipe.ended || partition->failed || !partition->quota_known) {
+    if (partition->recipe.ended || partition->failed ||
+        !partition->quota_known) {
         return;
     }
     if (partition->have > partition->quota) {
@@ -170,15 +171,18 @@ void partition_rebalance(struct corral_partition *partition)
     }
 }
 
-static int send_create_shares_parent(void *arg, corral_done_fn *done, void *done_arg)
+static int send_create_shares_parent(void *arg, corral_done_fn *done,
+                                     void *done_arg)
 {
     const struct corral_partition *partition = arg;
 
-    return make_path_within_chroot(partition->recipe.client, partition->shares_path,
-                           CORRAL_CONTAINER, done, done_arg);
+    return make_path_within_chroot(partition->recipe.client,
+                                   partition->shares_path, CORRAL_CONTAINER,
+                                   done, done_arg);
 }
 
-static void on_shares_parent_created(void *arg, const struct corral_result *result)
+static void on_shares_parent_created(void *arg,
+                                     const struct corral_result *result)
 {
     if (result->code == CORRAL_OK) {
         partition_watch_held_shares(arg);
@@ -193,7 +197,8 @@ static void on_held_shares_listed(void *arg, const struct corral_result *result)
     struct corral_partition *partition = arg;
 
     if (result->code == CORRAL_NO_NODE) {
-        retry_start(&partition->making, &partition->recipe, send_create_shares_parent, on_shares_parent_created,
+        retry_start(&partition->making, &partition->recipe,
+                    send_create_shares_parent, on_shares_parent_created,
                     partition);
         return;
     }
@@ -238,7 +243,7 @@ static void on_member_list(void *arg, const struct corral_result *result)
         return;
     }
     place = partition_member_rank(result->names, result->names_count,
-                            recipe_node_name(partition->node));
+                                  recipe_node_name(partition->node));
     /* Another client has deleted this member's znode, so join again. */
     if (place.members == 0) {
         leave_member_list(partition);
@@ -346,7 +351,7 @@ int corral_partition_join_sized(struct corral *client, const char *path,
     }
     if (options.count < 1 || options.count > SHARES_MAX) {
         return reason_bad_arguments("%d shares: 1 to %d may be", options.count,
-                          SHARES_MAX);
+                                    SHARES_MAX);
     }
     if (options.changed == NULL) {
         return reason_bad_arguments("options.changed is missing");

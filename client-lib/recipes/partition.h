@@ -25,7 +25,7 @@
 
 enum share_step {
     SHARE_NONE,     /* not held by this member */
-    SHARE_CREATING,   /* creating the partition's znode */
+    SHARE_CREATING, /* creating the partition's znode */
     SHARE_CHECKING, /* reading an existing znode to see who created it */
     SHARE_WATCHING, /* the znode was created, and its watch is being set */
     SHARE_HELD,
@@ -68,8 +68,8 @@ struct corral_partition {
     bool failed;                  /* the membership has failed permanently */
     struct recipe_node *node;     /* this member's znode */
     struct recipe_watch *members; /* watches the list of members */
-    size_t before; /* the number of members that joined earlier */
-    bool quota_known;   /* the quota has been computed */
+    size_t before;    /* the number of members that joined earlier */
+    bool quota_known; /* the quota has been computed */
     /* The number of partitions that this member should hold, and the number
      * that it holds or is acquiring (SHARE_CREATING to SHARE_HELD). */
     size_t quota, have;

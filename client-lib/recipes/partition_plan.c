@@ -5,8 +5,8 @@
 
 #include "client-lib/recipes/claim_queue.h"
 
-struct partition_rank partition_member_rank(const char *const *names, size_t count,
-                                       const char *own)
+struct partition_rank partition_member_rank(const char *const *names,
+                                            size_t count, const char *own)
 {
     struct lock_queue_entry mine = lock_queue_parse_name(own);
     struct partition_rank place = {.members = 0};

@@ -16,8 +16,8 @@ struct partition_rank {
 };
 
 /* Returns the rank of the member `own` among the znode names in names. */
-struct partition_rank partition_member_rank(const char *const *names, size_t count,
-                                       const char *own);
+struct partition_rank partition_member_rank(const char *const *names,
+                                            size_t count, const char *own);
 
 /* Returns how many of the job's partitions the given member should hold. */
 size_t partition_quota(struct partition_rank place, size_t shares);

@@ -108,8 +108,8 @@ static int send_request(void *arg, corral_done_fn *done, void *done_arg)
             share->tries++;
             made.data = share->id;
             made.data_len = RECIPE_ID_SIZE - 1;
-            return recipe_send_create(client, share->path, CORRAL_EPHEMERAL, &made,
-                                 done, done_arg);
+            return recipe_send_create(client, share->path, CORRAL_EPHEMERAL,
+                                      &made, done, done_arg);
         case SHARE_CHECKING:
             return corral_get(client, share->path, NULL, done, done_arg);
         default:
@@ -150,7 +150,8 @@ static void on_reply(void *arg, const struct corral_result *result)
         partition_watch_held_shares(share->partition);
     } else if (code == CORRAL_OK || code == CORRAL_NO_NODE ||
                code == CORRAL_NODE_EXISTS) {
-        set_share_step(share, SHARE_NONE); /* another member acquired it first */
+        set_share_step(share,
+                       SHARE_NONE); /* another member acquired it first */
         partition_rebalance(share->partition);
     } else {
         partition_fail(share->partition, code);
@@ -174,7 +175,8 @@ static void remove_node(struct share *share, bool sure, corral_code_fn *done)
     struct owned_node node = {
         .path = share->path, .id = share->id, .czxid = share->czxid};
 
-    owned_node_remove(share->partition->recipe.client, &node, sure, done, share);
+    owned_node_remove(share->partition->recipe.client, &node, sure, done,
+                      share);
 }
 
 static void on_removed(void *arg, int code)

@@ -103,18 +103,20 @@ int corral_queue_count(struct corral_queue *queue, corral_done_fn *done,
                        void *arg)
 {
     struct count_request request = {.done = done, .arg = arg};
-    int code = done == NULL ? reason_null_argument("done") : recipe_check_handle(queue);
+    int code = done == NULL ? reason_null_argument("done")
+                            : recipe_check_handle(queue);
 
     if (code != CORRAL_OK) {
         return code;
     }
     request.call =
         (struct path_call){queue->recipe.client, queue->entries, RECIPE_EXISTS};
-    return path_call_start(&request.call, sizeof(request), path_call_send_read, on_count);
+    return path_call_start(&request.call, sizeof(request), path_call_send_read,
+                           on_count);
 }
 
 static int wait_for_count(struct corral *client, struct corral_queue *queue,
-                      struct corral_result **result)
+                          struct corral_result **result)
 {
     WAIT_FOR(result, corral_queue_count(queue, waiter_done, waiting));
 }
@@ -144,8 +146,8 @@ static int send_create_parent(void *arg, corral_done_fn *done, void *done_arg)
         case 2:
             return corral_make_path(client, queue->taken, done, done_arg);
         default:
-            return make_path_within_chroot(client, queue->puts, CORRAL_CONTAINER, done,
-                                   done_arg);
+            return make_path_within_chroot(client, queue->puts,
+                                           CORRAL_CONTAINER, done, done_arg);
     }
 }
 
@@ -176,7 +178,8 @@ static void on_parent_created(void *arg, const struct corral_result *result)
 
 static void create_next_parent(struct corral_queue *queue)
 {
-    retry_start(&queue->paths, &queue->recipe, send_create_parent, on_parent_created, queue);
+    retry_start(&queue->paths, &queue->recipe, send_create_parent,
+                on_parent_created, queue);
 }
 
 /* Creates `entries` and `taken` as persistent znodes, because kazoo clients

@@ -117,7 +117,8 @@ void queue_item_try_lock(struct queue_take *take, const char *name);
  * with its item. After NODE_EXISTS or NO_NODE, the take keeps waiting, because
  * another client got the entry first or, if no_parent is true, the `taken`
  * znode is missing. Any other code fails the take. */
-void queue_take_handle_lock_result(struct queue_take *take, int code, bool no_parent);
+void queue_take_handle_lock_result(struct queue_take *take, int code,
+                                   bool no_parent);
 
 /* Detaches an item from a take that was canceled. If the item is locked later,
  * it is returned to the queue. */

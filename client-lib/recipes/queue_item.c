@@ -2,10 +2,10 @@
  * finished or returned. An item is locked by creating an ephemeral lock znode
  * of the same name under `taken`.
  *
- * Each step retries one request until a server replies, and on_step_reply() selects
- * the next step. If a request was sent more than once, an earlier attempt may
- * have succeeded. The steps ITEM_FIND and ITEM_CHECK determine whether it
- * did. */
+ * Each step retries one request until a server replies, and on_step_reply()
+ * selects the next step. If a request was sent more than once, an earlier
+ * attempt may have succeeded. The steps ITEM_FIND and ITEM_CHECK determine
+ * whether it did. */
 #include <stdatomic.h>
 #include <string.h>
 
@@ -42,7 +42,7 @@ struct corral_item {
 };
 
 static void remove_lock_node(struct corral_item *item, bool sure,
-                        corral_code_fn *done, void *arg)
+                             corral_code_fn *done, void *arg)
 {
     struct owned_node lock_node = {.path = item->lock_node, .id = item->id};
 
@@ -107,8 +107,9 @@ static void on_lock_node_data(void *arg, const struct corral_result *lock_node)
                 memcmp(lock_node->data, item->id, RECIPE_ID_SIZE - 1) == 0;
 
     if (!ours) {
-        atomic_store(&item->loss,
-                     lock_node->code == CORRAL_OK ? CORRAL_NO_NODE : lock_node->code);
+        atomic_store(&item->loss, lock_node->code == CORRAL_OK
+                                      ? CORRAL_NO_NODE
+                                      : lock_node->code);
         atomic_store(&item->locked, false);
     }
     if (item->step == ITEM_FIND && ours) {
@@ -125,8 +126,8 @@ static void on_lock_node_data(void *arg, const struct corral_result *lock_node)
 
 static void watch_lock_node(struct corral_item *item)
 {
-    recipe_watch(&item->lock_watch, item->recipe.client, RECIPE_GET, item->lock_node,
-                 on_lock_node_data, item);
+    recipe_watch(&item->lock_watch, item->recipe.client, RECIPE_GET,
+                 item->lock_node, on_lock_node_data, item);
 }
 
 static void complete_finish_call(struct corral_item *item, int code)
@@ -222,7 +223,8 @@ static void on_step_reply(void *arg, const struct corral_result *result)
          * neither. */
         default:
             code = code == CORRAL_OK ? recipe_lost_error(CORRAL_NO_NODE) : code;
-            complete_finish_call(item, code == CORRAL_NO_NODE ? CORRAL_OK : code);
+            complete_finish_call(item,
+                                 code == CORRAL_NO_NODE ? CORRAL_OK : code);
     }
 }
 
@@ -314,7 +316,7 @@ const char *corral_item_name(const struct corral_item *item)
 }
 
 static int forward_item_call(struct corral_item *item, void (*fn)(void *item),
-                corral_code_fn *done, void *arg)
+                             corral_code_fn *done, void *arg)
 {
     int code = recipe_check_handle(item);
 
@@ -335,7 +337,8 @@ static void handle_item_finish(void *arg)
         start_step(item, ITEM_REMOVE);
     } else {
         remove_lock_node(item, item->locked, NULL, NULL);
-        complete_finish_call(item, recipe_lost_error(item->locked ? CORRAL_LOST : item->loss));
+        complete_finish_call(
+            item, recipe_lost_error(item->locked ? CORRAL_LOST : item->loss));
     }
 }
 
@@ -363,12 +366,14 @@ int corral_item_finish_wait(struct corral_item *item)
 {
     struct corral *client = recipe_client(item);
 
-    WAIT_FOR(NULL, corral_item_finish(item, waiter_complete_with_code, waiting));
+    WAIT_FOR(NULL,
+             corral_item_finish(item, waiter_complete_with_code, waiting));
 }
 
 int corral_item_return_wait(struct corral_item *item)
 {
     struct corral *client = recipe_client(item);
 
-    WAIT_FOR(NULL, corral_item_return(item, waiter_complete_with_code, waiting));
+    WAIT_FOR(NULL,
+             corral_item_return(item, waiter_complete_with_code, waiting));
 }

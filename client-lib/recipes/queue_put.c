@@ -164,7 +164,8 @@ static void run_put_callbacks(struct corral_queue *queue)
 }
 
 /* Completes all puts in the list `from` with code, and sends the next batch. */
-static void complete_puts(struct list *from, struct corral_queue *queue, int code)
+static void complete_puts(struct list *from, struct corral_queue *queue,
+                          int code)
 {
     LIST_EACH (from, at, after) {
         LIST_ENTRY(at, struct queue_put, link)->code = code;
@@ -267,7 +268,8 @@ void queue_put_send_next(struct corral_queue *queue)
     queue->put_tries = 0;
     retry_start(&queue->put, &queue->recipe,
                 queue->receipt_exists ? send_batch : send_create_receipt,
-                queue->receipt_exists ? on_batch_reply : on_receipt_created, queue);
+                queue->receipt_exists ? on_batch_reply : on_receipt_created,
+                queue);
 }
 
 static void handle_put(void *arg)
@@ -315,8 +317,8 @@ int corral_queue_put_wait(struct corral_queue *queue, const void *data,
 {
     struct corral *client = recipe_client(queue);
 
-    WAIT_FOR(NULL, corral_queue_put(queue, data, len, priority, waiter_complete_with_code,
-                                    waiting));
+    WAIT_FOR(NULL, corral_queue_put(queue, data, len, priority,
+                                    waiter_complete_with_code, waiting));
 }
 
 /* ---- failure and shutdown ------------------------------------------------ */

@@ -60,13 +60,14 @@ static int compare_names(const void *a, const void *b)
 
 static int compare_entries(const void *a, const void *b)
 {
-    return queue_compare_entries(*(const char *const *)a, *(const char *const *)b);
+    return queue_compare_entries(*(const char *const *)a,
+                                 *(const char *const *)b);
 }
 
 /* Builds the sorted list of available entries, which are those that have no
  * lock znode under `taken`. */
 static void compute_available_entries(struct corral_queue *queue,
-                       const struct corral_result *taken)
+                                      const struct corral_result *taken)
 {
     const struct corral_result *entries = queue->entries_list;
     const char **locks = MEM_ARRAY(const char *, taken->names_count + 1);
@@ -80,8 +81,9 @@ static void compute_available_entries(struct corral_queue *queue,
     for (size_t i = 0; i < entries->names_count; i++) {
         const char *name = entries->names[i];
 
-        if (queue_is_entry(name) && bsearch(&name, locks, taken->names_count,
-                                            sizeof(char *), compare_names) == NULL) {
+        if (queue_is_entry(name) &&
+            bsearch(&name, locks, taken->names_count, sizeof(char *),
+                    compare_names) == NULL) {
             queue->available[queue->available_count++] = name;
         }
     }
@@ -92,8 +94,9 @@ static void compute_available_entries(struct corral_queue *queue,
 
 /* Lists the children of path. The first consumer in the wait queue also sets a
  * watch, so that answer is called again after each change. */
-static void list_children(struct corral_queue *queue, struct recipe_watch **slot,
-                       const char *path, corral_done_fn *answer)
+static void list_children(struct corral_queue *queue,
+                          struct recipe_watch **slot, const char *path,
+                          corral_done_fn *answer)
 {
     (queue->position == CONSUMER_FIRST ? recipe_watch : recipe_read)(
         slot, queue->recipe.client, RECIPE_CHILDREN, path, answer, queue);
@@ -146,7 +149,8 @@ static void list_entries(struct corral_queue *queue)
     stop_reads(queue);
     queue->stale = false;
     queue->listing = true;
-    list_children(queue, &queue->entries_read, queue->entries, on_entries_listed);
+    list_children(queue, &queue->entries_read, queue->entries,
+                  on_entries_listed);
 }
 
 /* Handles the result of waiting to become the first consumer. */
@@ -180,8 +184,9 @@ static void on_wait_queue_change(void *arg, int code)
  * waiting. */
 static void join_wait_queue(struct corral_queue *queue)
 {
-    struct corral_claim_options options = {
-        .kind = CORRAL_LOCK, .changed = on_wait_queue_change, .changed_arg = queue};
+    struct corral_claim_options options = {.kind = CORRAL_LOCK,
+                                           .changed = on_wait_queue_change,
+                                           .changed_arg = queue};
 
     if (queue->position == CONSUMER_WAITING) {
         if (queue->take_poll.due_ms < 0) {
@@ -220,11 +225,13 @@ static void leave_wait_queue(struct corral_queue *queue)
 {
     recipe_timer_stop(&queue->take_poll);
     stop_reads(queue);
-    if (queue->position != CONSUMER_WAITING && queue->position != CONSUMER_FIRST) {
+    if (queue->position != CONSUMER_WAITING &&
+        queue->position != CONSUMER_FIRST) {
         return;
     }
     queue->position = CONSUMER_LEAVING;
-    if (corral_claim_release(queue->claim, on_wait_queue_left, queue) != CORRAL_OK) {
+    if (corral_claim_release(queue->claim, on_wait_queue_left, queue) !=
+        CORRAL_OK) {
         queue->position = CONSUMER_IDLE; /* the lock was not held or awaited */
     }
 }
@@ -402,7 +409,8 @@ static void return_unwanted_item(void *item)
     (void)corral_item_return(item, NULL, NULL);
 }
 
-static void on_blocking_take_done(void *waiter, int code, struct corral_item *item)
+static void on_blocking_take_done(void *waiter, int code,
+                                  struct corral_item *item)
 {
     waiter_complete_with_value(waiter, code, item, return_unwanted_item);
 }
@@ -420,7 +428,8 @@ int corral_queue_take_wait(struct corral_queue *queue, int wait_ms,
         code = reason_null_argument("item");
     }
     if (code == CORRAL_OK) {
-        code = corral_queue_take(queue, wait_ms, on_blocking_take_done, waiting);
+        code =
+            corral_queue_take(queue, wait_ms, on_blocking_take_done, waiting);
     }
     code = waiter_end(waiting, code, item == NULL ? NULL : &value);
     if (item != NULL) {
@@ -448,7 +457,8 @@ void queue_take_free(struct corral_queue *queue)
     corral_claim_destroy(queue->claim);
 }
 
-void queue_take_handle_lock_result(struct queue_take *take, int code, bool no_parent)
+void queue_take_handle_lock_result(struct queue_take *take, int code,
+                                   bool no_parent)
 {
     struct corral_queue *queue = take->queue;
 

@@ -41,8 +41,9 @@ void retry_start(struct retry **slot, struct recipe *recipe,
     send_attempt(retry);
 }
 
-static struct retry *create_detached_retry(struct corral *client, retry_send_fn *send_fn,
-                                  corral_done_fn *answer, void *arg)
+static struct retry *create_detached_retry(struct corral *client,
+                                           retry_send_fn *send_fn,
+                                           corral_done_fn *answer, void *arg)
 {
     struct retry *retry = MEM_NEW(struct retry);
 
@@ -55,13 +56,13 @@ static struct retry *create_detached_retry(struct corral *client, retry_send_fn 
 }
 
 void retry_start_detached(struct corral *client, retry_send_fn *send_fn,
-                 corral_done_fn *answer, void *arg)
+                          corral_done_fn *answer, void *arg)
 {
     send_attempt(create_detached_retry(client, send_fn, answer, arg));
 }
 
 void retry_until_session_lost(struct corral *client, retry_send_fn *send_fn,
-                      corral_done_fn *answer, void *arg)
+                              corral_done_fn *answer, void *arg)
 {
     struct retry *retry = create_detached_retry(client, send_fn, answer, arg);
 
@@ -95,8 +96,8 @@ static void on_reply(void *arg, const struct corral_result *result)
     if (retry->slot != NULL && recipe_may_retry(result->code) &&
         !is_request_too_large(retry, result->code) &&
         (!retry->in_session || corral_time_left_ms(retry->client) > 0)) {
-        corral_post(retry->client, recipe_backoff_ms(retry->tries++), send_attempt,
-                    retry);
+        corral_post(retry->client, recipe_backoff_ms(retry->tries++),
+                    send_attempt, retry);
         return;
     }
     if (retry->slot != NULL) {
@@ -141,18 +142,19 @@ int path_call_send_read(void *call, corral_done_fn *done, void *done_arg)
     const struct path_call *read = call;
 
     return recipe_send_read(read->client, read->kind, read->path, NULL, done,
-                      done_arg);
+                            done_arg);
 }
 
 int path_call_start(const struct path_call *call, size_t size,
-               retry_send_fn *send_fn, corral_done_fn *answer)
+                    retry_send_fn *send_fn, corral_done_fn *answer)
 {
     int code = recipe_check_client_path(call->client, call->path);
 
     if (code == CORRAL_OK) {
         size_t path_size = strlen(call->path) + 1;
         struct path_call *copy = mem_alloc(size + path_size);
-        struct retry *retry = create_detached_retry(call->client, send_fn, answer, copy);
+        struct retry *retry =
+            create_detached_retry(call->client, send_fn, answer, copy);
 
         memcpy(copy, call, size);
         copy->path = memcpy((char *)copy + size, call->path, path_size);

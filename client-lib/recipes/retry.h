@@ -30,30 +30,32 @@ void retry_start(struct retry **slot, struct recipe *recipe,
 /* Like retry_start(), for a request that belongs to no recipe. The request
  * cannot be stopped, so arg must remain valid until answer is called. */
 void retry_start_detached(struct corral *client, retry_send_fn *send,
-                 corral_done_fn *answer, void *arg);
+                          corral_done_fn *answer, void *arg);
 
-/* Like retry_start_detached(), but gives up once the client's state becomes LOST, and
- * then reports the error of the last attempt. */
+/* Like retry_start_detached(), but gives up once the client's state becomes
+ * LOST, and then reports the error of the last attempt. */
 void retry_until_session_lost(struct corral *client, retry_send_fn *send,
-                      corral_done_fn *answer, void *arg);
+                              corral_done_fn *answer, void *arg);
 
 /* The common header of a call that has no recipe handle. It must be the first
  * member of the call's struct. */
 struct path_call {
     struct corral *client;
     const char *path;
-    enum recipe_watch_kind kind; /* the request that path_call_send_read() sends */
+    enum recipe_watch_kind
+        kind; /* the request that path_call_send_read() sends */
 };
 
 /* Reads the path of a struct path_call. This function is a retry_send_fn. */
 int path_call_send_read(void *call, corral_done_fn *done, void *done_arg);
 
 /* Copies size bytes of call, along with its path, and sends the call's first
- * request like retry_until_session_lost(). answer receives the copy, which must be
- * freed with a single mem_free(). Returns the result of recipe_check_client_path(), and
- * sends nothing unless that is OK. May be called on any thread. */
-int path_call_start(const struct path_call *call, size_t size, retry_send_fn *send,
-               corral_done_fn *answer);
+ * request like retry_until_session_lost(). answer receives the copy, which must
+ * be freed with a single mem_free(). Returns the result of
+ * recipe_check_client_path(), and sends nothing unless that is OK. May be
+ * called on any thread. */
+int path_call_start(const struct path_call *call, size_t size,
+                    retry_send_fn *send, corral_done_fn *answer);
 
 /* Stops the request in *slot, if there is one. The request is not resent and
  * its callback is not called, but the servers may still execute it. */

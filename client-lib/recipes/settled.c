@@ -46,8 +46,9 @@ void settled_set_result(struct settled *settled, int code)
     settled->code = code;
     (void)snprintf(settled->reason, REASON_SIZE, "%s", corral_reason());
     while (settled->code != CORRAL_BUSY && !list_empty(&settled->waiting)) {
-        complete_waiter(LIST_ENTRY(settled->waiting.next, struct settled_waiter, link),
-                  settled->code);
+        complete_waiter(
+            LIST_ENTRY(settled->waiting.next, struct settled_waiter, link),
+            settled->code);
     }
 }
 
@@ -97,5 +98,6 @@ int settled_wait(struct settled *settled, int wait_ms)
 {
     struct corral *client = settled->recipe->client;
 
-    WAIT_FOR(NULL, settled_await(settled, wait_ms, waiter_complete_with_code, waiting));
+    WAIT_FOR(NULL, settled_await(settled, wait_ms, waiter_complete_with_code,
+                                 waiting));
 }

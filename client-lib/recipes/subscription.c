@@ -85,7 +85,7 @@ static void stop_notifications(void *recipe)
 /* Terminates the subscription with an END event. The caller must hold a
  * reference. The client's thread does not access the feed afterward. */
 static void end_subscription(struct corral_follower *subscriber, int code,
-                   const char *reason)
+                             const char *reason)
 {
     stop_notifications(subscriber);
     recipe_lock(&subscriber->recipe);
@@ -114,7 +114,8 @@ static void on_page(void *arg, const struct corral_page *page)
 static void schedule_retry(struct corral_follower *subscriber)
 {
     subscriber->interrupted = true;
-    recipe_timer_set(&subscriber->pause, 1 + recipe_backoff_ms(subscriber->tries++));
+    recipe_timer_set(&subscriber->pause,
+                     1 + recipe_backoff_ms(subscriber->tries++));
 }
 
 static void on_synced(void *arg, const struct corral_result *result)
@@ -154,14 +155,15 @@ static void send_next_query(struct corral_follower *subscriber)
     const char *path = feed_next_query(subscriber->feed, &options);
 
     if (subscriber->must_sync) {
-        handle_send_result(subscriber,
-              corral_sync(subscriber->recipe.client, "/", on_synced, subscriber));
+        handle_send_result(subscriber, corral_sync(subscriber->recipe.client,
+                                                   "/", on_synced, subscriber));
         return;
     }
     options.wait_ms = subscriber->options.wait_ms;
     subscriber->notified = false;
-    handle_send_result(subscriber, client_history_query(subscriber->recipe.client, path, &options,
-                                       on_page, subscriber));
+    handle_send_result(subscriber,
+                       client_history_query(subscriber->recipe.client, path,
+                                            &options, on_page, subscriber));
 }
 
 /* Passes a page to the feed. If the feed cannot use the page, syncs, retries or
@@ -175,9 +177,10 @@ static void handle_page(struct corral_follower *subscriber,
 
     if (page->code == CORRAL_OK &&
         !feed_use_credentials(subscriber->feed, tags, count)) {
-        end_subscription(subscriber, CORRAL_HISTORY_UNKNOWN,
-               "the cursor was issued for other credentials, and changes could "
-               "be missed without them");
+        end_subscription(
+            subscriber, CORRAL_HISTORY_UNKNOWN,
+            "the cursor was issued for other credentials, and changes could "
+            "be missed without them");
         return;
     }
     switch (feed_handle_page(subscriber->feed, page)) {
@@ -191,10 +194,11 @@ static void handle_page(struct corral_follower *subscriber,
         case FEED_AHEAD:
             if (subscriber->synced) {
                 end_subscription(subscriber, CORRAL_HISTORY_UNKNOWN,
-                       "the ensemble has not come to this zxid");
+                                 "the ensemble has not come to this zxid");
             } else {
-                handle_send_result(subscriber, corral_sync(subscriber->recipe.client, "/",
-                                            on_synced, subscriber));
+                handle_send_result(subscriber,
+                                   corral_sync(subscriber->recipe.client, "/",
+                                               on_synced, subscriber));
             }
             return;
         case FEED_REFUSED:
@@ -213,7 +217,7 @@ static void handle_page(struct corral_follower *subscriber,
 
 /* Hands the feed over to the application, and wakes corral_follow_next(). */
 static void lend_feed_to_app(struct corral_follower *subscriber,
-                 const struct corral_feed_event *first)
+                             const struct corral_feed_event *first)
 {
     recipe_lock(&subscriber->recipe);
     subscriber->lent = true;
@@ -239,7 +243,8 @@ static bool deliver_events(struct corral_follower *subscriber)
     corral_feed_fn *fn = subscriber->options.fn;
     const struct corral_feed_event *event;
 
-    while (!has_ended(subscriber) && (event = feed_next(subscriber->feed)) != NULL) {
+    while (!has_ended(subscriber) &&
+           (event = feed_next(subscriber->feed)) != NULL) {
         if (fn == NULL || !fn(subscriber->options.arg, event)) {
             lend_feed_to_app(subscriber, fn == NULL ? event : NULL);
             return false;
@@ -272,7 +277,8 @@ static void advance_subscription(struct corral_follower *subscriber)
         feed_request_bookmark(subscriber->feed);
     }
     subscriber->interrupted = subscriber->bookmark_due = false;
-    if (!deliver_events(subscriber) || subscriber->in_flight || subscriber->pause.due_ms >= 0) {
+    if (!deliver_events(subscriber) || subscriber->in_flight ||
+        subscriber->pause.due_ms >= 0) {
         return;
     }
     if (!feed_is_at_end(subscriber->feed) || subscriber->notified) {
@@ -378,12 +384,13 @@ static int check_client(const struct corral *client, const char *path)
 
 /* Creates and starts a subscriber, which takes ownership of feed. */
 static void create_subscriber(struct corral *client, const char *path,
-                   const struct corral_follow_options *options,
-                   struct feed *feed, bool resumes,
-                   struct corral_follower **subscriber)
+                              const struct corral_follow_options *options,
+                              struct feed *feed, bool resumes,
+                              struct corral_follower **subscriber)
 {
-    static const struct recipe_type type = {
-        .state = on_session_state, .end = stop_notifications, .free = subscriber_free};
+    static const struct recipe_type type = {.state = on_session_state,
+                                            .end = stop_notifications,
+                                            .free = subscriber_free};
     struct corral_follower *made = MEM_NEW(struct corral_follower);
 
     made->options = *options;
@@ -393,8 +400,8 @@ static void create_subscriber(struct corral *client, const char *path,
     made->must_sync = resumes;
     /* A continued feed is no longer up to date, so it must report STALE. */
     made->interrupted = true;
-    made->bell =
-        (struct history_listener){.path = made->path, .fn = on_change_notification, .arg = made};
+    made->bell = (struct history_listener){
+        .path = made->path, .fn = on_change_notification, .arg = made};
     list_init(&made->bell.link);
     CHECK(portable_cond_init_monotonic(&made->changed) == 0);
     recipe_timer_init(&made->pause, &made->recipe, check_for_changes);
@@ -410,12 +417,13 @@ static int check_options(const struct corral_follow_options *options)
         return reason_bad_arguments("not the id of an event");
     }
     if (options->id != NULL && options->moment != CORRAL_AT_NOW) {
-        return reason_bad_arguments("an id and a moment: only one can be the beginning");
+        return reason_bad_arguments(
+            "an id and a moment: only one can be the beginning");
     }
     if (options->mark_ms < 0 || options->mark_ms > BOOKMARK_MAX_MS ||
         options->wait_ms < 0) {
-        return reason_bad_arguments("mark_ms is 0 to %d, and wait_ms not negative",
-                          BOOKMARK_MAX_MS);
+        return reason_bad_arguments(
+            "mark_ms is 0 to %d, and wait_ms not negative", BOOKMARK_MAX_MS);
     }
     return client_history_check_moment(options->moment, options->at);
 }
@@ -446,7 +454,7 @@ int corral_follow_sized(struct corral *client, const char *path,
         options.mark_ms = BOOKMARK_MS;
     }
     create_subscriber(client, path, &options, feed_create(path, &options),
-           options.id != NULL, subscriber);
+                      options.id != NULL, subscriber);
     return CORRAL_OK;
 }
 
@@ -566,6 +574,7 @@ int corral_follow_continue(struct corral *client, struct corral_follower *ended,
     if (feed == NULL) {
         return CORRAL_INVALID_STATE;
     }
-    create_subscriber(client, ended->path, &ended->options, feed, true, subscriber);
+    create_subscriber(client, ended->path, &ended->options, feed, true,
+                      subscriber);
     return CORRAL_OK;
 }

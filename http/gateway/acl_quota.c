@@ -33,7 +33,8 @@ static void on_acl(void *arg, const struct corral_result *result)
 
 void api_acl_get(struct call *call)
 {
-    call_fail_on_error(call, corral_get_acl(call->client, call->path, on_acl, call));
+    call_fail_on_error(call,
+                       corral_get_acl(call->client, call->path, on_acl, call));
 }
 
 static void set_acl(struct call *call, int32_t version)
@@ -46,8 +47,8 @@ static void set_acl(struct call *call, int32_t version)
         return;
     }
     if (input_parse_acl(json, &acl, &why)) {
-        call_fail_on_error(call, corral_set_acl(call->client, call->path, &acl, version,
-                                      on_acl, call));
+        call_fail_on_error(call, corral_set_acl(call->client, call->path, &acl,
+                                                version, on_acl, call));
         input_acl_free(json, &acl);
     } else {
         call_refuse_input(call, "INVALID_ACL", &why);
@@ -116,8 +117,8 @@ static void fail_quota_call_on_error(struct quota_call *quota, int code)
         bool reads = http_method(call->request) == HTTP_GET ||
                      http_method(call->request) == HTTP_HEAD;
 
-        call_fail_with_message(call, code,
-                     code == CORRAL_NO_AUTH && !reads ? QUOTA_CLOSED : NULL);
+        call_fail_with_message(
+            call, code, code == CORRAL_NO_AUTH && !reads ? QUOTA_CLOSED : NULL);
     }
 }
 
@@ -146,8 +147,8 @@ static void on_quota_limits(void *arg, const struct corral_result *result)
 
     if (code == CORRAL_OK) {
         quota_parse(slice_make(result->data, result->data_len), &quota->quota);
-        code = corral_get(quota->call->client, quota->stats, NULL, on_quota_usage,
-                          quota);
+        code = corral_get(quota->call->client, quota->stats, NULL,
+                          on_quota_usage, quota);
     }
     fail_quota_call_on_error(quota, code);
 }
@@ -157,8 +158,9 @@ void api_quota_get(struct call *call)
     struct quota_call *quota = quota_call_create(call);
 
     if (quota != NULL) {
-        fail_quota_call_on_error(quota, corral_get(call->client, quota->limits, NULL,
-                                    on_quota_limits, quota));
+        fail_quota_call_on_error(quota,
+                                 corral_get(call->client, quota->limits, NULL,
+                                            on_quota_limits, quota));
     }
 }
 
@@ -204,8 +206,9 @@ static void on_quota_set(void *arg, const struct corral_result *result)
     struct quota_call *quota = arg;
 
     if (result->code == CORRAL_NO_NODE) {
-        fail_quota_call_on_error(quota, corral_make_path(quota->call->client, quota->node,
-                                          on_quota_path_created, quota));
+        fail_quota_call_on_error(
+            quota, corral_make_path(quota->call->client, quota->node,
+                                    on_quota_path_created, quota));
     } else {
         on_quota_done(quota, result);
     }
@@ -245,7 +248,8 @@ static int write_limits(struct quota_call *quota)
 
 /* Handles the probe for fence support, and rejects a nested quota if the server
  * lacks it. */
-static void on_fence_support_probe(void *arg, const struct corral_result *result)
+static void on_fence_support_probe(void *arg,
+                                   const struct corral_result *result)
 {
     if (result->code == CORRAL_UNIMPLEMENTED) {
         call_refuse(quota_call_free(arg), 409, "QUOTA_LINE", QUOTA_NESTED);
@@ -293,7 +297,8 @@ static int request_nested_quotas(struct quota_call *quota)
     }
     ops[count++] =
         (struct corral_op){.type = CORRAL_OP_CHILDREN, .path = quota->node};
-    code = corral_multi(quota->call->client, ops, count, on_nested_quotas, quota);
+    code =
+        corral_multi(quota->call->client, ops, count, on_nested_quotas, quota);
     for (size_t i = 0; i + 1 < count; i++) {
         mem_free((void *)(uintptr_t)ops[i].path);
     }
@@ -304,19 +309,22 @@ static int request_nested_quotas(struct quota_call *quota)
 
 static void on_target_exists(void *arg, const struct corral_result *result)
 {
-    fail_quota_call_on_error(arg, result->code == CORRAL_OK ? request_nested_quotas(arg) : result->code);
+    fail_quota_call_on_error(arg, result->code == CORRAL_OK
+                                      ? request_nested_quotas(arg)
+                                      : result->code);
 }
 
 /* Validates the request body. The read-only fields of a GET response are
  * accepted, so that a client can edit that response and send it back. */
-static bool validate_quota_body(const struct call *call, cJSON *json, struct buf *why)
+static bool validate_quota_body(const struct call *call, cJSON *json,
+                                struct buf *why)
 {
     const char *path;
 
     if (!input_validate_object(json, "",
-                     "count bytes hard_count hard_bytes "
-                     "path used_count used_bytes",
-                     why)) {
+                               "count bytes hard_count hard_bytes "
+                               "path used_count used_bytes",
+                               why)) {
         return false;
     }
     path = input_text(json, "path");
@@ -346,8 +354,9 @@ void api_quota_set(struct call *call)
             .hard_count = input_number(json, "hard_count", -1),
             .hard_bytes = input_number(json, "hard_bytes", -1),
         };
-        fail_quota_call_on_error(quota, corral_exists(call->client, call->path, NULL,
-                                       on_target_exists, quota));
+        fail_quota_call_on_error(quota,
+                                 corral_exists(call->client, call->path, NULL,
+                                               on_target_exists, quota));
     } else {
         call_refuse_input(quota_call_free(quota), "BAD_ARGUMENTS", &why);
     }
@@ -396,7 +405,7 @@ void api_quota_delete(struct call *call)
             {.type = CORRAL_OP_DELETE, .path = quota->limits, .version = -1},
         };
 
-        fail_quota_call_on_error(quota,
-                  corral_multi(call->client, ops, 2, on_limits_deleted, quota));
+        fail_quota_call_on_error(quota, corral_multi(call->client, ops, 2,
+                                                     on_limits_deleted, quota));
     }
 }

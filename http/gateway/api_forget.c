@@ -2,7 +2,8 @@
  * servers. */
 #include "http/gateway/history_calls.h"
 
-static void reply_with_redaction_result(struct call *call, struct reports *reports)
+static void reply_with_redaction_result(struct call *call,
+                                        struct reports *reports)
 {
     int code = reports_overall_code(reports);
     bool whole = reports_are_complete(reports);
@@ -24,7 +25,8 @@ static void reply_with_redaction_result(struct call *call, struct reports *repor
 static void redact_on_all_servers(struct call *call)
 {
     api_reports_forget(
-        call, &(struct forget_request){call->path, call_recursion_depth(call) != 0},
+        call,
+        &(struct forget_request){call->path, call_recursion_depth(call) != 0},
         reply_with_redaction_result);
 }
 
@@ -37,11 +39,11 @@ static void on_permission_checked(void *arg, const struct corral_page *page)
 
 void api_forget_post(struct call *call)
 {
-    const struct corral_history_options options = {.question =
-                                                       CORRAL_HISTORY_FORGET,
-                                                   .moment = CORRAL_AT_ZXID,
-                                                   .depth = call_recursion_depth(call),
-                                                   .wait_ms = HISTORY_WAIT_MS};
+    const struct corral_history_options options = {
+        .question = CORRAL_HISTORY_FORGET,
+        .moment = CORRAL_AT_ZXID,
+        .depth = call_recursion_depth(call),
+        .wait_ms = HISTORY_WAIT_MS};
 
     if (call->session->ensemble->operator_file == NULL) {
         redact_on_all_servers(call);
@@ -51,5 +53,5 @@ void api_forget_post(struct call *call)
      * server sees the caller's address. A redaction up to zxid 0 performs the
      * check without erasing anything. */
     call_fail_on_error(call, corral_history(call->client, call->path, &options,
-                                  on_permission_checked, call));
+                                            on_permission_checked, call));
 }

@@ -55,10 +55,10 @@ static void run_report_job(void *arg)
                                                job->recursive};
 
         (void)forget_on_all_servers(&job->own.access, &request, &job->reports,
-                                &why);
+                                    &why);
     } else {
         (void)reports_collect(&job->own.access, job->op, job->query,
-                          &job->reports, &why);
+                              &job->reports, &why);
     }
 }
 
@@ -94,7 +94,8 @@ static void start_queued_jobs(struct gateway *gateway)
             free_report_job(job);
         } else {
             background_start(&job->background, gateway,
-                             &(struct background_work){run_report_job, on_report_job_done,
+                             &(struct background_work){run_report_job,
+                                                       on_report_job_done,
                                                        free_report_job, job});
         }
     }
@@ -126,14 +127,13 @@ static void use_operator_credentials(struct report_job *job, const char *file)
     colon = strchr((char *)job->user.data, ':');
     if (colon != NULL) {
         *colon = '\0';
-        job->login =
-            (struct server_login){(char *)job->user.data, colon + 1};
+        job->login = (struct server_login){(char *)job->user.data, colon + 1};
         job->own.access.logins_count = 1;
     }
 }
 
 static void use_caller_credentials(struct report_job *job,
-                             const struct api_session *session)
+                                   const struct api_session *session)
 {
     buf_append(&job->user, buf_bytes(&session->user));
     if (session->user.len > 0 && session->by_sasl) {
@@ -143,15 +143,15 @@ static void use_caller_credentials(struct report_job *job,
         job->own.access.client.sasl_user = name;
         job->own.access.client.sasl_password = name + strlen(name) + 1;
     } else if (session->user.len > 0) {
-        job->login =
-            (struct server_login){"digest", (char *)job->user.data};
+        job->login = (struct server_login){"digest", (char *)job->user.data};
         job->own.access.logins_count = 1;
     }
 }
 
 /* Queues the job and takes ownership of it. Replies with 503 if the queue is
  * full or the gateway is stopping. */
-static void enqueue_report_job(struct call *call, struct report_job *job, bool as_operator)
+static void enqueue_report_job(struct call *call, struct report_job *job,
+                               bool as_operator)
 {
     struct gateway *gateway = call->session->gateway;
     const struct ensemble *ensemble = call->session->ensemble;
@@ -175,7 +175,7 @@ static void enqueue_report_job(struct call *call, struct report_job *job, bool a
 }
 
 void api_reports_collect(struct call *call, enum zk_op op, const char *query,
-                     bool as_operator, reports_reply_fn *answer)
+                         bool as_operator, reports_reply_fn *answer)
 {
     struct report_job *job = MEM_NEW(struct report_job);
 
@@ -193,7 +193,8 @@ void api_reports_forget(struct call *call, const struct forget_request *request,
     job->redact_path = mem_copy_text(request->path);
     job->recursive = request->recursive;
     job->answer = answer;
-    enqueue_report_job(call, job, call->session->ensemble->operator_file != NULL);
+    enqueue_report_job(call, job,
+                       call->session->ensemble->operator_file != NULL);
 }
 
 void api_reports_cancel_all(struct gateway *gateway)

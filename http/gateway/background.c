@@ -62,7 +62,8 @@ void background_start(struct background **slot, const struct gateway *gateway,
 
     *background = (struct background){gateway->http, slot, *work};
     *slot = background;
-    if (!gateway->stopping && thread_try_start(&thread, worker_thread_main, background)) {
+    if (!gateway->stopping &&
+        thread_try_start(&thread, worker_thread_main, background)) {
         (void)pthread_detach(thread);
     } else {
         complete_work(background);

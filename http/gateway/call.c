@@ -167,7 +167,7 @@ void call_on_done(void *arg, const struct corral_result *result)
 }
 
 void call_reply_stat(struct call *call, int status, const char *path,
-                      const struct corral_stat *stat)
+                     const struct corral_stat *stat)
 {
     json_stat(call_begin_reply(call, path), stat);
     call_reply(call, status);
@@ -180,7 +180,7 @@ void call_reply_busy(struct call *call)
 }
 
 bool request_parse_number(struct http_request *request, const char *name,
-                    int64_t least, int64_t most, int64_t *value)
+                          int64_t least, int64_t most, int64_t *value)
 {
     const char *text = http_query(request, name);
 
@@ -194,7 +194,7 @@ bool request_parse_number(struct http_request *request, const char *name,
 }
 
 bool call_parse_number(struct call *call, const char *name, int64_t least,
-                 int64_t most, int64_t *value)
+                       int64_t most, int64_t *value)
 {
     bool valid = request_parse_number(call->request, name, least, most, value);
 

@@ -60,7 +60,8 @@ static void close_stream(void *arg)
     call_free(call);
 }
 
-static void reject_stream(struct change_stream *stream, int code, const char *reason)
+static void reject_stream(struct change_stream *stream, int code,
+                          const char *reason)
 {
     struct call *call = stream->call;
 
@@ -113,9 +114,9 @@ static bool on_feed_event(void *arg, const struct corral_feed_event *event)
     }
     stream->paused = http_unsent_bytes(request) >= HTTP_UNSENT_MAX;
     if (stream->paused) {
-        http_set_handler_memory(request,
-                  PAGE_BYTES +
-                      (event->entry == NULL ? 0 : event->entry->data_len));
+        http_set_handler_memory(
+            request,
+            PAGE_BYTES + (event->entry == NULL ? 0 : event->entry->data_len));
     }
     return !stream->paused;
 }
@@ -141,8 +142,9 @@ static void on_keepalive_timer(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     if (!stream->begun) {
-        reject_stream(stream, CORRAL_OPERATION_TIMEOUT,
-               "no server has answered, or its history's index is behind");
+        reject_stream(
+            stream, CORRAL_OPERATION_TIMEOUT,
+            "no server has answered, or its history's index is behind");
     } else if (!stream->paused) {
         http_write(stream->call->request, SLICE_LITERAL(":\n\n"));
     }
@@ -151,13 +153,13 @@ static void on_keepalive_timer(evutil_socket_t fd, short what, void *arg)
 /* Parses the query parameters and the Last-Event-ID header into options.
  * Returns NULL on success, or an error message. */
 static const char *parse_feed_options(struct http_request *request,
-                                struct change_stream *stream,
-                                struct corral_follow_options *options)
+                                      struct change_stream *stream,
+                                      struct corral_follow_options *options)
 {
     const char *from = http_query(request, "from");
     const char *id = http_header(request, "Last-Event-ID");
-    const char *wrong = feed_parse_start(from == NULL ? "now" : from,
-                                             clock_wall_ms(), options);
+    const char *wrong =
+        feed_parse_start(from == NULL ? "now" : from, clock_wall_ms(), options);
 
     stream->resumes = id != NULL && *id != '\0';
     stream->with_state =

@@ -14,7 +14,8 @@
 enum {
     PAGE = 1000,
     PAGE_MAX = 10000,
-    CACHE_LIST_MAX = 4 << 20, /* the maximum size of one cached list, in bytes */
+    CACHE_LIST_MAX =
+        4 << 20, /* the maximum size of one cached list, in bytes */
     /* the maximum size of all sessions' cached lists, in bytes */
     CACHE_TOTAL_MAX = 32 << 20,
     /* the approximate bytes that the client library uses per outstanding
@@ -34,7 +35,7 @@ struct child_list {
 struct stat_page {
     struct call *call;
     struct corral_stat stat; /* the parent's stat */
-    size_t remaining;           /* the number of children after this page */
+    size_t remaining;        /* the number of children after this page */
     /* the number of items, and of outstanding stat requests */
     size_t count, missing;
     struct item {
@@ -77,12 +78,14 @@ void api_children_drop_cache(struct api_session *session)
 /* Replaces the session's cached list with names and takes ownership of it.
  * Returns false, without taking ownership, if a cache size limit would be
  * exceeded. */
-static bool cache_child_list(struct api_session *session, struct child_list *names)
+static bool cache_child_list(struct api_session *session,
+                             struct child_list *names)
 {
     size_t size = child_list_size(names);
 
     api_children_drop_cache(session);
-    if (size > CACHE_LIST_MAX || session->gateway->child_cache_bytes + size > CACHE_TOTAL_MAX) {
+    if (size > CACHE_LIST_MAX ||
+        session->gateway->child_cache_bytes + size > CACHE_TOTAL_MAX) {
         return false;
     }
     session->names = names;
@@ -93,7 +96,7 @@ static bool cache_child_list(struct api_session *session, struct child_list *nam
 /* Returns true if names is the cached list for path, and neither the children
  * nor the ACL have changed since it was read. */
 static bool is_cache_valid(const struct child_list *names, const char *path,
-                          const struct corral_stat *stat)
+                           const struct corral_stat *stat)
 {
     return names != NULL && strcmp(names->path, path) == 0 &&
            names->stat.czxid == stat->czxid &&
@@ -107,7 +110,8 @@ static int compare_names(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-static void copy_sorted_names(struct child_list *names, const struct corral_result *result)
+static void copy_sorted_names(struct child_list *names,
+                              const struct corral_result *result)
 {
     const char *at;
 
@@ -133,7 +137,8 @@ static struct json *begin_children_reply(struct call *call)
     return json;
 }
 
-static void send_children_reply(struct call *call, size_t left, const struct corral_stat *stat)
+static void send_children_reply(struct call *call, size_t left,
+                                const struct corral_stat *stat)
 {
     json_close(&call->json, ']');
     json_int(&call->json, "left", (int64_t)left);
@@ -172,7 +177,8 @@ static void on_child_stat(void *arg, const struct corral_result *result)
     }
 }
 
-static void request_child_stats(struct call *call, const struct child_range *part)
+static void request_child_stats(struct call *call,
+                                const struct child_range *part)
 {
     struct stat_page *page =
         mem_zalloc(sizeof(*page) + part->count * sizeof(struct item));
@@ -185,7 +191,8 @@ static void request_child_stats(struct call *call, const struct child_range *par
     /* The extra count keeps the page alive until all requests have been
      * sent. */
     page->missing = part->count + 1;
-    http_set_handler_memory(call->request, part->count * (sizeof(struct item) + REQUEST_BYTES));
+    http_set_handler_memory(
+        call->request, part->count * (sizeof(struct item) + REQUEST_BYTES));
     for (size_t i = 0; i < part->count; i++) {
         struct item *item = &page->items[i];
 
@@ -194,8 +201,8 @@ static void request_child_stats(struct call *call, const struct child_range *par
         buf_clear(&path);
         buf_printf(&path, "%s/%s",
                    strcmp(call->path, "/") == 0 ? "" : call->path, item->name);
-        if (corral_exists(call->client, buf_text(&path), NULL, on_child_stat, item) !=
-            CORRAL_OK) {
+        if (corral_exists(call->client, buf_text(&path), NULL, on_child_stat,
+                          item) != CORRAL_OK) {
             page->missing--;
         }
     }
@@ -243,14 +250,16 @@ static void on_page(void *arg, const struct corral_result *result)
                   call->path);
         return;
     }
-    reply_with_range(call, &(struct child_range){.items = result->names,
-                                .count = result->names_count,
-                                .remaining = (size_t)result->number,
-                                .stat = result->stat});
+    reply_with_range(call,
+                     &(struct child_range){.items = result->names,
+                                           .count = result->names_count,
+                                           .remaining = (size_t)result->number,
+                                           .stat = result->stat});
 }
 
 /* Replies with the names that follow the "after" parameter. */
-static void reply_from_child_list(struct call *call, const struct child_list *names)
+static void reply_from_child_list(struct call *call,
+                                  const struct child_list *names)
 {
     const char *after = http_query(call->request, "after");
     size_t from = 0, to = names->count;
@@ -266,8 +275,8 @@ static void reply_from_child_list(struct call *call, const struct child_list *na
         }
     }
     reply_with_range(call, &(struct child_range){.items = names->items + from,
-                                .count = names->count - from,
-                                .stat = &names->stat});
+                                                 .count = names->count - from,
+                                                 .stat = &names->stat});
 }
 
 static void on_children(void *arg, const struct corral_result *result)
@@ -303,8 +312,8 @@ static void on_children(void *arg, const struct corral_result *result)
 
 static void list_children(struct call *call)
 {
-    call_fail_on_error(call,
-             corral_children(call->client, call->path, NULL, on_children, call));
+    call_fail_on_error(call, corral_children(call->client, call->path, NULL,
+                                             on_children, call));
 }
 
 static void on_parent_stat(void *arg, const struct corral_result *result)
@@ -328,8 +337,8 @@ void api_children_get(struct call *call)
         list_children(call);
         return;
     }
-    call_fail_on_error(call,
-             corral_exists(call->client, call->path, NULL, on_parent_stat, call));
+    call_fail_on_error(call, corral_exists(call->client, call->path, NULL,
+                                           on_parent_stat, call));
 }
 
 /* ---- /v1/count ---- */
@@ -346,5 +355,6 @@ static void on_count(void *arg, const struct corral_result *result)
 
 void api_count_get(struct call *call)
 {
-    call_fail_on_error(call, corral_count(call->client, call->path, on_count, call));
+    call_fail_on_error(call,
+                       corral_count(call->client, call->path, on_count, call));
 }

@@ -27,7 +27,8 @@ struct etag {
     size_t count;
 };
 
-static struct etag etag_from_stat(enum etag_subject what, const struct corral_stat *stat)
+static struct etag etag_from_stat(enum etag_subject what,
+                                  const struct corral_stat *stat)
 {
     int32_t own = what == ETAG_OF_DATA ? stat->version : stat->aversion;
     int32_t other = what == ETAG_OF_DATA ? stat->aversion : stat->version;
@@ -38,7 +39,7 @@ static struct etag etag_from_stat(enum etag_subject what, const struct corral_st
 }
 
 void call_add_etag(struct call *call, enum etag_subject what,
-                  const struct corral_stat *stat)
+                   const struct corral_stat *stat)
 {
     struct etag tag = etag_from_stat(what, stat);
     char text[96];
@@ -51,7 +52,8 @@ void call_add_etag(struct call *call, enum etag_subject what,
 
 /* Parses the hyphen-separated numbers between text and end into tag. Sets
  * tag->count to 0 if the text has another format. */
-static void parse_etag_numbers(const char *text, const char *end, struct etag *tag)
+static void parse_etag_numbers(const char *text, const char *end,
+                               struct etag *tag)
 {
     tag->count = 0;
     for (size_t count = 0; count < ETAG_NUMBERS; count++) {
@@ -105,7 +107,8 @@ static bool is_valid_etag_list(const char *list)
 
 /* Returns true if tag matches there, the znode's current tag. Compares all
  * numbers in tag if whole is true, and otherwise only the version and czxid. */
-static bool etag_matches(const struct etag *tag, const struct etag *current, bool compare_all)
+static bool etag_matches(const struct etag *tag, const struct etag *current,
+                         bool compare_all)
 {
     size_t count = compare_all || tag->count < 2 ? tag->count : 2;
 
@@ -120,7 +123,7 @@ static bool etag_matches(const struct etag *tag, const struct etag *current, boo
 /* Returns true if any request header with the given name contains "*" or a tag
  * that matches the znode's current tag. */
 static bool header_matches_etag(const struct call *call, const char *header,
-                    const struct etag *current, bool compare_all)
+                                const struct etag *current, bool compare_all)
 {
     const char *list;
     struct etag tag;
@@ -179,7 +182,7 @@ static void fail_precondition(struct call *call)
 /* ---- Reads ---- */
 
 bool call_check_read_conditions(struct call *call, enum etag_subject what,
-                const struct corral_stat *stat)
+                                const struct corral_stat *stat)
 {
     struct etag current = etag_from_stat(what, stat);
     /* A raw response does not include the stat, so only the content must
@@ -243,8 +246,8 @@ static bool parse_version_parameter(struct call *call, struct etag *tag)
 /* Returns true if the request's conditions reduce to a single expected version
  * (or -1), which is stored in *version. Returns false if the znode's stat is
  * needed to evaluate them. */
-static bool reduce_to_version(const struct call *call, const struct etag *wanted,
-                     int32_t *version)
+static bool reduce_to_version(const struct call *call,
+                              const struct etag *wanted, int32_t *version)
 {
     const char *match = http_header(call->request, "If-Match");
     struct etag tag;
@@ -290,12 +293,14 @@ static void on_current_stat(void *arg, const struct corral_result *result)
     call->write(call, (int32_t)current.numbers[0]);
 }
 
-void call_conditional_write(struct call *call, enum etag_subject what, call_write_fn *write)
+void call_conditional_write(struct call *call, enum etag_subject what,
+                            call_write_fn *write)
 {
     struct etag wanted;
     int32_t version;
 
-    if (!validate_condition_headers(call) || !parse_version_parameter(call, &wanted)) {
+    if (!validate_condition_headers(call) ||
+        !parse_version_parameter(call, &wanted)) {
         return;
     }
     if (reduce_to_version(call, &wanted, &version)) {
@@ -304,6 +309,6 @@ void call_conditional_write(struct call *call, enum etag_subject what, call_writ
     }
     call->condition_of = what;
     call->write = write;
-    call_fail_on_error(call,
-             corral_exists(call->client, call->path, NULL, on_current_stat, call));
+    call_fail_on_error(call, corral_exists(call->client, call->path, NULL,
+                                           on_current_stat, call));
 }

@@ -37,7 +37,8 @@ struct config_read {
 struct poll_job {
     struct status_poll *status_poll; /* accessed only on the listener thread */
     struct owned_access own;
-    char *members; /* the known membership, which is passed to servers_query_status() */
+    char *members; /* the known membership, which is passed to
+                      servers_query_status() */
     struct servers servers;
 };
 
@@ -61,7 +62,8 @@ static void free_poll_job(void *arg)
     mem_free(job);
 }
 
-static void reply_with_status(struct call *call, const struct status_poll *status_poll)
+static void reply_with_status(struct call *call,
+                              const struct status_poll *status_poll)
 {
     http_answer(call->request, 200, "application/json",
                 buf_bytes(&status_poll->answer));
@@ -105,7 +107,7 @@ static void poll_servers(void *arg)
     const char *why;
 
     (void)servers_query_status(&job->own.access, job->members, &job->servers,
-                      &why);
+                               &why);
 }
 
 /* Replies from a recent poll, or waits for a new one. may_read is true if the
@@ -186,8 +188,10 @@ void api_ensemble_get(struct call *call)
     pending_read = MEM_NEW(struct config_read);
     pending_read->call = call;
     pending_read->late =
-        evtimer_new(http_event_base(call->session->gateway->http), on_config_read_timeout, pending_read);
-    CHECK(pending_read->late != NULL && evtimer_add(pending_read->late, &connects) == 0);
+        evtimer_new(http_event_base(call->session->gateway->http),
+                    on_config_read_timeout, pending_read);
+    CHECK(pending_read->late != NULL &&
+          evtimer_add(pending_read->late, &connects) == 0);
     if (corral_get(call->client, "/zookeeper/config", NULL, on_config_read,
                    pending_read) != CORRAL_OK) {
         event_free(pending_read->late);

@@ -50,7 +50,8 @@ static void on_fence_list(void *arg, const struct corral_result *result)
     struct call *call = arg;
 
     if (result->code != CORRAL_OK) {
-        call_fail_with_message(call, result->code, fence_list_explain_error(result->code));
+        call_fail_with_message(call, result->code,
+                               fence_list_explain_error(result->code));
     } else if (http_query(call->request, "refused") == NULL) {
         reply_with_fences(call, NULL);
     } else if (call->fences->count == 0) {
@@ -59,19 +60,20 @@ static void on_fence_list(void *arg, const struct corral_result *result)
         /* The operator credentials are safe to use here, because only the
          * superuser can have read a fence. */
         api_reports_collect(call, ZK_OP_LOAD, FENCES_QUERY,
-                        call->session->ensemble->operator_file != NULL,
-                        reply_with_fences);
+                            call->session->ensemble->operator_file != NULL,
+                            reply_with_fences);
     }
 }
 
 void api_fences_get(struct call *call)
 {
     if (validate_fence_request(call, path_is_valid(slice_from_text(call->path))
-                            ? NULL
-                            : "not a path")) {
+                                         ? NULL
+                                         : "not a path")) {
         call->fences = MEM_NEW(struct fence_list);
-        call_fail_on_error(call, fence_list_read(call->client, call->path, call->fences,
-                                       on_fence_list, call));
+        call_fail_on_error(call,
+                           fence_list_read(call->client, call->path,
+                                           call->fences, on_fence_list, call));
     }
 }
 
@@ -90,7 +92,8 @@ static void on_fence_changed(void *arg, const struct corral_result *result)
     if (result->code == CORRAL_OK) {
         call_reply_no_content(fence_call->call);
     } else {
-        call_fail_with_message(fence_call->call, result->code, fence_call->change.why);
+        call_fail_with_message(fence_call->call, result->code,
+                               fence_call->change.why);
     }
     arena_destroy(fence_call->arena);
 }
@@ -104,7 +107,7 @@ static const char *copy_text(struct arena *arena, const char *text)
 /* Copies the ACL into the change and hashes its passwords. Returns NULL on
  * success, or a static error message. */
 static const char *copy_hashed_acl(struct fence_call *fence_call,
-                            const struct corral_acl_list *acl)
+                                   const struct corral_acl_list *acl)
 {
     struct corral_acl *items =
         ARENA_NEW(fence_call->arena, struct corral_acl, acl->count);
@@ -125,7 +128,7 @@ static const char *copy_hashed_acl(struct fence_call *fence_call,
 }
 
 static void start_fence_change(struct call *call, enum fence_action action,
-                   const struct corral_acl_list *acl)
+                               const struct corral_acl_list *acl)
 {
     struct fence_call *fence_call;
     struct arena *arena;
@@ -140,10 +143,12 @@ static void start_fence_change(struct call *call, enum fence_action action,
         (struct fence_call){.call = call,
                             .change = {.action = action, .path = call->path},
                             .arena = arena};
-    fence_call->change.why = acl == NULL ? NULL : copy_hashed_acl(fence_call, acl);
+    fence_call->change.why =
+        acl == NULL ? NULL : copy_hashed_acl(fence_call, acl);
     code = fence_call->change.why != NULL
                ? CORRAL_INVALID_ACL
-               : fence_change(call->client, &fence_call->change, on_fence_changed, fence_call);
+               : fence_change(call->client, &fence_call->change,
+                              on_fence_changed, fence_call);
     if (code != CORRAL_OK) {
         on_fence_changed(fence_call, &(struct corral_result){.code = code});
     }
@@ -164,7 +169,8 @@ void api_fences_put(struct call *call)
         return;
     }
     if (input_parse_acl(json, &acl, &why)) {
-        start_fence_change(call, is_dry_run_request(call) ? FENCE_TRY : FENCE_SET, &acl);
+        start_fence_change(
+            call, is_dry_run_request(call) ? FENCE_TRY : FENCE_SET, &acl);
         input_acl_free(json, &acl);
     } else {
         call_refuse_input(call, "INVALID_ACL", &why);
@@ -179,5 +185,7 @@ void api_fences_post(struct call *call)
 
 void api_fences_delete(struct call *call)
 {
-    start_fence_change(call, is_dry_run_request(call) ? FENCE_REMOVE_TRIAL : FENCE_REMOVE, NULL);
+    start_fence_change(
+        call, is_dry_run_request(call) ? FENCE_REMOVE_TRIAL : FENCE_REMOVE,
+        NULL);
 }

@@ -28,7 +28,8 @@ static void continue_search(void *arg);
 /* ---- Parameters ---- */
 
 /* Parses the query parameters. Returns false after rejecting the call. */
-static bool parse_search_parameters(struct call *call, struct search_request *asked)
+static bool parse_search_parameters(struct call *call,
+                                    struct search_request *asked)
 {
     find_request_init(&asked->find, (struct slice){0});
     asked->limit = INT64_MAX;
@@ -40,7 +41,7 @@ static bool parse_search_parameters(struct call *call, struct search_request *as
 
         if ((is_age || condition->type == FIND_NUMBER) &&
             !call_parse_number(call, condition->name, 0,
-                         is_age ? FIND_AGE_MAX_MS : INT64_MAX, &number)) {
+                               is_age ? FIND_AGE_MAX_MS : INT64_MAX, &number)) {
             return false;
         }
         problem = find_condition_set(condition, &asked->find,
@@ -90,7 +91,8 @@ static struct slice containing_child_path(const char *root, const char *path)
 
 /* Writes one search result, or for du, adds it to the totals of the child that
  * contains it. */
-static void handle_search_result(struct search *search, const struct corral_result *part)
+static void handle_search_result(struct search *search,
+                                 const struct corral_result *part)
 {
     struct found_sums sums = found_sums_of_part(&search->request.find, part);
 
@@ -100,7 +102,8 @@ static void handle_search_result(struct search *search, const struct corral_resu
                    part->stat);
         call_write_line(search->call);
     } else if (strlen(part->path) > strlen(search->call->path)) {
-        struct slice child = containing_child_path(search->call->path, part->path);
+        struct slice child =
+            containing_child_path(search->call->path, part->path);
 
         if (!slice_equal(buf_bytes(&search->child), child)) {
             flush_child_totals(search);
@@ -121,8 +124,9 @@ static void finish_search(struct search *search)
 
     call_on_resume(call, NULL, NULL);
     flush_child_totals(search);
-    found_json_summary(begin_line(call, search->request.sums ? call->path : NULL),
-                   &search->request, &search->totals);
+    found_json_summary(
+        begin_line(call, search->request.sums ? call->path : NULL),
+        &search->request, &search->totals);
     call_end_stream(call);
     buf_finish(&search->child);
     mem_free(search);
@@ -138,8 +142,8 @@ static void on_reconnected(void *arg, const struct corral_result *result)
     int code = result->code;
 
     if (code == CORRAL_CONNECTION_LOSS && --search->tries > 0) {
-        code =
-            corral_exists(call->client, call->path, NULL, on_reconnected, search);
+        code = corral_exists(call->client, call->path, NULL, on_reconnected,
+                             search);
         if (code == CORRAL_OK) {
             return;
         }
@@ -159,7 +163,7 @@ static void handle_search_error(struct search *search, int code)
         call->session->uses_fallbacks = true;
         search->tries = TRIES;
         on_reconnected(search,
-                     &(struct corral_result){.code = CORRAL_CONNECTION_LOSS});
+                       &(struct corral_result){.code = CORRAL_CONNECTION_LOSS});
         return;
     }
     call_fail_stream(call, code, call->path);
@@ -186,7 +190,8 @@ static void on_page(void *arg, const struct corral_result *result)
     search->totals.unreadable += page.unreadable;
     search->request.find.walk = page.walk;
     search->done = page.walk == 0;
-    for (size_t i = 0; i < result->parts_count && !is_limit_reached(search); i++) {
+    for (size_t i = 0; i < result->parts_count && !is_limit_reached(search);
+         i++) {
         handle_search_result(search, &result->parts[i]);
     }
     continue_search(search);
@@ -203,7 +208,8 @@ static void continue_search(void *arg)
     if (search->in_flight) {
         return;
     }
-    if (search->done || is_limit_reached(search) || http_is_disconnected(call->request)) {
+    if (search->done || is_limit_reached(search) ||
+        http_is_disconnected(call->request)) {
         finish_search(search);
     } else if (http_unsent_bytes(call->request) < HTTP_UNSENT_MAX) {
         search->in_flight = true;

@@ -37,8 +37,10 @@ static const struct route {
     {"node", HTTP_GET, PATH | CONDITIONS, api_node_get, "raw base64 nodata at"},
     {"node", HTTP_POST, REQUIRED_PATH | BODY | CONDITIONS, api_node_create,
      "ephemeral sequential container ttl parents acl"},
-    {"node", HTTP_PUT, REQUIRED_PATH | BODY | CONDITIONS, api_node_set, "version"},
-    {"node", HTTP_DELETE, REQUIRED_PATH | CONDITIONS, api_node_delete, "version"},
+    {"node", HTTP_PUT, REQUIRED_PATH | BODY | CONDITIONS, api_node_set,
+     "version"},
+    {"node", HTTP_DELETE, REQUIRED_PATH | CONDITIONS, api_node_delete,
+     "version"},
     {"children", HTTP_GET, PATH, api_children_get, "stat limit after at"},
     {"count", HTTP_GET, PATH, api_count_get, ""},
     {"tree", HTTP_GET, PATH, api_tree_get, "match limit at"},
@@ -51,7 +53,8 @@ static const struct route {
      "changed_within"},
     {"export", HTTP_GET, PATH, api_export_get, "stat at"},
     {"acl", HTTP_GET, PATH | CONDITIONS, api_acl_get, "at"},
-    {"acl", HTTP_PUT, REQUIRED_PATH | BODY | CONDITIONS, api_acl_set, "version"},
+    {"acl", HTTP_PUT, REQUIRED_PATH | BODY | CONDITIONS, api_acl_set,
+     "version"},
     {"quota", HTTP_GET, PATH, api_quota_get, ""},
     {"quota", HTTP_PUT, REQUIRED_PATH | BODY, api_quota_set, ""},
     {"quota", HTTP_DELETE, REQUIRED_PATH, api_quota_delete, ""},
@@ -66,7 +69,8 @@ static const struct route {
     {"undo", HTTP_GET, PATH, api_undo, "zxid nodata"},
     {"undo", HTTP_POST, PATH, api_undo, "zxid base nodata"},
     {"revert", HTTP_GET, REQUIRED_PATH, api_revert, "at recursive nodata"},
-    {"revert", HTTP_POST, REQUIRED_PATH, api_revert, "at recursive base nodata"},
+    {"revert", HTTP_POST, REQUIRED_PATH, api_revert,
+     "at recursive base nodata"},
     {"undelete", HTTP_GET, REQUIRED_PATH, api_undelete, "at nodata"},
     {"undelete", HTTP_POST, REQUIRED_PATH, api_undelete, "at base nodata"},
     {"forget", HTTP_POST, REQUIRED_PATH, api_forget_post, "recursive"},
@@ -114,7 +118,8 @@ static void on_sweep_timer(evutil_socket_t fd, short what, void *arg)
     api_session_expire_idle(arg, clock_monotonic_ms());
 }
 
-static void reply_with_api_info(struct gateway *gateway, struct http_request *request)
+static void reply_with_api_info(struct gateway *gateway,
+                                struct http_request *request)
 {
     struct buf out = {0};
     struct json json = {.out = &out};
@@ -292,7 +297,7 @@ static const struct route *find_route(struct http_request *request,
 }
 
 static call_fn *select_handler(const struct route *route,
-                          const struct http_request *request)
+                               const struct http_request *request)
 {
     for (size_t i = 0; i < ARRAY_SIZE(reads); i++) {
         if (reads[i].present == route->fn &&
@@ -381,8 +386,8 @@ struct gateway *gateway_create(struct http *http,
     }
     list_init(&gateway->sessions);
     list_init(&gateway->report_jobs);
-    gateway->sweep =
-        event_new(http_event_base(http), -1, EV_PERSIST, on_sweep_timer, gateway);
+    gateway->sweep = event_new(http_event_base(http), -1, EV_PERSIST,
+                               on_sweep_timer, gateway);
     CHECK(gateway->sweep != NULL && event_add(gateway->sweep, &second) == 0);
     http_route(http, "/v1", 0, on_request, gateway);
     return gateway;

@@ -55,7 +55,8 @@ struct gateway {
     /* the number of sessions, including those that are closing */
     atomic_size_t sessions_count;
     size_t sessions_max;
-    size_t child_cache_bytes; /* the total bytes of the sessions' cached child lists */
+    size_t child_cache_bytes; /* the total bytes of the sessions' cached child
+                                 lists */
     /* the report collections that are queued or running (api_reports.c) */
     struct list report_jobs;
     /* the number of report collections, and how many of them are running */
@@ -108,7 +109,8 @@ struct api_session {
     struct http_request *close_call;
     /* the locks that the session holds or waits for (locks.c) */
     struct list locks;
-    struct child_list *names; /* the cached list of children, or NULL (children.c) */
+    struct child_list
+        *names; /* the cached list of children, or NULL (children.c) */
 };
 
 /* Returns the session for a request, and opens a shared session if necessary.
@@ -145,9 +147,11 @@ struct call {
     const char *path; /* the znode path, valid as long as the request */
     /* POST /v1/node has already created the missing parents. */
     bool has_parents;
-    /* whether call_conditional_write() checks the data version or the ACL version */
+    /* whether call_conditional_write() checks the data version or the ACL
+     * version */
     enum etag_subject condition_of;
-    call_write_fn *write; /* called by call_conditional_write() if the conditions hold */
+    call_write_fn
+        *write; /* called by call_conditional_write() if the conditions hold */
     /* a lock's wait queue, saved while the session reports are collected */
     struct corral_result *lock_queue;
     /* the fences, saved while the counts of denied requests are collected */
@@ -160,12 +164,14 @@ struct call {
 /* Starts the JSON object that call_reply() sends. Unless path is NULL, it is
  * written as the first field. */
 struct json *call_begin_reply(struct call *call, const char *path);
-/* Sends the object from call_begin_reply() with the given HTTP status, and frees the
- * call. */
+/* Sends the object from call_begin_reply() with the given HTTP status, and
+ * frees the call. */
 void call_reply(struct call *call, int status);
-void call_reply_no_content(struct call *call); /* Replies with 204 No Content. */
+void call_reply_no_content(
+    struct call *call); /* Replies with 204 No Content. */
 void call_reply_raw(struct call *call, struct slice data);
-/* Sends the object from call_begin_reply() as one line of a streamed response. */
+/* Sends the object from call_begin_reply() as one line of a streamed response.
+ */
 void call_write_line(struct call *call);
 /* Sends the object as the last line, and frees the call. */
 void call_end_stream(struct call *call);
@@ -175,8 +181,8 @@ void call_fail_stream(struct call *call, int code, const char *about);
 /* Registers resume to run when the client has consumed the output so far or has
  * disconnected. NULL removes the registration. */
 void call_on_resume(struct call *call, void (*resume)(void *arg), void *arg);
-/* Sends the object from call_begin_reply() with the HTTP status that corresponds to a
- * client error code. */
+/* Sends the object from call_begin_reply() with the HTTP status that
+ * corresponds to a client error code. */
 void call_reply_error(struct call *call, int code);
 /* Replies with the error for a client error code. about is the affected path,
  * or NULL. */
@@ -192,7 +198,7 @@ bool call_check_result(struct call *call, int code);
 void call_on_done(void *arg, const struct corral_result *result);
 /* Replies with the path and stat of a znode. */
 void call_reply_stat(struct call *call, int status, const char *path,
-                      const struct corral_stat *stat);
+                     const struct corral_stat *stat);
 /* Checks the result of submitting an asynchronous request, and replies with an
  * error if that failed. Otherwise, the request's callback must reply. */
 void call_fail_on_error(struct call *call, int code);
@@ -200,8 +206,8 @@ void call_refuse(struct call *call, int status, const char *name,
                  const char *message);
 /* Replies with 400 and the message in why, and frees why. */
 void call_refuse_input(struct call *call, const char *name, struct buf *why);
-/* Replies with 503 and Retry-After, for example when http_try_mark_long_lived() refuses
- * another long-lived request. */
+/* Replies with 503 and Retry-After, for example when http_try_mark_long_lived()
+ * refuses another long-lived request. */
 void call_reply_busy(struct call *call);
 /* Frees the call. Use this function if the response was sent without the
  * helpers above. */
@@ -214,26 +220,28 @@ bool call_require_own_session(struct call *call, const char *what);
  * *value unchanged if the parameter is absent. If it is invalid, replies with
  * 400 and returns false. */
 bool call_parse_number(struct call *call, const char *name, int64_t least,
-                 int64_t most, int64_t *value);
-/* Like call_parse_number(), for a request that does not have a struct call yet. */
+                       int64_t most, int64_t *value);
+/* Like call_parse_number(), for a request that does not have a struct call yet.
+ */
 bool request_parse_number(struct http_request *request, const char *name,
-                    int64_t least, int64_t most, int64_t *value);
+                          int64_t least, int64_t most, int64_t *value);
 
 /* ---- conditions.c: If-Match, If-None-Match, ?version= -------------------- */
 
 /* Adds the ETag header to the response. */
 void call_add_etag(struct call *call, enum etag_subject what,
-                  const struct corral_stat *stat);
+                   const struct corral_stat *stat);
 /* Evaluates If-Match and If-None-Match for a read. Returns true if the read may
  * proceed. Otherwise, replies with 304 or an error and returns false. */
 bool call_check_read_conditions(struct call *call, enum etag_subject what,
-                const struct corral_stat *stat);
+                                const struct corral_stat *stat);
 /* Returns true if the request's conditions allow creating a znode. Otherwise,
  * replies with an error and returns false. */
 bool call_check_create_conditions(struct call *call);
 /* Calls write if the request's conditions are met, and otherwise replies with
  * an error. */
-void call_conditional_write(struct call *call, enum etag_subject what, call_write_fn *write);
+void call_conditional_write(struct call *call, enum etag_subject what,
+                            call_write_fn *write);
 
 /* ---- Request handlers ---- */
 
@@ -252,8 +260,8 @@ call_fn api_log_get, api_history_get, api_forget_post;
 /* These handlers serve both GET and POST. */
 call_fn api_diff_get, api_undo, api_revert, api_undelete;
 /* The handlers for reads with the "at" parameter, in history_reads.c. */
-call_fn historical_node_get, historical_acl_get, historical_children_get, historical_tree_get,
-    historical_export_get;
+call_fn historical_node_get, historical_acl_get, historical_children_get,
+    historical_tree_get, historical_export_get;
 call_fn api_session_post, api_session_get, api_session_delete;
 
 /* Runs find or du by reading every znode of the subtree, for servers that do
@@ -278,7 +286,7 @@ typedef void reports_reply_fn(struct call *call, struct reports *reports);
  * case the caller must already have been verified as an administrator. query
  * must be a static string or NULL. */
 void api_reports_collect(struct call *call, enum zk_op op, const char *query,
-                     bool as_operator, reports_reply_fn *answer);
+                         bool as_operator, reports_reply_fn *answer);
 /* Sends a redaction to every server and then calls answer. Uses the operator
  * credentials if they are configured, so the caller's permission must already
  * have been verified on this server. */

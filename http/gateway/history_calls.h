@@ -13,7 +13,8 @@
 /* Parses the query parameter name as a time or zxid. Leaves *moment unchanged
  * if the parameter is absent. If it is invalid, replies with 400 and returns
  * false. */
-bool call_parse_point_in_time(struct call *call, const char *name, struct moment *moment);
+bool call_parse_point_in_time(struct call *call, const char *name,
+                              struct moment *moment);
 /* Returns CORRAL_ALL_DEPTHS if the request has the "recursive" parameter, and
  * otherwise 0. */
 int call_recursion_depth(const struct call *call);

@@ -16,17 +16,18 @@ enum { CHILDREN = 1000, CHILDREN_MAX = 10000 };
 struct historical_read;
 /* Processes one page of results, and then either completes the response or
  * requests the next page. */
-typedef void page_handler_fn(struct historical_read *reader, const struct corral_page *page);
+typedef void page_handler_fn(struct historical_read *reader,
+                             const struct corral_page *page);
 
 struct historical_read {
     struct call *call;
     struct corral_history_options options;
     page_handler_fn *handle_page;
     char *next; /* the cursor for the next page, or NULL after the last page */
-    int64_t zxid; /* the zxid that the requested point in time resolved to */
-    int notes;    /* the corral_page_note flags of the first page */
-    bool known;   /* True once zxid and notes are set. */
-    bool in_flight;  /* a page request is outstanding */
+    int64_t zxid;   /* the zxid that the requested point in time resolved to */
+    int notes;      /* the corral_page_note flags of the first page */
+    bool known;     /* True once zxid and notes are set. */
+    bool in_flight; /* a page request is outstanding */
     int64_t limit, shown;
     /* the number of children seen, including those skipped by the "after"
      * parameter */
@@ -67,7 +68,8 @@ static void finish_stream(struct historical_read *reader)
     free_reader(reader);
 }
 
-static void fail_read(struct historical_read *reader, const struct corral_page *page)
+static void fail_read(struct historical_read *reader,
+                      const struct corral_page *page)
 {
     struct call *call = reader->call;
 
@@ -115,12 +117,13 @@ static void request_next_page(void *arg)
         return;
     }
     if (!http_is_disconnected(call->request)) {
-        if (call->streams && http_unsent_bytes(call->request) >= HTTP_UNSENT_MAX) {
+        if (call->streams &&
+            http_unsent_bytes(call->request) >= HTTP_UNSENT_MAX) {
             return;
         }
         reader->options.next = reader->next;
-        code = corral_history(call->client, call->path, &reader->options, on_page,
-                              reader);
+        code = corral_history(call->client, call->path, &reader->options,
+                              on_page, reader);
     }
     reader->in_flight = code == CORRAL_OK;
     if (!reader->in_flight) {
@@ -128,7 +131,9 @@ static void request_next_page(void *arg)
     }
 }
 
-static void start_historical_read(struct call *call, page_handler_fn *handle_page, int depth, int flags)
+static void start_historical_read(struct call *call,
+                                  page_handler_fn *handle_page, int depth,
+                                  int flags)
 {
     struct moment at = {CORRAL_AT_NOW, 0};
     int64_t limit = depth == 1 ? CHILDREN : INT64_MAX;
@@ -141,8 +146,8 @@ static void start_historical_read(struct call *call, page_handler_fn *handle_pag
         return;
     }
     if (!call_parse_point_in_time(call, "at", &at) ||
-        !call_parse_number(call, "limit", 1, depth == 1 ? CHILDREN_MAX : INT64_MAX,
-                     &limit)) {
+        !call_parse_number(call, "limit", 1,
+                           depth == 1 ? CHILDREN_MAX : INT64_MAX, &limit)) {
         return;
     }
     reader = MEM_NEW(struct historical_read);
@@ -177,7 +182,7 @@ static const char *explain_missing_data(const struct corral_entry *node)
 /* Fails the read because a znode cannot be returned as requested. why is the
  * explanation. */
 static void fail_for_node(struct historical_read *reader, int code,
-                    const struct corral_entry *node, const char *why)
+                          const struct corral_entry *node, const char *why)
 {
     char *reason = text_printf("%s: %s", node->path, why);
 
@@ -185,12 +190,14 @@ static void fail_for_node(struct historical_read *reader, int code,
     mem_free(reason);
 }
 
-static void reply_with_raw_data(struct historical_read *reader, const struct corral_entry *node)
+static void reply_with_raw_data(struct historical_read *reader,
+                                const struct corral_entry *node)
 {
     struct call *call = reader->call;
 
     if (explain_missing_data(node) != NULL) {
-        fail_for_node(reader, CORRAL_HISTORY_UNKNOWN, node, explain_missing_data(node));
+        fail_for_node(reader, CORRAL_HISTORY_UNKNOWN, node,
+                      explain_missing_data(node));
     } else {
         call_reply_raw(call, slice_make(node->data, node->data_len));
         free_reader(reader);
@@ -199,8 +206,8 @@ static void reply_with_raw_data(struct historical_read *reader, const struct cor
 
 /* Returns the page's single entry. If the page is empty, requests the next page
  * or fails with CORRAL_NO_NODE, and returns NULL. */
-static const struct corral_entry *get_single_entry(struct historical_read *reader,
-                                            const struct corral_page *page)
+static const struct corral_entry *
+get_single_entry(struct historical_read *reader, const struct corral_page *page)
 {
     if (page->entries_count > 0) {
         return &page->entries[0];
@@ -208,12 +215,14 @@ static const struct corral_entry *get_single_entry(struct historical_read *reade
     if (reader->next != NULL) {
         request_next_page(reader);
     } else {
-        fail_read(reader, &(struct corral_page){.code = CORRAL_NO_NODE, .reason = ""});
+        fail_read(reader,
+                  &(struct corral_page){.code = CORRAL_NO_NODE, .reason = ""});
     }
     return NULL;
 }
 
-static void handle_node_page(struct historical_read *reader, const struct corral_page *page)
+static void handle_node_page(struct historical_read *reader,
+                             const struct corral_page *page)
 {
     const struct corral_entry *node = get_single_entry(reader, page);
     struct call *call = reader->call;
@@ -239,8 +248,9 @@ static void handle_node_page(struct historical_read *reader, const struct corral
 void historical_node_get(struct call *call)
 {
     start_historical_read(call, handle_node_page, 0,
-          http_query(call->request, "nodata") != NULL ? 0
-                                                      : CORRAL_HISTORY_VALUES);
+                          http_query(call->request, "nodata") != NULL
+                              ? 0
+                              : CORRAL_HISTORY_VALUES);
 }
 
 void historical_acl_get(struct call *call)
@@ -250,7 +260,8 @@ void historical_acl_get(struct call *call)
 
 /* ---- Children ---- */
 
-static void write_child(struct historical_read *reader, const struct corral_entry *child)
+static void write_child(struct historical_read *reader,
+                        const struct corral_entry *child)
 {
     struct call *call = reader->call;
     const char *name = strrchr(child->path, '/') + 1;
@@ -273,7 +284,8 @@ static void write_child(struct historical_read *reader, const struct corral_entr
     json_close(&call->json, '}');
 }
 
-static void handle_children_page(struct historical_read *reader, const struct corral_page *page)
+static void handle_children_page(struct historical_read *reader,
+                                 const struct corral_page *page)
 {
     struct call *call = reader->call;
 
@@ -290,10 +302,12 @@ static void handle_children_page(struct historical_read *reader, const struct co
         http_set_handler_memory(call->request, call->out.capacity);
         request_next_page(reader);
     } else if (call->out.len == 0) {
-        fail_read(reader, &(struct corral_page){.code = CORRAL_NO_NODE, .reason = ""});
+        fail_read(reader,
+                  &(struct corral_page){.code = CORRAL_NO_NODE, .reason = ""});
     } else {
         json_close(&call->json, ']');
-        json_int(&call->json, "left", reader->stat.children_count - reader->seen);
+        json_int(&call->json, "left",
+                 reader->stat.children_count - reader->seen);
         json_stat(&call->json, &reader->stat);
         finish_reply(reader);
     }
@@ -317,7 +331,8 @@ static bool request_page_if_more(struct historical_read *reader)
     return true;
 }
 
-static void handle_tree_page(struct historical_read *reader, const struct corral_page *page)
+static void handle_tree_page(struct historical_read *reader,
+                             const struct corral_page *page)
 {
     struct call *call = reader->call;
     const char *match = http_query(call->request, "match");
@@ -363,11 +378,12 @@ static bool write_export_node(struct historical_read *reader,
     }
     if ((node->flags & CORRAL_ENTRY_ACL_MASKED) != 0 && !line.ephemeral) {
         fail_for_node(reader, CORRAL_NO_AUTH, node,
-                "passwords in its ACL are hidden from you");
+                      "passwords in its ACL are hidden from you");
         return false;
     }
     if (explain_missing_data(node) != NULL) {
-        fail_for_node(reader, CORRAL_HISTORY_UNKNOWN, node, explain_missing_data(node));
+        fail_for_node(reader, CORRAL_HISTORY_UNKNOWN, node,
+                      explain_missing_data(node));
         return false;
     }
     call_on_resume(call, request_next_page, reader);
@@ -378,7 +394,8 @@ static bool write_export_node(struct historical_read *reader,
 
 /* Sends one page of an export. The trailer omits the resolved zxid, because an
  * import rejects unknown keys. */
-static void handle_export_page(struct historical_read *reader, const struct corral_page *page)
+static void handle_export_page(struct historical_read *reader,
+                               const struct corral_page *page)
 {
     bool root = strcmp(reader->call->path, "/") == 0;
 
@@ -392,7 +409,8 @@ static void handle_export_page(struct historical_read *reader, const struct corr
         }
     }
     if (!request_page_if_more(reader)) {
-        json_int(call_begin_reply(reader->call, NULL), EXPORT_END, reader->shown);
+        json_int(call_begin_reply(reader->call, NULL), EXPORT_END,
+                 reader->shown);
         finish_stream(reader);
     }
 }
@@ -400,5 +418,5 @@ static void handle_export_page(struct historical_read *reader, const struct corr
 void historical_export_get(struct call *call)
 {
     start_historical_read(call, handle_export_page, CORRAL_ALL_DEPTHS,
-          CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS);
+                          CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS);
 }

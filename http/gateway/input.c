@@ -209,8 +209,9 @@ static const char *check_type(cJSON *item, const struct key *key, bool base64)
             item->valuedouble = (double)strlen(item->valuestring);
             return NULL;
         case TYPE_NUMBER:
-            return is_integer_in_range(item, key->max) ? NULL
-                                                    : "a whole number in range";
+            return is_integer_in_range(item, key->max)
+                       ? NULL
+                       : "a whole number in range";
         case TYPE_BOOL:
             return cJSON_IsBool(item) ? NULL : "true or false";
         case TYPE_ANY:
@@ -220,7 +221,7 @@ static const char *check_type(cJSON *item, const struct key *key, bool base64)
 }
 
 static bool validate_field(const cJSON *object, cJSON *item, const char *needs,
-                       const char *may, struct buf *why)
+                           const char *may, struct buf *why)
 {
     bool base64;
     const struct key *key = find_key(item->string, &base64);
@@ -243,7 +244,7 @@ static bool validate_field(const cJSON *object, cJSON *item, const char *needs,
 }
 
 bool input_validate_object(cJSON *object, const char *needs, const char *may,
-                 struct buf *why)
+                           struct buf *why)
 {
     cJSON *item;
 
@@ -296,7 +297,8 @@ int64_t input_number(const cJSON *object, const char *key, int64_t otherwise)
 
 /* ---- ACLs ---------------------------------------------------------------- */
 
-static bool parse_acl_entry(cJSON *json, struct corral_acl *acl, struct buf *why)
+static bool parse_acl_entry(cJSON *json, struct corral_acl *acl,
+                            struct buf *why)
 {
     if (!input_validate_object(json, "scheme id perms", "", why)) {
         return false;

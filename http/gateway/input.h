@@ -15,8 +15,8 @@ struct call;
  * cJSON_Delete(). On failure, returns NULL and sets *why to a static
  * message. */
 cJSON *input_parse_text(struct slice text, const char **why);
-/* Parses the request body like input_parse_text(). On failure, replies with 400 and
- * returns NULL. */
+/* Parses the request body like input_parse_text(). On failure, replies with 400
+ * and returns NULL. */
 cJSON *input_parse_body(struct call *call);
 
 /* Returns true if object has all keys in needs and no others except those in
@@ -24,10 +24,10 @@ cJSON *input_parse_body(struct call *call);
  * the correct type. A value under KEY_base64 is decoded in place and treated as
  * KEY. On failure, appends a message that names the key to why. */
 bool input_validate_object(cJSON *object, const char *needs, const char *may,
-                 struct buf *why);
-/* The following functions read a field of an object that passed input_validate_object().
- * If the key is absent, they return NULL or false, and input_number() returns
- * its last argument. */
+                           struct buf *why);
+/* The following functions read a field of an object that passed
+ * input_validate_object(). If the key is absent, they return NULL or false, and
+ * input_number() returns its last argument. */
 struct slice input_bytes(const cJSON *object, const char *key);
 const char *input_text(const cJSON *object, const char *key);
 bool input_bool(const cJSON *object, const char *key);
@@ -36,7 +36,8 @@ int64_t input_number(const cJSON *object, const char *key, int64_t otherwise);
 /* Parses an ACL, which is either an array of objects with "scheme", "id" and
  * "perms", or the name of a predefined ACL. The caller must call
  * input_acl_free(). On failure, appends a message to why and returns false. */
-bool input_parse_acl(cJSON *json, struct corral_acl_list *list, struct buf *why);
+bool input_parse_acl(cJSON *json, struct corral_acl_list *list,
+                     struct buf *why);
 void input_acl_free(const cJSON *json, struct corral_acl_list *list);
 
 #endif

@@ -5,7 +5,8 @@
 #include "client-lib/admin/load_merge.h"
 #include "http/gateway/gateway_internal.h"
 
-static void reply_with_load(struct call *call, const struct reports *reports, bool show_clients)
+static void reply_with_load(struct call *call, const struct reports *reports,
+                            bool show_clients)
 {
     struct json json = {.out = &call->out};
 
@@ -54,17 +55,18 @@ static void on_local_load_report(void *arg, const struct corral_result *result)
     public =
         cJSON_IsFalse(json_get(json_get(load, "loudest"), "behind_fences"));
     cJSON_Delete(load);
-    api_reports_collect(arg, ZK_OP_LOAD, select_load_query(arg, public), administers,
-                    administers ? reply_with_clients : reply_without_clients);
+    api_reports_collect(
+        arg, ZK_OP_LOAD, select_load_query(arg, public), administers,
+        administers ? reply_with_clients : reply_without_clients);
 }
 
 void api_load_get(struct call *call)
 {
     if (call->session->ensemble->operator_file == NULL) {
-        api_reports_collect(call, ZK_OP_LOAD, select_load_query(call, false), false,
-                        reply_with_clients);
+        api_reports_collect(call, ZK_OP_LOAD, select_load_query(call, false),
+                            false, reply_with_clients);
     } else {
         call_fail_on_error(call, client_report(call->client, ZK_OP_LOAD, NULL,
-                                     on_local_load_report, call));
+                                               on_local_load_report, call));
     }
 }

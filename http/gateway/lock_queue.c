@@ -7,8 +7,9 @@
 
 /* Replies with the lock's wait queue. sessions is NULL if session details are
  * unavailable. */
-static void reply_with_lock_queue(struct call *call, const struct corral_result *queue,
-                        const struct session_list *sessions)
+static void reply_with_lock_queue(struct call *call,
+                                  const struct corral_result *queue,
+                                  const struct session_list *sessions)
 {
     struct json *json = call_begin_reply(call, call->path);
 
@@ -19,7 +20,8 @@ static void reply_with_lock_queue(struct call *call, const struct corral_result 
         json_open(json, NULL, '{');
         json_text(json, "name", queue->names[i]);
         json_bytes(json, "data", slice_make(node->data, node->data_len));
-        lock_queue_node_json(node, lock_queue_find_session(node, sessions), json);
+        lock_queue_node_json(node, lock_queue_find_session(node, sessions),
+                             json);
         json_close(json, '}');
     }
     json_close(json, ']');
@@ -45,16 +47,16 @@ static void on_admin_check(void *arg, const struct corral_result *result)
 
     if (result->code == CORRAL_OK) {
         api_reports_collect(call, ZK_OP_SESSIONS, NULL,
-                        call->session->ensemble->operator_file != NULL,
-                        on_session_reports);
+                            call->session->ensemble->operator_file != NULL,
+                            on_session_reports);
     } else if (result->code == CORRAL_UNIMPLEMENTED) {
         /* ZooKeeper closes the connection after an unknown operation. Remember
          * not to send it again, and read the queue once more so that the
          * response waits for the new connection, which later calls also
          * need. */
         call->session->uses_fallbacks = true;
-        call_fail_on_error(call,
-                 corral_claim_line(call->client, call->path, on_lock_queue, call));
+        call_fail_on_error(call, corral_claim_line(call->client, call->path,
+                                                   on_lock_queue, call));
     } else {
         reply_with_lock_queue(call, call->lock_queue, NULL);
     }
@@ -74,10 +76,11 @@ static void on_lock_queue(void *arg, const struct corral_result *result)
     }
     call->lock_queue = result_copy(result);
     call_fail_on_error(call, client_report(call->client, ZK_OP_SESSIONS, NULL,
-                                 on_admin_check, call));
+                                           on_admin_check, call));
 }
 
 void api_lock_get(struct call *call)
 {
-    call_fail_on_error(call, corral_claim_line(call->client, call->path, on_lock_queue, call));
+    call_fail_on_error(
+        call, corral_claim_line(call->client, call->path, on_lock_queue, call));
 }

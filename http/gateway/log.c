@@ -22,7 +22,8 @@ struct log_query {
     int notes; /* the corral_page_note flags of all pages so far */
 };
 
-bool call_parse_point_in_time(struct call *call, const char *name, struct moment *moment)
+bool call_parse_point_in_time(struct call *call, const char *name,
+                              struct moment *moment)
 {
     const char *text = http_query(call->request, name);
     const char *wrong =
@@ -53,7 +54,8 @@ bool call_check_page(struct call *call, const struct corral_page *page)
 
 /* ---- /v1/log ------------------------------------------------------------- */
 
-static void reply_with_log_page(const struct log_query *log, const struct corral_page *page)
+static void reply_with_log_page(const struct log_query *log,
+                                const struct corral_page *page)
 {
     struct call *call = log->call;
     struct json *json = call_begin_reply(call, call->path);
@@ -77,8 +79,9 @@ static void request_log_page(struct log_query *log)
 {
     struct call *call = log->call;
 
-    if (!call_check_result(call, corral_history(call->client, call->path,
-                                         &log->options, on_log_page, log))) {
+    if (!call_check_result(call,
+                           corral_history(call->client, call->path,
+                                          &log->options, on_log_page, log))) {
         mem_free(log);
     }
 }
@@ -105,13 +108,14 @@ static void on_log_page(void *arg, const struct corral_page *page)
 /* Parses the query parameters of /v1/log into options. If any is invalid,
  * replies with 400 and returns false. */
 static bool parse_log_parameters(struct call *call,
-                            struct corral_history_options *options)
+                                 struct corral_history_options *options)
 {
     struct moment at = {CORRAL_AT_NOW, 0}, since = {CORRAL_AT_START, 0};
     const char *wrong = NULL;
     int64_t limit = PAGE;
 
-    if (!call_parse_point_in_time(call, "at", &at) || !call_parse_point_in_time(call, "since", &since) ||
+    if (!call_parse_point_in_time(call, "at", &at) ||
+        !call_parse_point_in_time(call, "since", &since) ||
         !call_parse_number(call, "limit", 1, PAGE_MAX, &limit)) {
         return false;
     }
@@ -138,7 +142,8 @@ static bool parse_log_parameters(struct call *call,
 void api_log_get(struct call *call)
 {
     struct corral_history_options options = {.question = CORRAL_HISTORY_LOG,
-                                             .depth = call_recursion_depth(call),
+                                             .depth =
+                                                 call_recursion_depth(call),
                                              .wait_ms = HISTORY_WAIT_MS};
     struct log_query *log;
 
@@ -152,7 +157,8 @@ void api_log_get(struct call *call)
         options.flags |= CORRAL_HISTORY_ONLY_DELETED;
     }
     log = MEM_NEW(struct log_query);
-    *log = (struct log_query){call, options, clock_monotonic_ms() + SEARCH_MS, 0};
+    *log =
+        (struct log_query){call, options, clock_monotonic_ms() + SEARCH_MS, 0};
     request_log_page(log);
 }
 
@@ -173,6 +179,6 @@ void api_history_get(struct call *call)
     const struct corral_history_options options = {
         .question = CORRAL_HISTORY_CHAPTERS, .wait_ms = HISTORY_WAIT_MS};
 
-    call_fail_on_error(call,
-             corral_history(call->client, "/", &options, on_chapters, call));
+    call_fail_on_error(
+        call, corral_history(call->client, "/", &options, on_chapters, call));
 }

@@ -53,7 +53,7 @@ static const struct op_syntax *find_op_type(const cJSON *json, struct buf *why)
 /* Parses the create mode and TTL of a create operation. Returns NULL on
  * success, or an error message. */
 static const char *parse_create_mode(const struct call *call, const cJSON *json,
-                             struct corral_op *op)
+                                     struct corral_op *op)
 {
     static const struct {
         const char *name;
@@ -92,7 +92,7 @@ static const char *parse_create_mode(const struct call *call, const cJSON *json,
 /* Parses one operation into the next slot of ops. On failure, appends a message
  * to why and returns false. */
 static bool parse_op(const struct call *call, cJSON *json, struct ops *ops,
-                    struct buf *why)
+                     struct buf *why)
 {
     size_t i = ops->count;
     struct corral_op *op = &ops->items[i];
@@ -101,7 +101,8 @@ static bool parse_op(const struct call *call, cJSON *json, struct ops *ops,
     cJSON *acl;
     const char *wrong = NULL;
 
-    if (type == NULL || !input_validate_object(json, type->needs, type->may, why)) {
+    if (type == NULL ||
+        !input_validate_object(json, type->needs, type->may, why)) {
         return false;
     }
     data = input_bytes(json, "data");
@@ -185,7 +186,7 @@ static int compare_names(const void *a, const void *b)
 
 /* Writes the fields that GET /v1/children returns for a complete list. */
 static void write_children(struct json *json, const struct part *part,
-                         const struct corral_result *result)
+                           const struct corral_result *result)
 {
     const char **names = MEM_ARRAY(const char *, result->names_count + 1);
 
@@ -206,7 +207,7 @@ static void write_children(struct json *json, const struct part *part,
 /* Writes the fields that the API returns for the same operation outside a
  * multi. Delete and check operations have no fields. */
 static void write_op_result(struct json *json, const struct part *part,
-                        const struct corral_result *result)
+                            const struct corral_result *result)
 {
     if (part->type == CORRAL_OP_DELETE || part->type == CORRAL_OP_CHECK) {
         return;
@@ -223,7 +224,7 @@ static void write_op_result(struct json *json, const struct part *part,
 }
 
 static void reply_with_results(const struct pending *pending,
-                   const struct corral_result *result)
+                               const struct corral_result *result)
 {
     struct call *call = pending->call;
     struct json *json = call_begin_reply(call, NULL);
@@ -291,8 +292,8 @@ static void send_ops(struct call *call, const struct ops *ops)
         part->type = ops->items[i].type;
         part->path = mem_copy_text(ops->items[i].path);
         if (part->type == CORRAL_OP_CHILDREN &&
-            corral_exists(call->client, part->path, NULL, on_parent_stat, part) ==
-                CORRAL_OK) {
+            corral_exists(call->client, part->path, NULL, on_parent_stat,
+                          part) == CORRAL_OK) {
             pending->outstanding++;
         }
     }

@@ -42,18 +42,20 @@ void api_node_get(struct call *call)
 {
     /* Use exists if the data is not needed, because it does not require read
      * permission. */
-    call_fail_on_error(call,
-             http_query(call->request, "nodata") != NULL ||
-                     http_method(call->request) == HTTP_HEAD
-                 ? corral_exists(call->client, call->path, NULL, on_node_read, call)
-                 : corral_get(call->client, call->path, NULL, on_node_read, call));
+    call_fail_on_error(
+        call,
+        http_query(call->request, "nodata") != NULL ||
+                http_method(call->request) == HTTP_HEAD
+            ? corral_exists(call->client, call->path, NULL, on_node_read, call)
+            : corral_get(call->client, call->path, NULL, on_node_read, call));
 }
 
 /* ---- Create ---- */
 
 /* Parses the create mode and TTL from the query parameters. If they are
  * invalid, replies with 400 and returns false. */
-static bool parse_create_mode(struct call *call, struct corral_create_options *options)
+static bool parse_create_mode(struct call *call,
+                              struct corral_create_options *options)
 {
     struct http_request *request = call->request;
     bool sequential = http_query(request, "sequential") != NULL;
@@ -96,9 +98,10 @@ static void create_node(struct call *call)
         call_refuse(call, 400, "BAD_ARGUMENTS", "acl is open, read or creator");
         return;
     }
-    call_fail_on_error(call, corral_create(call->client, call->path,
-                                 data.ptr == NULL ? "" : (const char *)data.ptr,
-                                 data.len, &options, on_created, call));
+    call_fail_on_error(
+        call, corral_create(call->client, call->path,
+                            data.ptr == NULL ? "" : (const char *)data.ptr,
+                            data.len, &options, on_created, call));
 }
 
 static void on_parents_created(void *arg, const struct corral_result *result)
@@ -116,9 +119,9 @@ static void make_parents(struct call *call)
     char *parent = mem_copy_text(call->path);
 
     *strrchr(parent, '/') = '\0';
-    call_fail_on_error(call,
-             corral_make_path(call->client, *parent == '\0' ? "/" : parent,
-                              on_parents_created, call));
+    call_fail_on_error(call, corral_make_path(call->client,
+                                              *parent == '\0' ? "/" : parent,
+                                              on_parents_created, call));
     mem_free(parent);
 }
 
@@ -164,9 +167,10 @@ static void set_node_data(struct call *call, int32_t version)
 {
     struct slice data = http_body(call->request);
 
-    call_fail_on_error(call, corral_set(call->client, call->path,
-                              data.ptr == NULL ? "" : (const char *)data.ptr,
-                              data.len, version, on_data_set, call));
+    call_fail_on_error(
+        call, corral_set(call->client, call->path,
+                         data.ptr == NULL ? "" : (const char *)data.ptr,
+                         data.len, version, on_data_set, call));
 }
 
 void api_node_set(struct call *call)
@@ -182,7 +186,7 @@ void api_node_set(struct call *call)
 static void delete_node(struct call *call, int32_t version)
 {
     call_fail_on_error(call, corral_delete(call->client, call->path, version,
-                                 call_on_done, call));
+                                           call_on_done, call));
 }
 
 void api_node_delete(struct call *call)
@@ -192,5 +196,6 @@ void api_node_delete(struct call *call)
 
 void api_sync_post(struct call *call)
 {
-    call_fail_on_error(call, corral_sync(call->client, call->path, call_on_done, call));
+    call_fail_on_error(
+        call, corral_sync(call->client, call->path, call_on_done, call));
 }

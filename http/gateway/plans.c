@@ -53,9 +53,10 @@ static bool wants_values(const struct call *call)
     return http_query(call->request, "nodata") == NULL;
 }
 
-/* Like call_parse_point_in_time(), but rejects the request if the parameter is missing. */
+/* Like call_parse_point_in_time(), but rejects the request if the parameter is
+ * missing. */
 static bool parse_required_time(struct call *call, const char *name,
-                        struct moment *moment)
+                                struct moment *moment)
 {
     struct buf why = {0};
 
@@ -70,8 +71,8 @@ static bool parse_required_time(struct call *call, const char *name,
 /* Parses a required query parameter as a zxid. If it is missing or invalid,
  * replies with 400 and returns false. what describes the parameter in the error
  * message. */
-static bool parse_required_zxid(struct call *call, const char *name, const char *what,
-                      struct moment *moment)
+static bool parse_required_zxid(struct call *call, const char *name,
+                                const char *what, struct moment *moment)
 {
     const char *text = http_query(call->request, name);
     struct buf why = {0};
@@ -104,18 +105,19 @@ void api_diff_get(struct call *call)
 {
     struct moment from = {CORRAL_AT_NOW, 0}, to = {CORRAL_AT_NOW, 0};
 
-    if (call_parse_point_in_time(call, "to", &to) && parse_required_time(call, "at", &from) &&
-        reserve_compare_slot(call)) {
-        const struct corral_diff_options options = {.from_moment = from.kind,
-                                                    .from_at = from.at,
-                                                    .to_moment = to.kind,
-                                                    .to_at = to.at,
-                                                    .depth = call_recursion_depth(call),
-                                                    .bytes_max = BYTES_MAX,
-                                                    .cancelled = is_client_disconnected};
+    if (call_parse_point_in_time(call, "to", &to) &&
+        parse_required_time(call, "at", &from) && reserve_compare_slot(call)) {
+        const struct corral_diff_options options = {
+            .from_moment = from.kind,
+            .from_at = from.at,
+            .to_moment = to.kind,
+            .to_at = to.at,
+            .depth = call_recursion_depth(call),
+            .bytes_max = BYTES_MAX,
+            .cancelled = is_client_disconnected};
 
-        fail_if_not_started(call, corral_compare(call->client, call->path, &options,
-                                         on_diff, call));
+        fail_if_not_started(call, corral_compare(call->client, call->path,
+                                                 &options, on_diff, call));
     }
 }
 
@@ -154,7 +156,7 @@ static void reply_with_plan(void *arg, struct corral_plan *plan)
         } else {
             json_page_error(json, &outcome, call->path);
             call_reply_error(call, is_plan_outdated(plan) ? CORRAL_BAD_VERSION
-                                                      : plan->code);
+                                                          : plan->code);
         }
     }
     corral_plan_free(plan);
@@ -165,7 +167,8 @@ static void on_plan(void *arg, struct corral_plan *plan)
     struct call *call = arg;
     int code;
 
-    if (!is_apply_request(call) || plan->code != CORRAL_OK || plan->changes == 0) {
+    if (!is_apply_request(call) || plan->code != CORRAL_OK ||
+        plan->changes == 0) {
         reply_with_plan(call, plan);
         return;
     }
@@ -188,8 +191,8 @@ static void make_plan(struct call *call, enum corral_plan_kind kind,
     struct moment base = {CORRAL_AT_ZXID, 0};
 
     if (is_apply_request(call)) {
-        if (!parse_required_zxid(call, "base", "the base of the plan that GET shows",
-                       &base)) {
+        if (!parse_required_zxid(
+                call, "base", "the base of the plan that GET shows", &base)) {
             return;
         }
         /* Reject 0, because the client library would interpret it as the
@@ -201,8 +204,8 @@ static void make_plan(struct call *call, enum corral_plan_kind kind,
     }
     options.base = base.at;
     if (reserve_compare_slot(call)) {
-        fail_if_not_started(call, corral_plan_make(call->client, call->path, &options,
-                                           on_plan, call));
+        fail_if_not_started(call, corral_plan_make(call->client, call->path,
+                                                   &options, on_plan, call));
     }
 }
 
@@ -211,14 +214,16 @@ static void make_plan(struct call *call, enum corral_plan_kind kind,
  * was shown. */
 static bool parse_plan_zxid(struct call *call, struct moment *at)
 {
-    return parse_required_zxid(call, "at", "the zxid of the plan that GET shows", at);
+    return parse_required_zxid(call, "at",
+                               "the zxid of the plan that GET shows", at);
 }
 
 void api_undo(struct call *call)
 {
     struct moment zxid;
 
-    if (parse_required_zxid(call, "zxid", "the transaction to take back", &zxid)) {
+    if (parse_required_zxid(call, "zxid", "the transaction to take back",
+                            &zxid)) {
         make_plan(call, CORRAL_PLAN_UNDO, zxid, 0);
     }
 }
@@ -228,7 +233,7 @@ void api_revert(struct call *call)
     struct moment at;
 
     if (is_apply_request(call) ? parse_plan_zxid(call, &at)
-                      : parse_required_time(call, "at", &at)) {
+                               : parse_required_time(call, "at", &at)) {
         make_plan(call, CORRAL_PLAN_REVERT, at, call_recursion_depth(call));
     }
 }
@@ -238,7 +243,7 @@ void api_undelete(struct call *call)
     struct moment at = {CORRAL_AT_NOW, 0};
 
     if (is_apply_request(call) ? parse_plan_zxid(call, &at)
-                      : call_parse_point_in_time(call, "at", &at)) {
+                               : call_parse_point_in_time(call, "at", &at)) {
         make_plan(call, CORRAL_PLAN_UNDELETE, at, CORRAL_ALL_DEPTHS);
     }
 }

@@ -44,7 +44,7 @@ static struct ensemble *find_ensemble(struct gateway *gateway,
 }
 
 static struct api_session *find_session_by_token(struct gateway *gateway,
-                                      const char *token)
+                                                 const char *token)
 {
     LIST_EACH (&gateway->sessions, at, after) {
         struct api_session *session = LIST_ENTRY(at, struct api_session, link);
@@ -57,7 +57,8 @@ static struct api_session *find_session_by_token(struct gateway *gateway,
     return NULL;
 }
 
-static struct api_session *find_shared_session(struct gateway *gateway, const char *key)
+static struct api_session *find_shared_session(struct gateway *gateway,
+                                               const char *key)
 {
     LIST_EACH (&gateway->sessions, at, after) {
         struct api_session *session = LIST_ENTRY(at, struct api_session, link);
@@ -72,7 +73,7 @@ static struct api_session *find_shared_session(struct gateway *gateway, const ch
 /* Builds the lookup key for a shared session from the ensemble and the client's
  * address and credentials. The caller must free the result. */
 static char *make_shared_session_key(const struct ensemble *ensemble,
-                      const struct http_request *request)
+                                     const struct http_request *request)
 {
     const char *authorization = http_header(request, "Authorization");
     const char *certificate = http_certificate_id(request);
@@ -192,8 +193,8 @@ static struct api_session *open_client(struct gateway *gateway,
  * point into user's storage, and user's length is set to 0. On failure, replies
  * with an error and returns false. */
 static bool parse_credentials(struct http_request *request,
-                       const struct ensemble *ensemble, struct buf *user,
-                       struct corral_options *options)
+                              const struct ensemble *ensemble, struct buf *user,
+                              struct corral_options *options)
 {
     const char *authorization = http_header(request, "Authorization");
     const char *login = http_header(request, LOGIN);
@@ -226,8 +227,9 @@ static bool parse_credentials(struct http_request *request,
     return true;
 }
 
-static void save_credentials(struct api_session *session, const struct buf *user,
-                      const struct corral_options *options)
+static void save_credentials(struct api_session *session,
+                             const struct buf *user,
+                             const struct corral_options *options)
 {
     size_t len = user->len + 1;
 
@@ -332,7 +334,7 @@ struct api_session *api_session_create(struct gateway *gateway,
     struct api_session *session;
 
     if (!request_parse_number(request, "timeout", 1000, TOKEN_TIMEOUT_MAX_MS,
-                        &timeout_ms)) {
+                              &timeout_ms)) {
         return NULL;
     }
     if (find_ensemble(gateway, request) == NULL) {

@@ -28,7 +28,8 @@ static void reply_with_sessions(struct call *call, struct reports *reports)
 static void on_admin_check(void *arg, const struct corral_result *result)
 {
     if (result->code == CORRAL_OK) {
-        api_reports_collect(arg, ZK_OP_SESSIONS, NULL, true, reply_with_sessions);
+        api_reports_collect(arg, ZK_OP_SESSIONS, NULL, true,
+                            reply_with_sessions);
     } else {
         call_fail(arg, result->code, NULL);
     }
@@ -39,7 +40,8 @@ void api_sessions_get(struct call *call)
     int code;
 
     if (call->session->ensemble->operator_file == NULL) {
-        api_reports_collect(call, ZK_OP_SESSIONS, NULL, false, reply_with_sessions);
+        api_reports_collect(call, ZK_OP_SESSIONS, NULL, false,
+                            reply_with_sessions);
         return;
     }
     /* Check the caller's permissions on this server first, because the other

@@ -49,7 +49,7 @@ struct subtree {
 static void account_memory(const struct subtree *job)
 {
     http_set_handler_memory(job->call->request,
-              job->walk.queue.capacity + job->to_delete.capacity);
+                            job->walk.queue.capacity + job->to_delete.capacity);
 }
 
 /* Stops the traversal or deletion. The stored paths are freed immediately,
@@ -87,7 +87,8 @@ void subtree_write_export(struct call *call, const struct export_node *node)
         export_json_header(call_begin_reply(call, NULL), call->path);
         call_write_line(call);
     }
-    export_json_node(call_begin_reply(call, NULL), node, EXPORT_ACL_LAST | stat);
+    export_json_node(call_begin_reply(call, NULL), node,
+                     EXPORT_ACL_LAST | stat);
     call_write_line(call);
 }
 
@@ -129,7 +130,8 @@ static void write_sums(struct subtree *job)
 static void write_summary(struct subtree *job)
 {
     struct call *call = job->call;
-    struct json *json = call_begin_reply(call, job->find.sums ? call->path : NULL);
+    struct json *json =
+        call_begin_reply(call, job->find.sums ? call->path : NULL);
 
     if (job->kind == DELETE) {
         add_progress_fields(json, job);
@@ -162,7 +164,8 @@ static void finish_job(struct subtree *job)
 /* ---- traversal ----------------------------------------------------------- */
 
 /* Adds a znode to the total, and to the sum of the child that contains it. */
-static void add_to_child_total(struct subtree *job, const char *path, int64_t bytes)
+static void add_to_child_total(struct subtree *job, const char *path,
+                               int64_t bytes)
 {
     const char *root = job->call->path;
     size_t begin = strcmp(root, "/") == 0 ? 0 : strlen(root), len;
@@ -215,7 +218,8 @@ static bool export_node(struct subtree *job, const struct walk_node *node)
     return true;
 }
 
-static bool report_if_matching(struct subtree *job, const struct walk_node *node)
+static bool report_if_matching(struct subtree *job,
+                               const struct walk_node *node)
 {
     const struct corral_result *content = node->content;
 
@@ -360,7 +364,7 @@ static void resume_job(void *arg)
 /* Starts a call. find is NULL unless kind is FIND. The strings in find must
  * live as long as the request. */
 static void start_job(struct call *call, enum kind kind, int64_t limit,
-                  const struct search_request *find)
+                      const struct search_request *find)
 {
     struct subtree *job = MEM_NEW(struct subtree);
 

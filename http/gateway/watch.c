@@ -103,7 +103,8 @@ static void on_watch_added(void *arg, const struct corral_result *result)
             http_begin_stream(stream->call->request, 200, "text/event-stream");
             stream->begun = true;
             write_event(stream, "ready", NULL, NULL);
-            http_on_disconnect(stream->call->request, on_client_disconnected, stream);
+            http_on_disconnect(stream->call->request, on_client_disconnected,
+                               stream);
             /* Close the stream if the HTTP client disconnected while the
              * watches were being added, or if this is a HEAD request. */
             if (http_is_disconnected(stream->call->request) ||
@@ -131,7 +132,7 @@ static void on_watch_released(void *arg)
 }
 
 static void add_watch(struct watch_stream *stream, const char *path,
-                enum corral_watch_mode mode)
+                      enum corral_watch_mode mode)
 {
     /* Enable session events only on the first watch, so that each is reported
      * once. */
@@ -196,14 +197,15 @@ void api_watch_get(struct call *call)
         name = http_query_name(call->request, i);
         if (strcmp(name, "path") == 0 || strcmp(name, "tree") == 0) {
             add_watch(stream, http_query_value(call->request, i),
-                *name == 't' ? CORRAL_WATCH_RECURSIVE
-                             : CORRAL_WATCH_PERSISTENT);
+                      *name == 't' ? CORRAL_WATCH_RECURSIVE
+                                   : CORRAL_WATCH_PERSISTENT);
         }
     }
     on_watch_added(stream, &(struct corral_result){.code = CORRAL_OK});
 }
 
-static void report_session_state(struct watch_stream *stream, enum corral_state state)
+static void report_session_state(struct watch_stream *stream,
+                                 enum corral_state state)
 {
     switch (state) {
         case CORRAL_STATE_CONNECTED:

@@ -23,7 +23,8 @@ static bool has_cipher(const SSL_CTX *ssl, const char *name)
  * unavailable. Sets *known if OpenSSL recognizes the standard name. A known
  * suite can be unavailable because it is obsolete, disabled on this machine, or
  * only a signaling value that Java lists among its suites. */
-static const char *find_openssl_cipher_name(SSL_CTX *all, const char *name, bool *known)
+static const char *find_openssl_cipher_name(SSL_CTX *all, const char *name,
+                                            bool *known)
 {
     const char *found = OPENSSL_cipher_name(name);
 
@@ -37,7 +38,8 @@ static const char *find_openssl_cipher_name(SSL_CTX *all, const char *name, bool
 /* Sorts the names into a TLS 1.2 list (lists[0]) and a TLS 1.3 list (lists[1]).
  * As in OpenSSL, suites that are known but unavailable are skipped, provided
  * that at least one suite remains. */
-static int split_by_tls_version(const char *names, struct buf lists[2], struct buf *why)
+static int split_by_tls_version(const char *names, struct buf lists[2],
+                                struct buf *why)
 {
     SSL_CTX *all = SSL_CTX_new(TLS_method());
     char left_out[128] = "";
@@ -99,7 +101,8 @@ int ciphers_apply(SSL_CTX *ssl, const char *names, struct buf *why)
     struct buf lists[2] = {{0}};
     int err = split_by_tls_version(names, lists, why);
 
-    if (err == 0 && lists[0].len + lists[1].len > 0 && !set_cipher_lists(ssl, lists)) {
+    if (err == 0 && lists[0].len + lists[1].len > 0 &&
+        !set_cipher_lists(ssl, lists)) {
         errors_describe_and_clear(NULL, why);
         err = ERR_INVALID;
     }

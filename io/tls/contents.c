@@ -18,7 +18,7 @@
 #define DER_SEQUENCE 0x30 /* the first byte of all supported DER files */
 
 int contents_report_error(const struct tls_store *store, const char *cause,
-                  struct buf *why)
+                          struct buf *why)
 {
     if (store->name != NULL) {
         buf_printf(why, "%s: ", store->name);
@@ -34,13 +34,14 @@ int contents_report_error(const struct tls_store *store, const char *cause,
 }
 
 static int read_store_file(const struct tls_store *store, struct buf *bytes,
-                      struct buf *why)
+                           struct buf *why)
 {
     if (text_file_read_raw(store->file, FILE_SIZE_MAX, bytes) != 0) {
         return contents_report_error(store, errno_text(errno), why);
     }
     return bytes->len > FILE_SIZE_MAX
-               ? contents_report_error(store, "is too long for certificates", why)
+               ? contents_report_error(store, "is too long for certificates",
+                                       why)
                : 0;
 }
 
@@ -61,7 +62,8 @@ void contents_finish(struct contents *contents)
     *contents = (struct contents){0};
 }
 
-bool contents_add_certificate(struct contents *contents, X509 *certificate, bool trusted)
+bool contents_add_certificate(struct contents *contents, X509 *certificate,
+                              bool trusted)
 {
     int place = sk_X509_num(contents->certificates);
 
@@ -118,7 +120,7 @@ struct attempt {
 };
 
 static bool parse_in_current_context(struct contents *contents,
-                         const struct attempt *attempt)
+                                     const struct attempt *attempt)
 {
     ERR_clear_error();
     return attempt->read(contents, attempt->bytes, attempt->password,
@@ -129,7 +131,7 @@ static bool parse_in_current_context(struct contents *contents,
  * DES encryption of Java 8's keytool and OpenSSL 1.0. The provider is loaded
  * into a temporary library context, so that TLS itself cannot use it. */
 static bool parse_with_legacy_provider(struct contents *contents,
-                                  const struct attempt *attempt)
+                                       const struct attempt *attempt)
 {
     OSSL_LIB_CTX *library = OSSL_LIB_CTX_new(), *before;
     OSSL_PROVIDER *usual, *legacy;
@@ -157,7 +159,8 @@ static bool parse_with_legacy_provider(struct contents *contents,
     return ok;
 }
 
-static bool parse_with_legacy_fallback(struct contents *contents, const struct attempt *attempt)
+static bool parse_with_legacy_fallback(struct contents *contents,
+                                       const struct attempt *attempt)
 {
     if (parse_in_current_context(contents, attempt)) {
         return true;
@@ -190,7 +193,8 @@ static const char *find_bcfks_extension(const char *file)
     return dot != NULL && strcasecmp(dot, ".bcfks") == 0 ? dot : NULL;
 }
 
-static int report_java_only_format(const struct tls_store *store, struct buf *why)
+static int report_java_only_format(const struct tls_store *store,
+                                   struct buf *why)
 {
     const char *file = store->file;
     const char *slash = strrchr(file, '/');
@@ -226,8 +230,10 @@ static bool is_der(struct slice bytes)
            (bytes.ptr[1] >= 0x80 || bytes.ptr[1] == bytes.len - 2);
 }
 
-static int detect_format_and_parse(struct contents *contents, const struct tls_store *store,
-                  struct slice bytes, bool keys, struct buf *why)
+static int detect_format_and_parse(struct contents *contents,
+                                   const struct tls_store *store,
+                                   struct slice bytes, bool keys,
+                                   struct buf *why)
 {
     struct attempt attempt = {
         .bytes = bytes, .keys = keys, .password = store->password};
@@ -246,11 +252,13 @@ static int detect_format_and_parse(struct contents *contents, const struct tls_s
         attempt.read = pem_read;
         attempt.bytes = buf_bytes(&text);
     } else {
-        err = contents_report_error(store, "is neither PEM, PKCS12 nor JKS", why);
+        err =
+            contents_report_error(store, "is neither PEM, PKCS12 nor JKS", why);
     }
     if (err == 0 && !parse_with_legacy_fallback(contents, &attempt)) {
         attempt.password = store->other_password;
-        if (attempt.password == NULL || !parse_with_legacy_fallback(contents, &attempt)) {
+        if (attempt.password == NULL ||
+            !parse_with_legacy_fallback(contents, &attempt)) {
             err = find_bcfks_extension(store->file) != NULL
                       ? report_java_only_format(store, why)
                       : contents_report_error(store, NULL, why);
@@ -269,7 +277,8 @@ int contents_read(struct contents *contents, const struct tls_store *store,
 
     contents_init(contents);
     if (err == 0) {
-        err = detect_format_and_parse(contents, store, buf_bytes(&bytes), keys, why);
+        err = detect_format_and_parse(contents, store, buf_bytes(&bytes), keys,
+                                      why);
     }
     buf_wipe(&bytes);
     return err;

@@ -26,7 +26,7 @@ static const char session_id_context[] = "corral";
 
 /* Reads the private key from the separate key file into contents. */
 static int read_separate_key_file(const struct tls_settings *settings,
-                    struct contents *contents, struct buf *why)
+                                  struct contents *contents, struct buf *why)
 {
     struct tls_store store = settings->own;
     struct contents apart;
@@ -45,7 +45,7 @@ static int read_separate_key_file(const struct tls_settings *settings,
 }
 
 static int read_cert_and_key(const struct tls_settings *settings,
-                    struct contents *contents, struct buf *why)
+                             struct contents *contents, struct buf *why)
 {
     const struct tls_store *own = &settings->own;
     int err = contents_read(contents, own, settings->own_key == NULL, why);
@@ -60,14 +60,14 @@ static int read_cert_and_key(const struct tls_settings *settings,
         return contents_report_error(own, "has no private key", why);
     }
     if (!contents_put_leaf_cert_first(contents)) {
-        return contents_report_error(own, "has no certificate that belongs to the key",
-                             why);
+        return contents_report_error(
+            own, "has no certificate that belongs to the key", why);
     }
     return 0;
 }
 
 static int load_cert_and_key(SSL_CTX *ssl, const struct tls_settings *settings,
-                    struct buf *why)
+                             struct buf *why)
 {
     const struct tls_store *own = &settings->own;
     struct contents contents = {0};
@@ -99,7 +99,7 @@ static int load_cert_and_key(SSL_CTX *ssl, const struct tls_settings *settings,
 }
 
 static int load_trust_store(SSL_CTX *ssl, const struct tls_settings *settings,
-                      struct buf *why)
+                            struct buf *why)
 {
     X509_STORE *store = SSL_CTX_get_cert_store(ssl);
     struct contents contents;
@@ -112,7 +112,8 @@ static int load_trust_store(SSL_CTX *ssl, const struct tls_settings *settings,
     err = contents_read(&contents, &settings->trust, false, why);
     count = sk_X509_num(contents.certificates);
     if (err == 0 && count == 0) {
-        err = contents_report_error(&settings->trust, "has no certificate", why);
+        err =
+            contents_report_error(&settings->trust, "has no certificate", why);
     }
     for (int i = contents.trusted > 0 ? count - contents.trusted : 0;
          err == 0 && i < count; i++) {
@@ -134,7 +135,7 @@ static int load_trust_store(SSL_CTX *ssl, const struct tls_settings *settings,
 }
 
 static int load_crls(SSL_CTX *ssl, const struct tls_settings *settings,
-                        struct buf *why)
+                     struct buf *why)
 {
     X509_STORE *store = SSL_CTX_get_cert_store(ssl);
     struct contents contents;
@@ -147,7 +148,7 @@ static int load_crls(SSL_CTX *ssl, const struct tls_settings *settings,
     count = sk_X509_CRL_num(contents.revoked);
     if (err == 0 && count == 0) {
         err = contents_report_error(&settings->revoked,
-                            "has no list of revoked certificates", why);
+                                    "has no list of revoked certificates", why);
     }
     for (int i = 0; err == 0 && i < count; i++) {
         if (X509_STORE_add_crl(store, sk_X509_CRL_value(contents.revoked, i)) !=
@@ -199,8 +200,8 @@ static SSL_CTX *create_ssl_ctx(const struct tls_settings *settings)
         SSL_CTX_free(ssl);
         return NULL;
     }
-    set_key_exchange_groups(ssl,
-                 settings->server && settings->cheap ? CHEAP_GROUPS : GROUPS);
+    set_key_exchange_groups(
+        ssl, settings->server && settings->cheap ? CHEAP_GROUPS : GROUPS);
     (void)SSL_CTX_sess_set_cache_size(ssl, SESSIONS_MAX);
     /* Issue only one session ticket. Each ticket costs a sixth of a handshake,
      * because OpenSSL parses the client's certificate again. A client gets a
@@ -259,11 +260,12 @@ static int create_context(const struct tls_settings *settings,
         err = ciphers_apply(ssl, settings->ciphers, why);
     }
     if (err == 0 && !ciphers_any_usable(ssl)) {
-        err = report_error(settings->ciphers != NULL ? settings->ciphers_name
-                                             : settings->own.name,
-                   "no cipher suite is left that the versions of TLS and this "
-                   "machine's OpenSSL allow",
-                   why);
+        err = report_error(
+            settings->ciphers != NULL ? settings->ciphers_name
+                                      : settings->own.name,
+            "no cipher suite is left that the versions of TLS and this "
+            "machine's OpenSSL allow",
+            why);
     }
     if (err != 0) {
         SSL_CTX_free(ssl);
@@ -282,8 +284,9 @@ int tls_context_create(const struct tls_settings *settings,
     int err;
 
     *context = NULL;
-    err = host_enter_openssl(settings->hosted) ? create_context(settings, context, why)
-                                       : report_error(NULL, HOST_EXITING, why);
+    err = host_enter_openssl(settings->hosted)
+              ? create_context(settings, context, why)
+              : report_error(NULL, HOST_EXITING, why);
     host_leave_openssl(settings->hosted);
     return err;
 }

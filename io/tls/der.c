@@ -29,7 +29,8 @@ int pem_password_callback(char *to, int size, int writing, void *arg)
 
 /* ---- PKCS12 ---- */
 
-static bool add_private_key(struct contents *contents, const PKCS8_PRIV_KEY_INFO *info)
+static bool add_private_key(struct contents *contents,
+                            const PKCS8_PRIV_KEY_INFO *info)
 {
     if (contents->key == NULL && info != NULL) {
         contents->key = EVP_PKCS82PKEY(info);
@@ -38,7 +39,7 @@ static bool add_private_key(struct contents *contents, const PKCS8_PRIV_KEY_INFO
 }
 
 static bool add_encrypted_key(struct contents *contents,
-                            const PKCS12_SAFEBAG *bag, const char *password)
+                              const PKCS12_SAFEBAG *bag, const char *password)
 {
     PKCS8_PRIV_KEY_INFO *info = PKCS12_decrypt_skey(bag, password, -1);
     bool ok = add_private_key(contents, info);
@@ -68,11 +69,11 @@ static bool is_marked_trusted(const PKCS12_SAFEBAG *bag)
 }
 
 static bool add_certificate_bag(struct contents *contents,
-                             const PKCS12_SAFEBAG *bag)
+                                const PKCS12_SAFEBAG *bag)
 {
     return PKCS12_SAFEBAG_get_bag_nid(bag) == NID_x509Certificate &&
            contents_add_certificate(contents, PKCS12_SAFEBAG_get1_cert(bag),
-                        is_marked_trusted(bag));
+                                    is_marked_trusted(bag));
 }
 
 static bool add_crl_bag(struct contents *contents, const PKCS12_SAFEBAG *bag)
@@ -87,8 +88,8 @@ static bool add_crl_bag(struct contents *contents, const PKCS12_SAFEBAG *bag)
 /* Adds the contents of PKCS12 bags. Only the first private key is used, and
  * other kinds of secrets are skipped. */
 static bool add_pkcs12_bags(struct contents *contents,
-                      const STACK_OF(PKCS12_SAFEBAG) * bags,
-                      const char *password, bool keys)
+                            const STACK_OF(PKCS12_SAFEBAG) * bags,
+                            const char *password, bool keys)
 {
     bool ok = bags != NULL;
 
@@ -135,7 +136,7 @@ static bool check_password(PKCS12 *store, const char **password)
 }
 
 static bool parse_pkcs12(struct contents *contents, PKCS12 *store,
-                        const char *password, bool keys)
+                         const char *password, bool keys)
 {
     bool ok = check_password(store, &password);
     STACK_OF(PKCS7) *parts = ok ? PKCS12_unpack_authsafes(store) : NULL;
@@ -177,7 +178,8 @@ void der_add_pkcs7_contents(struct contents *contents, const PKCS7 *bag)
 
 /* Parses a certificate, a CRL or a PKCS7 bundle. Returns false if the bytes are
  * none of these. */
-static bool parse_cert_crl_or_pkcs7(struct contents *contents, struct slice bytes)
+static bool parse_cert_crl_or_pkcs7(struct contents *contents,
+                                    struct slice bytes)
 {
     const uint8_t *at = bytes.ptr;
     X509 *certificate = d2i_X509(NULL, &at, (long)bytes.len);
@@ -202,7 +204,7 @@ static bool parse_cert_crl_or_pkcs7(struct contents *contents, struct slice byte
 }
 
 bool der_parse_private_key(struct contents *contents, struct slice bytes,
-                  const char *password)
+                           const char *password)
 {
     const uint8_t *at = bytes.ptr;
     BIO *in = BIO_new_mem_buf(bytes.ptr, (int)bytes.len);

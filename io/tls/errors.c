@@ -66,7 +66,8 @@ static bool is_password_error(int library, int reason)
 }
 
 /* Returns a replacement message for an error, or NULL to use OpenSSL's text. */
-static const char *find_replacement_message(unsigned long error, const char *password)
+static const char *find_replacement_message(unsigned long error,
+                                            const char *password)
 {
     int library = ERR_GET_LIB(error), reason = ERR_GET_REASON(error);
 

@@ -73,8 +73,8 @@ static void on_openssl_cleanup(void)
 static void install_fork_and_exit_hooks(void)
 {
     init_lock();
-    CHECK(pthread_atfork(block_openssl_threads, unblock_openssl_threads, reset_lock_in_child) ==
-          0);
+    CHECK(pthread_atfork(block_openssl_threads, unblock_openssl_threads,
+                         reset_lock_in_child) == 0);
     block_openssl_threads();
     if (OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) == 1) {
         (void)OPENSSL_atexit(on_openssl_cleanup);

@@ -40,8 +40,8 @@ static const char *find_java_only_syntax(const char *expression)
     return NULL;
 }
 
-static int compile_regex(regex_t *compiled, const char *expression, size_t group,
-                   struct buf *why)
+static int compile_regex(regex_t *compiled, const char *expression,
+                         size_t group, struct buf *why)
 {
     const char *reason;
     char text[128];
@@ -100,7 +100,8 @@ void tls_id_rule_destroy(struct tls_id_rule *rule)
 
 /* Returns the text of an alternative name, or NULL if the name has a different
  * type or contains a NUL or UTF8_INVALID_BYTE byte. */
-static const char *alt_name_text(const GENERAL_NAME *name, enum tls_id_type type)
+static const char *alt_name_text(const GENERAL_NAME *name,
+                                 enum tls_id_type type)
 {
     int found;
     const ASN1_STRING *value = GENERAL_NAME_get0_value(name, &found);
@@ -136,12 +137,13 @@ static bool extract(const char *name, const struct tls_id_rule *rule,
 /* Extracts the ID from the alternative name that matches the rule. Returns
  * false unless exactly one name matches and yields an ID. */
 static bool find_id_in_alt_names(const GENERAL_NAMES *names,
-                          const struct tls_id_rule *rule, struct buf *id)
+                                 const struct tls_id_rule *rule, struct buf *id)
 {
     const char *fitting = NULL;
 
     for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
-        const char *text = alt_name_text(sk_GENERAL_NAME_value(names, i), rule->type);
+        const char *text =
+            alt_name_text(sk_GENERAL_NAME_value(names, i), rule->type);
 
         if (text != NULL && regexec(&rule->match, text, 0, NULL, 0) == 0) {
             if (fitting != NULL) {
@@ -167,8 +169,8 @@ static void print_subject(const X509_NAME *name, struct buf *id)
     buf_finish(&other);
 }
 
-void id_from_certificate(const X509 *certificate, const struct tls_id_rule *rule,
-             struct buf *id)
+void id_from_certificate(const X509 *certificate,
+                         const struct tls_id_rule *rule, struct buf *id)
 {
     GENERAL_NAMES *names;
     bool found;

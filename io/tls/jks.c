@@ -52,8 +52,9 @@ static void skip_string(struct jks_reader *rest)
 
 /* Computes the SHA-1 digest of the UTF-16 password followed by first and
  * second, as JKS requires. */
-static void hash_with_password(const char *password, struct slice first, struct slice second,
-                 uint8_t digest[SHA_DIGEST_LENGTH])
+static void hash_with_password(const char *password, struct slice first,
+                               struct slice second,
+                               uint8_t digest[SHA_DIGEST_LENGTH])
 {
     EVP_MD_CTX *context = EVP_MD_CTX_new();
     uint8_t *wide = NULL;
@@ -83,13 +84,15 @@ static bool check_password(struct slice entries, struct slice expected,
     if (password == NULL) {
         return true;
     }
-    hash_with_password(password, SLICE_LITERAL("Mighty Aphrodite"), entries, digest);
+    hash_with_password(password, SLICE_LITERAL("Mighty Aphrodite"), entries,
+                       digest);
     return memcmp(digest, expected.ptr, sizeof(digest)) == 0;
 }
 
 /* Decrypts a private key. bytes contains a salt, the key XORed with a chain of
  * digests, and a digest of the key. */
-static bool decrypt_private_key(struct slice bytes, const char *password, struct buf *key)
+static bool decrypt_private_key(struct slice bytes, const char *password,
+                                struct buf *key)
 {
     uint8_t digest[SHA_DIGEST_LENGTH];
     size_t len = bytes.len - 2 * sizeof(digest);
@@ -102,7 +105,7 @@ static bool decrypt_private_key(struct slice bytes, const char *password, struct
     for (size_t i = 0; i < len; i++) {
         if (i % sizeof(digest) == 0) {
             hash_with_password(password, slice_make(digest, sizeof(digest)),
-                 (struct slice){0}, digest);
+                               (struct slice){0}, digest);
         }
         key->data[i] ^= digest[i % sizeof(digest)];
     }
@@ -114,7 +117,7 @@ static bool decrypt_private_key(struct slice bytes, const char *password, struct
 /* Decrypts and stores the private key. The caller must have verified the
  * store's password already. */
 static bool parse_private_key(struct contents *contents, struct slice bytes,
-                     const char *password)
+                              const char *password)
 {
     const uint8_t *at = bytes.ptr;
     X509_SIG *hidden = d2i_X509_SIG(NULL, &at, (long)bytes.len);
@@ -129,8 +132,8 @@ static bool parse_private_key(struct contents *contents, struct slice bytes,
     if (password == NULL) {
         ERR_raise(ERR_LIB_PKCS12, PKCS12_R_MAC_VERIFY_FAILURE);
     } else if (decrypt_private_key(slice_make(ASN1_STRING_get0_data(text),
-                                  (size_t)ASN1_STRING_length(text)),
-                       password, &key)) {
+                                              (size_t)ASN1_STRING_length(text)),
+                                   password, &key)) {
         ok = der_parse_private_key(contents, buf_bytes(&key), NULL);
     } else {
         ERR_raise(ERR_LIB_USER, ERROR_KEY_PASSWORD);
@@ -140,8 +143,9 @@ static bool parse_private_key(struct contents *contents, struct slice bytes,
     return ok;
 }
 
-static bool parse_certificate(struct contents *contents, struct jks_reader *rest,
-                             uint32_t version, bool trusted)
+static bool parse_certificate(struct contents *contents,
+                              struct jks_reader *rest, uint32_t version,
+                              bool trusted)
 {
     const uint8_t *at;
     struct slice bytes;
@@ -152,14 +156,14 @@ static bool parse_certificate(struct contents *contents, struct jks_reader *rest
     bytes = read_bytes(rest, read_u32(rest));
     at = bytes.ptr;
     return at != NULL &&
-           contents_add_certificate(contents, d2i_X509(NULL, &at, (long)bytes.len),
-                        trusted);
+           contents_add_certificate(
+               contents, d2i_X509(NULL, &at, (long)bytes.len), trusted);
 }
 
 /* Parses one key store entry. Stores the encrypted private key in *key, unless
  * an earlier entry had a key. */
 static bool parse_entry(struct contents *contents, struct jks_reader *rest,
-                       uint32_t version, struct slice *key)
+                        uint32_t version, struct slice *key)
 {
     uint32_t tag = read_u32(rest), count = 1;
 
@@ -173,7 +177,7 @@ static bool parse_entry(struct contents *contents, struct jks_reader *rest,
     }
     for (uint32_t i = 0; i < count; i++) {
         if (!parse_certificate(contents, rest, version,
-                              tag == TAG_CERTIFICATE)) {
+                               tag == TAG_CERTIFICATE)) {
             return false;
         }
     }
@@ -209,5 +213,6 @@ bool jks_read(struct contents *contents, struct slice bytes,
         ERR_raise(ERR_LIB_PKCS12, PKCS12_R_MAC_VERIFY_FAILURE);
         return false;
     }
-    return !keys || key.ptr == NULL || parse_private_key(contents, key, password);
+    return !keys || key.ptr == NULL ||
+           parse_private_key(contents, key, password);
 }

@@ -47,7 +47,8 @@ static size_t invalid_sequence_length(struct slice text)
         return 1;
     }
     /* An encoded UTF-16 surrogate counts as a single invalid character. */
-    if (first == 0xed && second >= 0xa0 && is_continuation_byte(byte_at(text, 2))) {
+    if (first == 0xed && second >= 0xa0 &&
+        is_continuation_byte(byte_at(text, 2))) {
         return 3;
     }
     return first >= 0xf0 && is_continuation_byte(byte_at(text, 2)) ? 3 : 2;

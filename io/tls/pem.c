@@ -23,8 +23,8 @@ struct block {
 
 /* Splits text at the first occurrence of mark. Returns false if mark does not
  * occur. */
-static bool split_at_marker(struct slice text, const char *mark, struct slice *before,
-                  struct slice *after)
+static bool split_at_marker(struct slice text, const char *mark,
+                            struct slice *before, struct slice *after)
 {
     size_t len = strlen(mark);
     const uint8_t *at =
@@ -91,7 +91,8 @@ static bool next_pem_block(struct slice *text, struct block *block)
 
 /* Appends the base64 characters of a line, wrapped at LINE_SIZE columns. Skips
  * the escapes \n and \r, which occur in text that was copied from JSON. */
-static void append_wrapped_base64(struct slice line, size_t *column, struct buf *out)
+static void append_wrapped_base64(struct slice line, size_t *column,
+                                  struct buf *out)
 {
     for (size_t i = 0; i < line.len; i++) {
         if (line.ptr[i] == '\\' && i + 1 < line.len &&
@@ -110,7 +111,7 @@ static void append_wrapped_base64(struct slice line, size_t *column, struct buf 
 
 /* Appends the block in the canonical form that OpenSSL accepts. */
 static void append_canonical_block(const struct block *block, const char *label,
-                        struct buf *out)
+                                   struct buf *out)
 {
     struct slice rest = block->body, line;
     size_t column = 0;
@@ -138,7 +139,8 @@ static void append_canonical_block(const struct block *block, const char *label,
 
 static bool parse_certificate(struct contents *contents, BIO *in)
 {
-    X509 *certificate = PEM_read_bio_X509_AUX(in, NULL, pem_password_callback, NULL);
+    X509 *certificate =
+        PEM_read_bio_X509_AUX(in, NULL, pem_password_callback, NULL);
 
     return certificate != NULL &&
            sk_X509_push(contents->certificates, certificate) > 0;
@@ -146,7 +148,8 @@ static bool parse_certificate(struct contents *contents, BIO *in)
 
 static bool parse_crl(struct contents *contents, BIO *in)
 {
-    X509_CRL *list = PEM_read_bio_X509_CRL(in, NULL, pem_password_callback, NULL);
+    X509_CRL *list =
+        PEM_read_bio_X509_CRL(in, NULL, pem_password_callback, NULL);
 
     return list != NULL && sk_X509_CRL_push(contents->revoked, list) > 0;
 }
@@ -175,8 +178,8 @@ static const struct {
     {"CMS", "PKCS7", parse_pkcs7},
 };
 
-static bool parse_private_key(struct contents *contents, const struct block *block,
-                     const char *password)
+static bool parse_private_key(struct contents *contents,
+                              const struct block *block, const char *password)
 {
     struct buf plain = {0};
     uint8_t *der = NULL;
@@ -192,8 +195,10 @@ static bool parse_private_key(struct contents *contents, const struct block *blo
     /* Avoid PEM_read_bio_PrivateKey(), which leaks memory when it is used with
      * a non-default library context. */
     if (PEM_bytes_read_bio(&der, &len, NULL, PEM_STRING_EVP_PKEY, in,
-                           pem_password_callback, (void *)(uintptr_t)password) == 1) {
-        (void)der_parse_private_key(contents, slice_make(der, (size_t)len), password);
+                           pem_password_callback,
+                           (void *)(uintptr_t)password) == 1) {
+        (void)der_parse_private_key(contents, slice_make(der, (size_t)len),
+                                    password);
         OPENSSL_clear_free(der, (size_t)len);
     }
     if (contents->key == NULL && password != NULL &&
@@ -209,7 +214,8 @@ static bool parse_private_key(struct contents *contents, const struct block *blo
 
 /* Parses a block that contains a certificate, a CRL or a PKCS7 bundle. Other
  * blocks, such as key parameters, are skipped. */
-static bool parse_non_key_block(struct contents *contents, const struct block *block)
+static bool parse_non_key_block(struct contents *contents,
+                                const struct block *block)
 {
     struct buf plain = {0};
     bool ok = true;

@@ -188,9 +188,10 @@ static void set_error_message(struct tls_stream *stream, const char *text)
     buf_append(&stream->reason, slice_make("", 1));
 }
 
-/* Calls host_enter_openssl(), and returns false with errno set if the stream can no
- * longer be used. After OpenSSL's cleanup, an established stream still has the
- * ciphers that it needs, so an atexit() handler can close its session. */
+/* Calls host_enter_openssl(), and returns false with errno set if the stream
+ * can no longer be used. After OpenSSL's cleanup, an established stream still
+ * has the ciphers that it needs, so an atexit() handler can close its session.
+ */
 static bool enter_openssl(struct tls_stream *stream)
 {
     if ((host_enter_openssl(stream->hosted) && stream->ssl != NULL) ||
@@ -274,9 +275,10 @@ static int translate_ssl_error(struct tls_stream *stream, int returned)
                SSL_R_CERTIFICATE_VERIFY_FAILED) {
         long why = SSL_get_verify_result(stream->ssl);
 
-        set_error_message(stream, why == X509_V_ERR_CERT_HAS_EXPIRED
-                               ? "the other end's certificate has expired"
-                               : X509_verify_cert_error_string(why));
+        set_error_message(stream,
+                          why == X509_V_ERR_CERT_HAS_EXPIRED
+                              ? "the other end's certificate has expired"
+                              : X509_verify_cert_error_string(why));
     } else {
         set_error_message(stream, NULL);
     }
@@ -297,10 +299,11 @@ static int continue_handshake(struct tls_stream *stream)
     if (done != 1) {
         result = translate_ssl_error(stream, done);
         if (result == 0) {
-            set_error_message(stream, SSL_is_server(stream->ssl)
-                                   ? "the other end closed the connection"
-                                   : "the other end closed the connection: "
-                                     "perhaps its port is not for TLS");
+            set_error_message(stream,
+                              SSL_is_server(stream->ssl)
+                                  ? "the other end closed the connection"
+                                  : "the other end closed the connection: "
+                                    "perhaps its port is not for TLS");
         }
         result = result < 0 && errno == EAGAIN ? ERR_BUSY : ERR_CLOSED;
     }
@@ -310,13 +313,15 @@ static int continue_handshake(struct tls_stream *stream)
 
 int tls_handshake(struct tls_stream *stream)
 {
-    int result = enter_openssl(stream) ? continue_handshake(stream) : ERR_CLOSED;
+    int result =
+        enter_openssl(stream) ? continue_handshake(stream) : ERR_CLOSED;
 
     host_leave_openssl(stream->hosted);
     return result;
 }
 
-static ssize_t decrypt_records(struct tls_stream *stream, void *bytes, size_t size)
+static ssize_t decrypt_records(struct tls_stream *stream, void *bytes,
+                               size_t size)
 {
     size_t got = 0;
 
@@ -342,7 +347,8 @@ static ssize_t decrypt_records(struct tls_stream *stream, void *bytes, size_t si
 
 ssize_t tls_recv(struct tls_stream *stream, void *bytes, size_t size)
 {
-    ssize_t got = enter_openssl(stream) ? decrypt_records(stream, bytes, size) : -1;
+    ssize_t got =
+        enter_openssl(stream) ? decrypt_records(stream, bytes, size) : -1;
 
     host_leave_openssl(stream->hosted);
     stream->established |= got > 0;
@@ -378,7 +384,8 @@ static ssize_t encrypt_records(struct tls_stream *stream, const void *bytes,
 
 ssize_t tls_encrypt(struct tls_stream *stream, const void *bytes, size_t size)
 {
-    ssize_t taken = enter_openssl(stream) ? encrypt_records(stream, bytes, size) : -1;
+    ssize_t taken =
+        enter_openssl(stream) ? encrypt_records(stream, bytes, size) : -1;
 
     host_leave_openssl(stream->hosted);
     return taken;
@@ -438,7 +445,8 @@ bool tls_peer_id(const struct tls_stream *stream,
     return id->len > before;
 }
 
-void tls_channel_binding(struct tls_stream *stream, uint8_t binding[TLS_BINDING_SIZE])
+void tls_channel_binding(struct tls_stream *stream,
+                         uint8_t binding[TLS_BINDING_SIZE])
 {
     static const char label[] = "EXPORTER-Channel-Binding";
 

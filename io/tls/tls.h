@@ -95,8 +95,8 @@ struct tls_stream *tls_stream_create(const struct tls_context *context, int fd,
 void tls_stream_destroy(struct tls_stream *stream);
 
 /* Continues the handshake. Returns 0 when it is complete, ERR_BUSY if it is
- * waiting for the socket, or ERR_CLOSED on failure (see tls_error_message()). Calling
- * this is optional, because tls_recv() and tls_send() also perform the
+ * waiting for the socket, or ERR_CLOSED on failure (see tls_error_message()).
+ * Calling this is optional, because tls_recv() and tls_send() also perform the
  * handshake. */
 int tls_handshake(struct tls_stream *stream);
 /* Reads like recv(). A result smaller than size means that the stream has no
@@ -140,8 +140,8 @@ int tls_id_rule_create(enum tls_id_type type, const char *match,
 void tls_id_rule_destroy(struct tls_id_rule *rule); /* accepts NULL */
 /* Appends the peer's ID to id. If rule is NULL, the ID is always the subject in
  * Java's format. Java 25 changed that format for some subjects. For those, both
- * the old and the new form are appended, separated by UTF8_INVALID_BYTE. Returns false
- * if the peer presented no certificate or one without a name. */
+ * the old and the new form are appended, separated by UTF8_INVALID_BYTE.
+ * Returns false if the peer presented no certificate or one without a name. */
 bool tls_peer_id(const struct tls_stream *stream,
                  const struct tls_id_rule *rule, struct buf *id);
 
@@ -149,7 +149,8 @@ bool tls_peer_id(const struct tls_stream *stream,
  * unique to that connection. An authentication proof that includes it cannot be
  * relayed to another connection. */
 #define TLS_BINDING_SIZE 32
-void tls_channel_binding(struct tls_stream *stream, uint8_t binding[TLS_BINDING_SIZE]);
+void tls_channel_binding(struct tls_stream *stream,
+                         uint8_t binding[TLS_BINDING_SIZE]);
 
 /* Returns the reason for the last failure. The string belongs to the stream. */
 const char *tls_error_message(const struct tls_stream *stream);

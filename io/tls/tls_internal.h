@@ -18,15 +18,16 @@ struct tls_context {
 #define HOST_EXITING "OpenSSL has been shut down because the process is exiting"
 
 /* Enclose all use of OpenSSL in these two calls, which do nothing unless hosted
- * is true. The calls must not be nested. host_enter_openssl() returns false if OpenSSL
- * has been shut down; host_leave_openssl() is required in that case, too. */
+ * is true. The calls must not be nested. host_enter_openssl() returns false if
+ * OpenSSL has been shut down; host_leave_openssl() is required in that case,
+ * too. */
 bool host_enter_openssl(bool hosted);
 void host_leave_openssl(bool hosted);
 
 /* The certificates, private key and CRLs that were read from a file. */
 struct contents {
-    /* If there is a private key, contents_put_leaf_cert_first() moves its certificate to the
-     * front. */
+    /* If there is a private key, contents_put_leaf_cert_first() moves its
+     * certificate to the front. */
     STACK_OF(X509) * certificates;
     /* The number of certificates at the end of the stack that a Java key store
      * marks as trusted, or 0 if the file marks none. */
@@ -44,14 +45,15 @@ int contents_read(struct contents *contents, const struct tls_store *store,
 void contents_finish(struct contents *contents);
 /* Adds a certificate and takes ownership of it. Returns false if certificate is
  * NULL. */
-bool contents_add_certificate(struct contents *contents, X509 *certificate, bool trusted);
+bool contents_add_certificate(struct contents *contents, X509 *certificate,
+                              bool trusted);
 /* Moves the certificate that matches the private key to the front. Returns
  * false if there is no such certificate. */
 bool contents_put_leaf_cert_first(struct contents *contents);
 /* Appends "NAME: FILE: CAUSE" to why and returns ERR_INVALID. If cause is NULL,
  * OpenSSL's error is used. */
 int contents_report_error(const struct tls_store *store, const char *cause,
-                  struct buf *why);
+                          struct buf *why);
 
 /* Supplies the password in arg to OpenSSL. Fails if arg is NULL, so that
  * OpenSSL does not prompt on the terminal for an encrypted key. */
@@ -59,7 +61,7 @@ int pem_password_callback(char *to, int size, int writing, void *arg);
 /* Parses a DER private key. Returns false if the bytes are not a key or the
  * password is wrong. */
 bool der_parse_private_key(struct contents *contents, struct slice bytes,
-                  const char *password);
+                           const char *password);
 /* Adds the certificates and CRLs of a PKCS7 bundle, a format in which CAs
  * deliver certificates. */
 void der_add_pkcs7_contents(struct contents *contents, const PKCS7 *bag);
@@ -74,8 +76,8 @@ bool jks_read(struct contents *contents, struct slice bytes,
 bool jks_has_magic(struct slice bytes);
 
 /* Appends the ID that the rule derives from a certificate. */
-void id_from_certificate(const X509 *certificate, const struct tls_id_rule *rule,
-             struct buf *id);
+void id_from_certificate(const X509 *certificate,
+                         const struct tls_id_rule *rule, struct buf *id);
 /* Selects which Java version name_print() imitates. From Java 25 on,
  * X500Principal.getName() decodes each string type correctly. Earlier versions
  * decode all types as UTF-8, including UTF-16 (BMPString) and Latin-1

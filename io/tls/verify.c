@@ -45,7 +45,8 @@ static int on_verify_error(int ok, X509_STORE_CTX *store)
     int last = sk_X509_num(X509_STORE_CTX_get0_chain(store)) - 1;
 
     if (ok == 1 || depth != last ||
-        !(is_crl_error(error) || (depth > 0 && is_expiry_or_revocation_error(error)))) {
+        !(is_crl_error(error) ||
+          (depth > 0 && is_expiry_or_revocation_error(error)))) {
         return ok;
     }
     X509_STORE_CTX_set_error(store, X509_V_OK);
@@ -103,7 +104,8 @@ static int verify_certificate_chain(X509_STORE_CTX *store, void *arg)
         SSL_SESSION *session = SSL_get_session(ssl);
 
         (void)SSL_SESSION_set_timeout(
-            session, seconds_until_chain_expiry(chain, SSL_SESSION_get_timeout(session)));
+            session, seconds_until_chain_expiry(
+                         chain, SSL_SESSION_get_timeout(session)));
         allow_certificate_curve(ssl, sk_X509_value(chain, 0));
     }
     return ok;
@@ -122,9 +124,9 @@ static int store_expiry_in_ticket(SSL *ssl, void *arg)
            SSL_SESSION_set1_ticket_appdata(session, &end_s, sizeof(end_s)) == 1;
 }
 
-static SSL_TICKET_RETURN check_ticket_expiry(SSL *ssl, SSL_SESSION *session,
-                                     const unsigned char *key, size_t key_len,
-                                     SSL_TICKET_STATUS status, void *arg)
+static SSL_TICKET_RETURN
+check_ticket_expiry(SSL *ssl, SSL_SESSION *session, const unsigned char *key,
+                    size_t key_len, SSL_TICKET_STATUS status, void *arg)
 {
     void *mark = NULL;
     size_t len = 0;
@@ -152,6 +154,6 @@ void verify_install_callbacks(SSL_CTX *ssl, int mode)
 {
     SSL_CTX_set_verify(ssl, mode, on_verify_error);
     SSL_CTX_set_cert_verify_callback(ssl, verify_certificate_chain, NULL);
-    CHECK(SSL_CTX_set_session_ticket_cb(ssl, store_expiry_in_ticket, check_ticket_expiry, NULL) ==
-          1);
+    CHECK(SSL_CTX_set_session_ticket_cb(ssl, store_expiry_in_ticket,
+                                        check_ticket_expiry, NULL) == 1);
 }

@@ -6,8 +6,8 @@
 
 #include "base/err.h"
 
-int apache_set_error(struct apache_error *error, uint64_t offset, const char *format,
-                ...)
+int apache_set_error(struct apache_error *error, uint64_t offset,
+                     const char *format, ...)
 {
     va_list args;
 

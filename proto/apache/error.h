@@ -14,7 +14,8 @@ struct apache_error {
 
 /* Fills in *error with the offset and a formatted message. Always returns
  * ERR_MALFORMED. */
-int apache_set_error(struct apache_error *error, uint64_t offset, const char *format,
-                ...) __attribute__((format(printf, 3, 4)));
+int apache_set_error(struct apache_error *error, uint64_t offset,
+                     const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 #endif

@@ -73,7 +73,7 @@ void apache_log_feed_end(struct apache_log *log)
 }
 
 enum apache_log_end apache_log_end_status(const struct apache_log *log,
-                                     uint64_t *offset)
+                                          uint64_t *offset)
 {
     *offset = log->end;
     return log->torn ? APACHE_LOG_TORN : APACHE_LOG_COMPLETE;
@@ -106,7 +106,7 @@ static int read_header(struct apache_log *log, struct apache_error *error)
     version = jute_read_int(&reader);
     if (version != VERSION) {
         return apache_set_error(error, 4, "the log has the unknown version %d",
-                           version);
+                                version);
     }
     log->at += HEADER_SIZE;
     log->phase = PHASE_RECORDS;
@@ -184,7 +184,8 @@ static int skip_padding(struct apache_log *log)
 
 /* Decides whether invalid data is a torn write or corruption, once all input is
  * available. It is corruption if a valid record occurs anywhere after it. */
-static int classify_invalid_tail(struct apache_log *log, struct apache_error *error)
+static int classify_invalid_tail(struct apache_log *log,
+                                 struct apache_error *error)
 {
     struct slice bytes = unread_bytes(log);
 
@@ -194,9 +195,9 @@ static int classify_invalid_tail(struct apache_log *log, struct apache_error *er
     for (size_t i = 0; i + HEAD_SIZE < bytes.len; i++) {
         if (starts_with_valid_record(slice_after(bytes, i))) {
             return apache_set_error(error, log->end,
-                               "a transaction is damaged, and whole ones "
-                               "follow it at %" PRIu64,
-                               log->offset + log->at + i);
+                                    "a transaction is damaged, and whole ones "
+                                    "follow it at %" PRIu64,
+                                    log->offset + log->at + i);
         }
     }
     log->torn = true;

@@ -42,6 +42,6 @@ int apache_log_next(struct apache_log *log, struct apache_log_record *record,
 /* Reports whether a completely parsed log ended in a torn write. Sets *offset
  * to the end of the last valid record. */
 enum apache_log_end apache_log_end_status(const struct apache_log *log,
-                                     uint64_t *offset);
+                                          uint64_t *offset);
 
 #endif

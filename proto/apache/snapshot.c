@@ -120,17 +120,17 @@ struct slice apache_snapshot_unconsumed(const struct apache_snapshot *s)
 /* Reports incomplete input. Returns ERR_NOT_FOUND if more input may arrive, or
  * ERR_MALFORMED if the input has ended. */
 static int report_incomplete_input(const struct apache_snapshot *s,
-                      struct apache_error *error)
+                                   struct apache_error *error)
 {
     if (!s->ended) {
         return ERR_NOT_FOUND;
     }
     return apache_set_error(error, s->offset + s->input.len,
-                       "the snapshot ends too early");
+                            "the snapshot ends too early");
 }
 
 static int report_corruption(const struct apache_snapshot *s, const char *what,
-                   struct apache_error *error)
+                             struct apache_error *error)
 {
     return apache_set_error(error, s->offset + s->at, "%s", what);
 }
@@ -166,8 +166,8 @@ static int read_header(struct apache_snapshot *s, struct apache_error *error)
         return apache_set_error(error, 0, "the file is no snapshot");
     }
     if (version != VERSION) {
-        return apache_set_error(error, 4, "the snapshot has the unknown version %d",
-                           version);
+        return apache_set_error(
+            error, 4, "the snapshot has the unknown version %d", version);
     }
     s->phase = PHASE_SESSIONS_COUNT;
     return 0;
@@ -225,9 +225,9 @@ static int skip_bytes(const struct apache_snapshot *s, size_t *at,
     jute_reader_init(&reader, slice_after(bytes, *at));
     len = jute_read_int(&reader);
     if (len < JUTE_NULL || len > LENGTH_MAX) {
-        return apache_set_error(error, s->offset + s->at + *at,
-                           "a string or data have the impossible length %d",
-                           len);
+        return apache_set_error(
+            error, s->offset + s->at + *at,
+            "a string or data have the impossible length %d", len);
     }
     *at += 4 + (len > 0 ? (size_t)len : 0);
     return *at > bytes.len ? report_incomplete_input(s, error) : 0;
@@ -295,7 +295,7 @@ static int read_acl(struct apache_snapshot *s, struct apache_error *error)
 }
 
 static void resolve_acl_id(const struct apache_snapshot *s, int64_t id,
-                    struct znode_record *node)
+                           struct znode_record *node)
 {
     struct map_link *link = map_find_number(&s->acls, (uint64_t)id);
 
@@ -371,7 +371,8 @@ static int read_node(struct apache_snapshot *s, struct apache_item *item,
     }
     if (!path_is_valid(node->path) || !is_known_owner(node->ephemeral_owner)) {
         s->at -= size;
-        return report_corruption(s, "a node has an invalid path or owner", error);
+        return report_corruption(s, "a node has an invalid path or owner",
+                                 error);
     }
     return 0;
 }
@@ -411,7 +412,8 @@ static int read_trailer(struct apache_snapshot *s, struct apache_item *item,
     if (!s->ended) {
         return bytes.len <= TRAILER_MAX
                    ? ERR_NOT_FOUND
-                   : report_corruption(s, "bytes follow the end of the snapshot", error);
+                   : report_corruption(
+                         s, "bytes follow the end of the snapshot", error);
     }
     *item = (struct apache_item){.type = APACHE_ITEM_END};
     if (!consume_checksummed_block(s, 0)) {
@@ -425,8 +427,8 @@ static int read_trailer(struct apache_snapshot *s, struct apache_item *item,
     }
     (void)consume_checksummed_block(s, ZXID_SIZE);
     if (apache_snapshot_unconsumed(s).len > 0) {
-        return report_corruption(s, "the bytes behind the snapshot fail their checksum",
-                       error);
+        return report_corruption(
+            s, "the bytes behind the snapshot fail their checksum", error);
     }
     s->phase = PHASE_END;
     return 0;
@@ -445,7 +447,8 @@ static int read_signature(struct apache_snapshot *s, struct apache_item *item,
     reader = consume_bytes(s, size);
     if (!slice_equal(jute_read_bytes(&reader), SIGNATURE)) {
         s->at -= size;
-        return report_corruption(s, "the leader's copy does not end as it should", error);
+        return report_corruption(
+            s, "the leader's copy does not end as it should", error);
     }
     *item = (struct apache_item){.type = APACHE_ITEM_END};
     s->phase = PHASE_END;

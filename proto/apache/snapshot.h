@@ -84,8 +84,8 @@ struct apache_writer *apache_writer_create(void);
 void apache_writer_destroy(struct apache_writer *writer);
 /* Registers an ACL, ignoring duplicates. The ACL of every znode must be
  * registered before apache_writer_begin() is called. */
-void apache_writer_add_acl(struct apache_writer *writer, const struct zk_acl *acl,
-                       size_t count);
+void apache_writer_add_acl(struct apache_writer *writer,
+                           const struct zk_acl *acl, size_t count);
 /* Writes the file header, the sessions and the registered ACLs. Call this
  * exactly once. */
 void apache_writer_begin(struct apache_writer *writer,
@@ -94,7 +94,7 @@ void apache_writer_begin(struct apache_writer *writer,
 /* Writes a znode. The root must be written first, and parents before their
  * children. */
 void apache_writer_add_znode(struct apache_writer *writer,
-                        const struct znode_record *node, struct buf *out);
+                             const struct znode_record *node, struct buf *out);
 void apache_writer_end(struct apache_writer *writer, struct buf *out);
 
 #endif

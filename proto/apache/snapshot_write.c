@@ -64,7 +64,7 @@ static void put_bytes(struct buf *out, struct slice bytes)
 }
 
 static struct slice encode_acl_key(struct apache_writer *writer,
-                            const struct zk_acl *acl, size_t count)
+                                   const struct zk_acl *acl, size_t count)
 {
     buf_clear(&writer->key);
     put_int(&writer->key, (int32_t)count);
@@ -76,8 +76,8 @@ static struct slice encode_acl_key(struct apache_writer *writer,
     return buf_bytes(&writer->key);
 }
 
-void apache_writer_add_acl(struct apache_writer *writer, const struct zk_acl *acl,
-                       size_t count)
+void apache_writer_add_acl(struct apache_writer *writer,
+                           const struct zk_acl *acl, size_t count)
 {
     struct acl_id_entry *entry;
     struct slice key;
@@ -102,7 +102,7 @@ static void put_long(struct buf *out, int64_t value)
 
 /* Adds the bytes of `out` from offset `from` onwards to the checksum. */
 static void update_checksum(struct apache_writer *writer, const struct buf *out,
-                    size_t from)
+                            size_t from)
 {
     writer->adler = adler32_z(writer->adler, out->data + from, out->len - from);
 }
@@ -130,8 +130,8 @@ void apache_writer_begin(struct apache_writer *writer,
     update_checksum(writer, out, from);
 }
 
-static int64_t lookup_acl_id(struct apache_writer *writer, const struct zk_acl *acl,
-                      size_t count)
+static int64_t lookup_acl_id(struct apache_writer *writer,
+                             const struct zk_acl *acl, size_t count)
 {
     struct map_link *link;
 
@@ -144,7 +144,7 @@ static int64_t lookup_acl_id(struct apache_writer *writer, const struct zk_acl *
 }
 
 void apache_writer_add_znode(struct apache_writer *writer,
-                        const struct znode_record *node, struct buf *out)
+                             const struct znode_record *node, struct buf *out)
 {
     size_t from = out->len;
     bool root = node->path.len == 1;

@@ -26,7 +26,7 @@ static int report_invalid_txn(struct txn_decoder *d, const char *what)
     const struct client_op *op = client_op_find(d->type);
 
     return apache_set_error(d->error, 0, "a transaction (%s) %s",
-                       op != NULL ? op->name : "of unknown type", what);
+                            op != NULL ? op->name : "of unknown type", what);
 }
 
 static int check_path(struct txn_decoder *d, struct slice path)
@@ -34,7 +34,8 @@ static int check_path(struct txn_decoder *d, struct slice path)
     if (d->reader.err != 0) {
         return report_invalid_txn(d, "ends too early");
     }
-    return path_is_valid(path) ? 0 : report_invalid_txn(d, "has an invalid path");
+    return path_is_valid(path) ? 0
+                               : report_invalid_txn(d, "has an invalid path");
 }
 
 static int decode_create(struct txn_decoder *d, uint64_t session_id,
@@ -101,7 +102,8 @@ static void make_noop_txn(struct txn *txn)
 }
 
 /* Decodes an operation that can appear either on its own or within a multi. */
-static int decode_op(struct txn_decoder *d, uint64_t session_id, struct txn *txn)
+static int decode_op(struct txn_decoder *d, uint64_t session_id,
+                     struct txn *txn)
 {
     switch (d->type) {
         case ZK_OP_CREATE:
@@ -165,7 +167,8 @@ static int decode_multi(struct txn_decoder *d, struct txn *txn)
             return err;
         }
         if (part.reader.err != 0 || part.reader.left.len > 0) {
-            return report_invalid_txn(&part, "does not parse as part of a multi");
+            return report_invalid_txn(&part,
+                                      "does not parse as part of a multi");
         }
         refused |= part.type == ZK_OP_ERROR;
     }
@@ -244,8 +247,8 @@ int apache_txn_decode(struct slice bytes, struct arena *arena,
     txn->txn.time_ms = jute_read_long(&d.reader);
     d.type = jute_read_int(&d.reader);
     if (d.reader.err != 0) {
-        return apache_set_error(error, 0, "a transaction of %zu bytes has no header",
-                           bytes.len);
+        return apache_set_error(
+            error, 0, "a transaction of %zu bytes has no header", bytes.len);
     }
     switch (d.type) {
         case ZK_OP_CREATE_SESSION:

@@ -21,7 +21,7 @@ static bool is_upgrading(const struct conn *conn)
 /* Returns true if a request on an open session can be served now. A session
  * that was already open waits for a leader even in read-only mode. */
 static bool can_serve_request(const struct replica *r, const struct conn *conn,
-                      const struct client_frame *frame)
+                              const struct client_frame *frame)
 {
     bool reads = frame->op != NULL && frame->op->kind == ZK_OP_READ;
 
@@ -32,7 +32,7 @@ static bool can_serve_request(const struct replica *r, const struct conn *conn,
 /* Processes a frame according to the state of its connection, or reports that
  * the frame must wait. */
 static enum frame_outcome process_frame(struct replica *r, struct conn *conn,
-                               const struct client_frame *frame)
+                                        const struct client_frame *frame)
 {
     switch (conn->state) {
         case CONN_NEW:
@@ -62,7 +62,8 @@ static enum frame_outcome process_frame(struct replica *r, struct conn *conn,
  * connection, unless its frames are delayed only by fair queuing and the inbox
  * is still small. */
 static void defer_frame(struct replica *r, struct conn *conn,
-                       const struct client_frame *frame, enum frame_outcome why)
+                        const struct client_frame *frame,
+                        enum frame_outcome why)
 {
     if (conn->state == CONN_DISCONNECTED) {
         return;
@@ -81,7 +82,8 @@ static void defer_frame(struct replica *r, struct conn *conn,
 
 /* Returns true if this server has been without a leader for the whole session
  * timeout, so that the session may already have expired. */
-static bool session_may_have_expired(const struct replica *r, const struct conn *conn)
+static bool session_may_have_expired(const struct replica *r,
+                                     const struct conn *conn)
 {
     return r->service.leaderless_since_ms != 0 &&
            r->now_ms - r->service.leaderless_since_ms >=
@@ -207,7 +209,8 @@ static void serve_fair_queues(struct replica *r, enum queue_kind kind)
     while (!budget_exhausted(&r->budget) && fair_queue_begin_turn(r, kind)) {
         struct conn *conn;
 
-        while (!budget_exhausted(&r->budget) && (conn = fair_queue_next_conn(r)) != NULL) {
+        while (!budget_exhausted(&r->budget) &&
+               (conn = fair_queue_next_conn(r)) != NULL) {
             process_and_requeue_conn(r, conn);
         }
         fair_queue_end_turn(r);
@@ -241,7 +244,8 @@ static void serve_waiting_inboxes(struct replica *r)
     list_push_back(&r->conns.inboxes, &todo);
     list_remove(&r->conns.inboxes);
     while (!list_empty(&todo) && !budget_exhausted(&r->budget)) {
-        process_and_requeue_conn(r, LIST_ENTRY(todo.next, struct conn, in_inboxes));
+        process_and_requeue_conn(
+            r, LIST_ENTRY(todo.next, struct conn, in_inboxes));
     }
     /* Put the connections that were not served back at the front of the
      * list. */

@@ -44,7 +44,7 @@ static void append_user_names(struct buf *line, const struct auth_list *auth)
 }
 
 struct blob *audit_save_request(struct replica *r, const struct conn *conn,
-                        struct slice frame)
+                                struct slice frame)
 {
     struct buf *who = &r->scratch;
     struct blob *kept;
@@ -85,7 +85,7 @@ static const char *create_mode_name(int32_t flags)
 /* Returns the path that was created, including the suffix of a sequential
  * znode. Returns the requested path if the create did not succeed. */
 static struct slice created_path(const struct client_request *request,
-                            const struct client_reply *reply)
+                                 const struct client_reply *reply)
 {
     if (reply == NULL || reply->code != ZK_OK) {
         return request->create.path;
@@ -96,7 +96,8 @@ static struct slice created_path(const struct client_request *request,
 
 /* Appends the acl field to the audit line. Password hashes are masked, as they
  * are by getACL. */
-static void append_acl_field(struct replica *r, const struct zk_set_acl_request *set)
+static void append_acl_field(struct replica *r,
+                             const struct zk_set_acl_request *set)
 {
     static const struct {
         enum zk_perm perm;
@@ -136,8 +137,8 @@ static void emit_line(struct replica *r, const char *result)
 /* Writes the audit line for one operation. reply is NULL if the outcome is
  * unknown. */
 static void audit_operation(struct replica *r, struct slice who,
-                     const struct client_request *request,
-                     const struct client_reply *reply)
+                            const struct client_request *request,
+                            const struct client_reply *reply)
 {
     struct buf *line = &r->scratch;
 
@@ -196,14 +197,15 @@ static void audit_operation(struct replica *r, struct slice who,
 /* Writes a line for each operation of a successful multi. A failed multi gets a
  * single line, because it changed nothing. */
 static void audit_multi_operations(struct replica *r, struct slice who,
-                        const struct client_request *request,
-                        const struct client_reply *reply)
+                                   const struct client_request *request,
+                                   const struct client_reply *reply)
 {
     const struct client_reply *parts = reply->multi.parts;
 
     if (reply->multi.count > 0 && parts[0].op == ZK_OP_ERROR) {
-        audit_operation(r, who, request,
-                 &(struct client_reply){.code = ZK_RUNTIME_INCONSISTENCY});
+        audit_operation(
+            r, who, request,
+            &(struct client_reply){.code = ZK_RUNTIME_INCONSISTENCY});
         return;
     }
     for (size_t i = 0; i < reply->multi.count; i++) {
@@ -223,14 +225,14 @@ static struct slice saved_client_fields(const struct blob *kept)
 bool audit_decode(const struct blob *kept, struct arena *arena,
                   struct client_request *request)
 {
-    struct slice frame =
-        slice_after(blob_bytes(kept), LENGTH_SIZE + saved_client_fields(kept).len);
+    struct slice frame = slice_after(
+        blob_bytes(kept), LENGTH_SIZE + saved_client_fields(kept).len);
 
     return client_request_decode(frame, arena, request) == 0;
 }
 
 void audit_log_reply(struct replica *r, const struct blob *kept,
-                  const struct client_reply *reply)
+                     const struct client_reply *reply)
 {
     struct client_request request;
 
@@ -251,8 +253,8 @@ bool audit_multi_continue(struct replica *r, struct audit_multi *multi)
             return false;
         }
         audit_operation(r, saved_client_fields(multi->kept),
-                 &multi->request.multi.ops[multi->written],
-                 &multi->reply.multi.parts[multi->written]);
+                        &multi->request.multi.ops[multi->written],
+                        &multi->reply.multi.parts[multi->written]);
         budget_charge(&r->budget, COST_AUDIT_LINE);
         multi->written++;
     }

@@ -61,7 +61,8 @@ static void refuse_unauthenticated(struct replica *r, struct conn *conn,
 }
 
 bool auth_check_frame(struct replica *r, struct conn *conn,
-                 const struct client_frame *frame, enum frame_outcome *taken)
+                      const struct client_frame *frame,
+                      enum frame_outcome *taken)
 {
     if (conn->sasl == SASL_CHECKING) {
         *taken = FRAME_DEFERRED;
@@ -95,7 +96,7 @@ static void account_credentials(struct replica *r, struct conn *conn)
 /* Sends a reply with zxid 0 in its header, because clients record any positive
  * zxid as seen. */
 static void send_reply_without_zxid(struct replica *r, struct conn *conn,
-                           const struct client_reply *reply)
+                                    const struct client_reply *reply)
 {
     size_t size = client_reply_size(reply);
     uint8_t *packet = packet_alloc(r, size);
@@ -105,7 +106,7 @@ static void send_reply_without_zxid(struct replica *r, struct conn *conn,
 }
 
 void auth_handle_auth_request(struct replica *r, struct conn *conn,
-               const struct client_request *request)
+                              const struct client_request *request)
 {
     struct client_reply reply = {.xid = request->xid, .op = ZK_OP_AUTH};
 
@@ -129,10 +130,11 @@ static void send_token(struct replica *r, struct conn *conn, int32_t xid,
 /* Handles a failed SASL exchange, normally by closing the connection. With
  * allowSaslFailedClients, the client continues unauthenticated and may
  * retry. */
-static void handle_sasl_failure(struct replica *r, struct conn *conn, int32_t xid)
+static void handle_sasl_failure(struct replica *r, struct conn *conn,
+                                int32_t xid)
 {
-    bool required =
-        auth_name_list_contains(r->config.schemes_required, SLICE_LITERAL("sasl"));
+    bool required = auth_name_list_contains(r->config.schemes_required,
+                                            SLICE_LITERAL("sasl"));
 
     r->counts.auth_failed++;
     if (r->config.sasl_failed_stay && !required &&
@@ -146,7 +148,7 @@ static void handle_sasl_failure(struct replica *r, struct conn *conn, int32_t xi
 }
 
 void auth_handle_sasl_token(struct replica *r, struct conn *conn,
-                    const struct client_request *request)
+                            const struct client_request *request)
 {
     struct replica_effect *effect;
     struct slice token = request->token.token;
@@ -169,7 +171,8 @@ void auth_handle_sasl_token(struct replica *r, struct conn *conn,
     }
 }
 
-void auth_handle_sasl_result(struct replica *r, const struct replica_input *input)
+void auth_handle_sasl_result(struct replica *r,
+                             const struct replica_input *input)
 {
     struct conn *conn = conn_find(r, input->conn_id);
 

@@ -3,8 +3,8 @@
 #include "replica/replica_internal.h"
 
 enum zk_code read_lookup_checked(const struct replica *r,
-                                const struct conn *conn, struct slice path,
-                                const struct znode **node)
+                                 const struct conn *conn, struct slice path,
+                                 const struct znode **node)
 {
     enum zk_code code = read_lookup_znode(r, path, node);
 
@@ -19,8 +19,8 @@ enum zk_code read_lookup_checked(const struct replica *r,
  * cannot be changed by everyone. The root ACL proves nothing if anyone may
  * change it. It is also ignored while subtree ACLs are enforced, because any
  * client could have been the first to restrict it. */
-static bool is_admin_by_root_acl(const struct replica *r, const struct zk_auth *auth,
-                      size_t auth_count)
+static bool is_admin_by_root_acl(const struct replica *r,
+                                 const struct zk_auth *auth, size_t auth_count)
 {
     /* An "ip" ACL entry matches these placeholder addresses only if it matches
      * every address. */
@@ -43,16 +43,17 @@ static bool is_admin_by_root_acl(const struct replica *r, const struct zk_auth *
 
 /* Returns true for the superuser, the operator, and the identities listed in
  * config.administrators. */
-static bool is_configured_admin(const struct replica *r, const struct zk_auth *auth,
-                     size_t auth_count)
+static bool is_configured_admin(const struct replica *r,
+                                const struct zk_auth *auth, size_t auth_count)
 {
     return acl_auth_is_listed(r->config.administrators, auth, auth_count);
 }
 
 bool access_is_admin(const struct replica *r, const struct zk_auth *auth,
-                        size_t auth_count)
+                     size_t auth_count)
 {
-    return is_configured_admin(r, auth, auth_count) || is_admin_by_root_acl(r, auth, auth_count);
+    return is_configured_admin(r, auth, auth_count) ||
+           is_admin_by_root_acl(r, auth, auth_count);
 }
 
 bool access_may_backup(const struct replica *r, const struct conn *conn)
@@ -77,7 +78,7 @@ bool access_may_restore(const struct replica *r, const struct conn *conn)
 /* Redacting a whole subtree also requires read access under every subtree ACL,
  * because being an administrator does not grant that access. */
 bool access_may_redact(const struct replica *r, const struct conn *conn,
-                      const struct zk_history_request *request)
+                       const struct zk_history_request *request)
 {
     const struct zk_auth *auth = conn->auth.items;
     size_t count = conn->auth.count;
@@ -88,8 +89,9 @@ bool access_may_redact(const struct replica *r, const struct conn *conn,
 
 /* Verifies the credentials and adds the resulting identity to list. Returns
  * false if authentication fails. */
-static bool authenticate_credentials(const struct replica *r, struct auth_list *list,
-                  const struct inspect_credentials *who)
+static bool authenticate_credentials(const struct replica *r,
+                                     struct auth_list *list,
+                                     const struct inspect_credentials *who)
 {
     struct zk_auth_request request = {.scheme = who->scheme, .auth = who->auth};
 
@@ -109,7 +111,8 @@ static bool authenticate_credentials(const struct replica *r, struct auth_list *
 
 /* Returns true if the identities have all permissions on "/", even if everyone
  * else has them too. */
-static bool has_all_root_permissions(const struct replica *r, const struct auth_list *list)
+static bool has_all_root_permissions(const struct replica *r,
+                                     const struct auth_list *list)
 {
     const struct znode *root = tree_find(r->tree, SLICE_LITERAL("/"));
     const struct zk_acl *acl;

@@ -104,7 +104,8 @@ struct conn_counts {
  * large number of idle connections. */
 struct conn {
     struct map_link by_id;
-    struct list inbox; /* Frames waiting to be processed (struct decode_queued_read). */
+    struct list
+        inbox; /* Frames waiting to be processed (struct decode_queued_read). */
     /* While the inbox is not empty, links the connection into conns.inboxes,
      * conns.writers or one of its identity's fair queues. */
     struct list in_inboxes;
@@ -218,7 +219,8 @@ struct forwarded_request {
     zxid_t zxid_seen;
     /* For WAIT_SYNC, the request frame, whose path is echoed in the reply. */
     struct blob *frame;
-    /* For WAIT_WRITE with auditing enabled, the result of audit_save_request(). */
+    /* For WAIT_WRITE with auditing enabled, the result of audit_save_request().
+     */
     struct blob *audit;
     /* The identity whose in-flight limit this request counts toward, or
      * NULL. */
@@ -315,7 +317,7 @@ void reply_send(struct replica *r, struct conn *conn,
 /* Encodes a reply for queuing instead of sending it. The caller owns the
  * result. */
 struct blob *reply_encode_blob(struct replica *r, struct conn *conn,
-                        struct client_reply *reply);
+                               struct client_reply *reply);
 /* Sends a copy of an encoded reply, raising the zxid in its header to at least
  * the highest one already sent. */
 void reply_send_packet(struct replica *r, struct conn *conn,
@@ -323,11 +325,11 @@ void reply_send_packet(struct replica *r, struct conn *conn,
 /* Sends an encoded reply like reply_send_packet(), but takes ownership of the
  * buffer's memory instead of copying it. The buffer is left empty. */
 void reply_send_owned_packet(struct replica *r, struct conn *conn,
-                       struct buf *packet);
+                             struct buf *packet);
 /* Converts an oversized read reply into an error and logs a warning. The error
  * is ZK_MARSHALLING_ERROR, or ZK_CONNECTION_LOSS for a multiRead. */
 void reply_reject_oversized(struct replica *r, struct conn *conn, size_t size,
-                   struct client_reply *reply);
+                            struct client_reply *reply);
 void event_send(struct replica *r, struct conn *conn, enum zk_event_type type,
                 zxid_t zxid, struct slice path);
 
@@ -340,13 +342,15 @@ void forwarded_finish(struct replica *r);
 uint64_t forwarded_add(struct replica *r, const struct forwarded_request *wait);
 /* Returns the pending request with this ID, or NULL if no client is waiting for
  * it. The pointer is valid until the table is next modified. */
-const struct forwarded_request *forwarded_find(const struct replica *r, uint64_t origin_request);
+const struct forwarded_request *forwarded_find(const struct replica *r,
+                                               uint64_t origin_request);
 /* Returns true if this process assigned the request ID. */
 bool forwarded_id_is_ours(const struct replica *r, uint64_t origin_request);
 /* Removes a pending request and copies it to *wait. The caller then owns its
  * frame and audit blobs. Returns false if no client is waiting for the
  * request. */
-bool forwarded_take(struct replica *r, uint64_t origin_request, struct forwarded_request *wait);
+bool forwarded_take(struct replica *r, uint64_t origin_request,
+                    struct forwarded_request *wait);
 /* Transfers the audit record of an existing entry to the caller. */
 struct blob *forwarded_take_audit(struct replica *r, uint64_t origin_request);
 /* Returns true if a request that changes subtree ACLs or quotas may be sent
@@ -438,9 +442,9 @@ void admin_query_end(struct replica *r);
 /* ---- history_query.c */
 /* Authorizes a history query and passes it to the history. */
 enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
-                                const struct client_frame *frame);
+                                       const struct client_frame *frame);
 void history_query_complete(struct replica *r, struct conn *conn,
-                      struct slice packet);
+                            struct slice packet);
 
 /* ---- redactions.c */
 /* The state of a ZK_HISTORY_FORGET request. history_query.c owns this
@@ -465,7 +469,8 @@ void redactions_record(const struct replica *r, struct tree *tree,
 /* ---- linearizable.c (used with linearizableReads=all) */
 /* Returns the number of the round that a read arriving now must wait for, or 0
  * if the read need not wait. */
-uint64_t linear_required_round(const struct replica *r, const struct conn *conn);
+uint64_t linear_required_round(const struct replica *r,
+                               const struct conn *conn);
 /* Queues the connection until a round completes that confirms its next read. */
 void linear_wait(struct replica *r, struct conn *conn);
 bool linear_round_due(const struct replica *r);
@@ -478,22 +483,23 @@ void linear_abandon_round(struct replica *r);
 /* Sends a reply immediately, or queues it if replies to earlier requests are
  * still pending. */
 void replies_send_in_order(struct replica *r, struct conn *conn,
-                  struct client_reply *reply, int64_t received_ms);
+                           struct client_reply *reply, int64_t received_ms);
 /* Returns the opcode with which to encode an error reply to this frame. A multi
  * needs a different format from other requests. */
 enum zk_op error_reply_opcode(const struct client_frame *frame);
 void replies_send_error(struct replica *r, struct conn *conn,
-                    const struct client_frame *frame, enum zk_code code);
+                        const struct client_frame *frame, enum zk_code code);
 /* Replies to a request that was waiting for the leader or for the local
  * disk. */
 void replies_complete_request(struct replica *r, uint64_t origin_request,
-                    const struct forwarded_request *wait, struct client_reply *reply);
+                              const struct forwarded_request *wait,
+                              struct client_reply *reply);
 void replies_complete_sync(struct replica *r, uint64_t origin_request,
-                 const struct forwarded_request *wait);
+                           const struct forwarded_request *wait);
 /* Runs a read immediately if possible, and otherwise adds it to the
  * connection's reply queue. */
 void replies_run_or_queue_read(struct replica *r, struct conn *conn,
-                 const struct client_frame *frame);
+                               const struct client_frame *frame);
 /* Runs the current job until it finishes or the budget is exhausted. */
 void replies_continue_job(struct replica *r);
 /* Sends the replies that are ready at the head of the connection's queue, and
@@ -517,22 +523,23 @@ bool replies_run_earlier_reads(struct replica *r, struct conn *conn);
 bool local_sessions_enabled(const struct replica *r);
 /* Returns an unused ID for a local session. */
 uint64_t local_session_id(struct replica *r);
-struct session *local_session_open(struct replica *r, const uint8_t password[16],
-                           int32_t timeout_ms);
+struct session *local_session_open(struct replica *r,
+                                   const uint8_t password[16],
+                                   int32_t timeout_ms);
 /* Handles closeSession for a local session or a read-only connection. */
 void local_session_close(struct replica *r, struct conn *conn,
-                 const struct client_frame *frame);
+                         const struct client_frame *frame);
 /* Terminates a local session at an administrator's request. The session must
  * exist. */
 void local_session_terminate(struct replica *r, uint64_t id);
 /* Starts upgrading a local session if the request needs a global one. Returns
  * true in that case, and the caller must defer the request. */
 bool local_session_start_upgrade(struct replica *r, struct conn *conn,
-                   const struct client_request *request);
+                                 const struct client_request *request);
 /* Completes the upgrade of a local session if the applied createSession
  * transaction belongs to one. */
 void local_session_finish_upgrade(struct replica *r, const struct txn *txn,
-                     struct session *session);
+                                  struct session *session);
 /* Called when this server starts serving. Drops the local sessions that cannot
  * continue and extends the rest. */
 void local_sessions_start_serving(struct replica *r);
@@ -540,7 +547,8 @@ void local_sessions_start_serving(struct replica *r);
  * was in flight. */
 void local_sessions_stop_serving(struct replica *r);
 void local_sessions_tick(struct replica *r, uint32_t ticks_late);
-void local_sessions_drop_all(struct replica *r); /* Closes all local sessions. */
+void local_sessions_drop_all(
+    struct replica *r); /* Closes all local sessions. */
 
 /* ---- readonly.c */
 /* Called periodically while there is no leader. Enters read-only mode when it
@@ -550,42 +558,45 @@ void read_only_end(struct replica *r);
 /* Rejects a request that needs a leader with ZK_NOT_READ_ONLY. As an exception,
  * closeSession succeeds for a session that is not global. */
 void read_only_reject_request(struct replica *r, struct conn *conn,
-                      const struct client_frame *frame);
+                              const struct client_frame *frame);
 
 /* ---- write.c */
 /* Submits a write to the leader. Returns FRAME_DEFERRED if it must wait. */
 enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
-                              const struct client_frame *frame);
+                                        const struct client_frame *frame);
 enum frame_outcome sync_handle_request(struct replica *r, struct conn *conn,
-                             const struct client_frame *frame);
+                                       const struct client_frame *frame);
 
 /* ---- authenticate.c */
 /* Checks whether a frame of a guarded connection may be processed. Returns
  * false and sets *taken if the frame was rejected for lack of authentication or
  * must wait for a SASL result. */
 bool auth_check_frame(struct replica *r, struct conn *conn,
-                 const struct client_frame *frame, enum frame_outcome *taken);
+                      const struct client_frame *frame,
+                      enum frame_outcome *taken);
 void auth_handle_auth_request(struct replica *r, struct conn *conn,
-               const struct client_request *request);
+                              const struct client_request *request);
 void auth_handle_sasl_token(struct replica *r, struct conn *conn,
-                    const struct client_request *request);
-void auth_handle_sasl_result(struct replica *r, const struct replica_input *input);
+                            const struct client_request *request);
+void auth_handle_sasl_result(struct replica *r,
+                             const struct replica_input *input);
 
 /* ---- dispatch.c */
 /* Dispatches a request to the handler for its opcode. */
 enum frame_outcome client_dispatch_request(struct replica *r, struct conn *conn,
-                               const struct client_frame *frame);
+                                           const struct client_frame *frame);
 void client_reply_to_ping(struct replica *r, struct conn *conn);
 
 /* ---- handshake.c */
 /* Handles a ConnectRequest. Returns FRAME_DEFERRED if it must wait. */
-enum frame_outcome handshake_handle_connect(struct replica *r, struct conn *conn,
-                                  const struct client_frame *frame);
+enum frame_outcome handshake_handle_connect(struct replica *r,
+                                            struct conn *conn,
+                                            const struct client_frame *frame);
 /* Completes a handshake after its createSession or closeSession transaction has
  * been applied, or its barrier has completed. session_id is the ID of a newly
  * created session, or 0. */
 void handshake_complete(struct replica *r, const struct forwarded_request *wait,
-                      uint64_t session_id);
+                        uint64_t session_id);
 /* Handles the leader's reply to a session resume on a learner, once all earlier
  * transactions have been applied. */
 void handshake_on_reply(struct replica *r, const struct peer_msg *msg);

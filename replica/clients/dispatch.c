@@ -19,7 +19,7 @@ void client_reply_to_ping(struct replica *r, struct conn *conn)
 }
 
 static void handle_ping_or_auth(struct replica *r, struct conn *conn,
-                            const struct client_frame *frame)
+                                const struct client_frame *frame)
 {
     struct client_request request;
 
@@ -39,7 +39,7 @@ static void handle_ping_or_auth(struct replica *r, struct conn *conn,
 /* Rejects an oversized request. The reply ends with the size limit, which
  * clients that do not expect it ignore. */
 static void reject_oversized_request(struct replica *r, struct conn *conn,
-                        const struct client_frame *frame)
+                                     const struct client_frame *frame)
 {
     struct client_reply reply = {.xid = frame->header.xid,
                                  .op = error_reply_opcode(frame),
@@ -61,7 +61,7 @@ static void reject_oversized_request(struct replica *r, struct conn *conn,
 }
 
 enum frame_outcome client_dispatch_request(struct replica *r, struct conn *conn,
-                               const struct client_frame *frame)
+                                           const struct client_frame *frame)
 {
     enum frame_outcome taken;
 
@@ -103,8 +103,9 @@ enum frame_outcome client_dispatch_request(struct replica *r, struct conn *conn,
             replies_run_or_queue_read(r, conn, frame);
             break;
         case ZK_OP_WRITE:
-            return frame->op->op == ZK_OP_RESTORE ? restore_handle_request(r, conn, frame)
-                                                  : write_handle_request(r, conn, frame);
+            return frame->op->op == ZK_OP_RESTORE
+                       ? restore_handle_request(r, conn, frame)
+                       : write_handle_request(r, conn, frame);
         case ZK_OP_SYNC_KIND:
             return sync_handle_request(r, conn, frame);
         case ZK_OP_SESSION:
@@ -115,10 +116,10 @@ enum frame_outcome client_dispatch_request(struct replica *r, struct conn *conn,
             break;
         case ZK_OP_INTERNAL:
             replies_send_error(r, conn, frame,
-                           frame->op->op == ZK_OP_CREATE_SESSION ||
-                                   frame->op->op == ZK_OP_DELETE_CONTAINER
-                               ? ZK_BAD_ARGUMENTS
-                               : ZK_UNIMPLEMENTED);
+                               frame->op->op == ZK_OP_CREATE_SESSION ||
+                                       frame->op->op == ZK_OP_DELETE_CONTAINER
+                                   ? ZK_BAD_ARGUMENTS
+                                   : ZK_UNIMPLEMENTED);
             break;
     }
     return FRAME_HANDLED;

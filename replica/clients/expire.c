@@ -43,8 +43,8 @@ void expire_sessions(struct replica *r)
     if (!r->role.leading) {
         return;
     }
-    count = session_find_expired(r->sessions, r->now_ms, EXPIRED_PER_TICK, r->arena,
-                            &ids);
+    count = session_find_expired(r->sessions, r->now_ms, EXPIRED_PER_TICK,
+                                 r->arena, &ids);
     for (size_t i = 0; i < count && propose_possible(r); i++) {
         struct session *session = session_find(r->sessions, ids[i]);
         const struct conn *conn = conn_find(r, session_conn(session));

@@ -7,7 +7,8 @@
 #define AHEAD_LOG_MS 10000
 
 static void send_connect_response(struct replica *r, struct conn *conn,
-                   struct zk_connect_response *response, bool read_only)
+                                  struct zk_connect_response *response,
+                                  bool read_only)
 {
     buf_clear(&r->scratch);
     client_connect_encode_reply(response, conn->has_read_only, read_only,
@@ -16,8 +17,8 @@ static void send_connect_response(struct replica *r, struct conn *conn,
 }
 
 /* Marks the connection as open and sends the successful ConnectResponse. */
-static void complete_session_open(struct replica *r, struct conn *conn, struct session *session,
-                  int64_t received_ms)
+static void complete_session_open(struct replica *r, struct conn *conn,
+                                  struct session *session, int64_t received_ms)
 {
     struct zk_connect_response response = {
         .timeout = session_timeout_ms(session),
@@ -37,7 +38,8 @@ static void complete_session_open(struct replica *r, struct conn *conn, struct s
 
 /* Opens a local session, which does not involve the leader. */
 static void open_local_session(struct replica *r, struct conn *conn,
-                       const struct client_connect *connect, int64_t received_ms)
+                               const struct client_connect *connect,
+                               int64_t received_ms)
 {
     struct session *session = local_session_open(
         r, conn->random, owner_clamp_timeout(r, connect->request.timeout));
@@ -51,7 +53,7 @@ static void open_local_session(struct replica *r, struct conn *conn,
 /* Attaches the session to this connection and closes its previous connection on
  * this server. */
 static void move_session_to_conn(struct replica *r, struct conn *conn,
-                        struct session *session, int32_t timeout_ms)
+                                 struct session *session, int32_t timeout_ms)
 {
     struct conn *old = conn_find(r, session_conn(session));
 
@@ -65,8 +67,8 @@ static void move_session_to_conn(struct replica *r, struct conn *conn,
 /* Resumes a local session. The response waits for a sync, so that all requests
  * from the old connection are applied first. */
 static void resume_local_session(struct replica *r, struct conn *conn,
-                         const struct zk_connect_request *request,
-                         struct session *session)
+                                 const struct zk_connect_request *request,
+                                 struct session *session)
 {
     struct origin origin = {.id = r->self_id,
                             .request = conn->attachment,
@@ -89,14 +91,16 @@ static bool client_is_ahead(const struct replica *r, zxid_t seen)
 /* Returns true if the session is unknown but may be created by a committed
  * transaction that this server has not applied yet. A learner may already have
  * applied that transaction. */
-static bool session_may_be_unapplied(const struct replica *r, uint64_t session_id)
+static bool session_may_be_unapplied(const struct replica *r,
+                                     uint64_t session_id)
 {
     return session_id != 0 && r->route.zxid > r->zxid_delivered &&
            session_find(r->sessions, session_id) == NULL;
 }
 
-static void request_session_from_leader(struct replica *r, const struct conn *conn,
-                       const struct zk_connect_request *request)
+static void
+request_session_from_leader(struct replica *r, const struct conn *conn,
+                            const struct zk_connect_request *request)
 {
     int32_t timeout_ms = owner_clamp_timeout(r, request->timeout);
     struct peer_msg msg = {0};
@@ -121,7 +125,8 @@ static void request_session_from_leader(struct replica *r, const struct conn *co
     owner_request_session(r, &msg);
 }
 
-static struct session *find_session(const struct replica *r, uint64_t session_id)
+static struct session *find_session(const struct replica *r,
+                                    uint64_t session_id)
 {
     struct session *session = session_find(r->sessions, session_id);
 
@@ -141,9 +146,9 @@ static void reject_as_expired(struct replica *r, struct conn *conn)
     conn_close(r, conn, "session is expired or the password is wrong");
 }
 
-static void accept_read_only_conn(struct replica *r, struct conn *conn, uint64_t id,
-                            const uint8_t password[16],
-                            const struct client_connect *connect)
+static void accept_read_only_conn(struct replica *r, struct conn *conn,
+                                  uint64_t id, const uint8_t password[16],
+                                  const struct client_connect *connect)
 {
     struct zk_connect_response response = {
         .timeout = owner_clamp_timeout(r, connect->request.timeout),
@@ -172,7 +177,8 @@ static void open_read_only(struct replica *r, struct conn *conn,
 
     conn->has_read_only = connect->has_read_only;
     if (id == 0) {
-        accept_read_only_conn(r, conn, local_session_id(r), conn->random, connect);
+        accept_read_only_conn(r, conn, local_session_id(r), conn->random,
+                              connect);
     } else if (session != NULL &&
                session_password_equal(session, connect->request.password)) {
         session_password_copy(session, password);
@@ -185,14 +191,15 @@ static void open_read_only(struct replica *r, struct conn *conn,
     }
 }
 
-enum frame_outcome handshake_handle_connect(struct replica *r, struct conn *conn,
-                                  const struct client_frame *frame)
+enum frame_outcome handshake_handle_connect(struct replica *r,
+                                            struct conn *conn,
+                                            const struct client_frame *frame)
 {
     struct client_connect connect;
     struct forwarded_request wait = {.conn_id = conn_id(conn),
-                        .received_ms = frame->received_ms,
-                        .op = ZK_OP_CREATE_SESSION,
-                        .kind = WAIT_NEW_SESSION};
+                                     .received_ms = frame->received_ms,
+                                     .op = ZK_OP_CREATE_SESSION,
+                                     .kind = WAIT_NEW_SESSION};
     struct session *local;
 
     if (client_connect_decode(frame->bytes, &connect) != 0) {
@@ -228,7 +235,8 @@ enum frame_outcome handshake_handle_connect(struct replica *r, struct conn *conn
     if (!to_leader_can_send(r) ||
         (local != NULL
              ? session_closing(local)
-             : r->role.leading && session_may_be_unapplied(r, connect.request.session_id))) {
+             : r->role.leading &&
+                   session_may_be_unapplied(r, connect.request.session_id))) {
         return FRAME_DEFERRED;
     }
     conn->state = CONN_HANDSHAKE;
@@ -253,7 +261,7 @@ enum frame_outcome handshake_handle_connect(struct replica *r, struct conn *conn
  * is rate-limited and includes a count, because many such clients arrive at
  * once after data loss. */
 static void log_client_ahead(struct replica *r, const struct conn *conn,
-                      zxid_t zxid_seen)
+                             zxid_t zxid_seen)
 {
     r->conns.handshakes.ahead_count++;
     if (r->conns.handshakes.ahead_logged_ms != 0 &&
@@ -277,8 +285,9 @@ static void log_client_ahead(struct replica *r, const struct conn *conn,
  * applied. This happens when the data was restored from an older copy. The
  * session is closed before the client is told that it has expired, because the
  * client then assumes that its ephemeral znodes are gone. */
-static void close_session_of_ahead_client(struct replica *r, struct conn *conn,
-                        const struct forwarded_request *resume)
+static void
+close_session_of_ahead_client(struct replica *r, struct conn *conn,
+                              const struct forwarded_request *resume)
 {
     struct client_request request = {.op = ZK_OP_CLOSE_SESSION};
     struct origin origin = {
@@ -299,10 +308,11 @@ static void close_session_of_ahead_client(struct replica *r, struct conn *conn,
         reject_as_expired(r, conn);
         return;
     }
-    origin.request = forwarded_add(r, &(struct forwarded_request){.conn_id = conn_id(conn),
-                                                .received_ms = resume->received_ms,
-                                                .op = ZK_OP_CLOSE_SESSION,
-                                                .kind = WAIT_END});
+    origin.request = forwarded_add(
+        r, &(struct forwarded_request){.conn_id = conn_id(conn),
+                                       .received_ms = resume->received_ms,
+                                       .op = ZK_OP_CLOSE_SESSION,
+                                       .kind = WAIT_END});
     buf_clear(&r->scratch);
     client_request_encode(&request, &r->scratch);
     to_leader_request(r, &origin, &request,
@@ -310,7 +320,7 @@ static void close_session_of_ahead_client(struct replica *r, struct conn *conn,
 }
 
 void handshake_complete(struct replica *r, const struct forwarded_request *wait,
-                      uint64_t session_id)
+                        uint64_t session_id)
 {
     struct conn *conn = conn_find(r, wait->conn_id);
     struct session *session;
@@ -345,7 +355,8 @@ void handshake_complete(struct replica *r, const struct forwarded_request *wait,
 /* Attaches a resumed session to this connection. Also closes any older
  * connection of the session on this server, which the leader may not know
  * about. */
-static void attach_resumed_session(struct replica *r, struct conn *conn, int32_t timeout_ms)
+static void attach_resumed_session(struct replica *r, struct conn *conn,
+                                   int32_t timeout_ms)
 {
     struct session *session = session_find(r->sessions, conn->session_id);
 
@@ -365,7 +376,7 @@ void handshake_on_reply(struct replica *r, const struct peer_msg *msg)
 
     if (entry != NULL && entry->kind != WAIT_RESUME) {
         peer_drop_link(r, PEER_LINK_LEADER, r->role.leader_id,
-                    "a resume reply to another request");
+                       "a resume reply to another request");
     } else if (forwarded_take(r, origin_request, &wait)) {
         conn = conn_find(r, wait.conn_id);
         if (conn != NULL && msg->revalidate_reply.ok) {

@@ -26,7 +26,8 @@ static struct held_frame *alloc_held_frame(struct conn *conn, size_t size)
             LIST_ENTRY(conn->inbox.prev, struct held_frame, link);
 
         if (last->spare_bytes >= size) {
-            held = (void *)((uint8_t *)last + held_frame_size(last->frame.bytes.len));
+            held = (void *)((uint8_t *)last +
+                            held_frame_size(last->frame.bytes.len));
             held->block = last->block;
             held->spare_bytes = last->spare_bytes - size;
             last->block = NULL;

@@ -48,8 +48,9 @@ bool local_sessions_enabled(const struct replica *r)
            (r->role.leading || r->status.version >= LEADER_VERSION_MIN);
 }
 
-struct session *local_session_open(struct replica *r, const uint8_t password[16],
-                           int32_t timeout_ms)
+struct session *local_session_open(struct replica *r,
+                                   const uint8_t password[16],
+                                   int32_t timeout_ms)
 {
     struct session *session =
         session_add(r->locals, local_session_id(r), timeout_ms, password, 0);
@@ -59,7 +60,7 @@ struct session *local_session_open(struct replica *r, const uint8_t password[16]
 }
 
 void local_session_close(struct replica *r, struct conn *conn,
-                 const struct client_frame *frame)
+                         const struct client_frame *frame)
 {
     struct client_reply reply = {.xid = frame->header.xid,
                                  .op = ZK_OP_CLOSE_SESSION,
@@ -102,9 +103,9 @@ static void send_upgrade_request(struct replica *r, struct conn *conn)
 
     msg.open_session.origin_request =
         forwarded_add(r, &(struct forwarded_request){.conn_id = conn_id(conn),
-                                   .received_ms = r->now_ms,
-                                   .op = ZK_OP_CREATE_SESSION,
-                                   .kind = WAIT_UPGRADE});
+                                                     .received_ms = r->now_ms,
+                                                     .op = ZK_OP_CREATE_SESSION,
+                                                     .kind = WAIT_UPGRADE});
     msg.open_session.timeout_ms = session_timeout_ms(conn->session);
     msg.open_session.session_id = conn->session_id;
     session_password_copy(conn->session, msg.open_session.password);
@@ -112,7 +113,7 @@ static void send_upgrade_request(struct replica *r, struct conn *conn)
 }
 
 bool local_session_start_upgrade(struct replica *r, struct conn *conn,
-                   const struct client_request *request)
+                                 const struct client_request *request)
 {
     if (!r->config.local_upgrades || !creates_ephemeral(request)) {
         return false;
@@ -123,7 +124,7 @@ bool local_session_start_upgrade(struct replica *r, struct conn *conn,
 }
 
 void local_session_finish_upgrade(struct replica *r, const struct txn *txn,
-                     struct session *session)
+                                  struct session *session)
 {
     struct session *local = session_find(r->locals, txn->session_id);
     struct conn *conn;
@@ -141,7 +142,8 @@ void local_session_finish_upgrade(struct replica *r, const struct txn *txn,
     session_remove(r->locals, local);
 }
 
-static void drop_local_session(struct replica *r, struct session *session, const char *why)
+static void drop_local_session(struct replica *r, struct session *session,
+                               const char *why)
 {
     struct conn *conn = conn_find(r, session_conn(session));
 
@@ -153,7 +155,8 @@ static void drop_local_session(struct replica *r, struct session *session, const
 
 void local_session_terminate(struct replica *r, uint64_t id)
 {
-    drop_local_session(r, session_find(r->locals, id), "an administrator ended the session");
+    drop_local_session(r, session_find(r->locals, id),
+                       "an administrator ended the session");
 }
 
 void local_sessions_start_serving(struct replica *r)
@@ -163,7 +166,8 @@ void local_sessions_start_serving(struct replica *r)
     LOCALS_EACH(r, session, after)
     {
         if (!local_sessions_enabled(r)) {
-            drop_local_session(r, session, "the leader's release knows no local sessions");
+            drop_local_session(r, session,
+                               "the leader's release knows no local sessions");
         } else if (alone && session_conn(session) == 0) {
             /* The client cannot reconnect to a leader that accepts no
              * clients. */
@@ -178,7 +182,8 @@ void local_sessions_stop_serving(struct replica *r)
     LOCALS_EACH(r, session, after)
     {
         if (session_closing(session)) {
-            drop_local_session(r, session, "the leader was lost during an upgrade");
+            drop_local_session(r, session,
+                               "the leader was lost during an upgrade");
         }
     }
 }
@@ -210,8 +215,8 @@ void local_sessions_tick(struct replica *r, uint32_t ticks_late)
     if (!r->service.serving) {
         return;
     }
-    count =
-        session_find_expired(r->locals, r->now_ms, EXPIRED_PER_TICK, r->arena, &ids);
+    count = session_find_expired(r->locals, r->now_ms, EXPIRED_PER_TICK,
+                                 r->arena, &ids);
     for (size_t i = 0; i < count; i++) {
         struct session *session = session_find(r->locals, ids[i]);
         const struct conn *conn = conn_find(r, session_conn(session));

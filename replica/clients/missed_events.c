@@ -76,7 +76,8 @@ void missed_events_finish(struct replica *r)
     map_finish(&r->missed.by_conn);
 }
 
-static struct backlog *find_or_add_backlog(struct replica *r, const struct conn *conn)
+static struct backlog *find_or_add_backlog(struct replica *r,
+                                           const struct conn *conn)
 {
     struct backlog *backlog =
         backlog_from_link(map_find_number(&r->missed.by_conn, conn_id(conn)));
@@ -94,7 +95,8 @@ static struct backlog *find_or_add_backlog(struct replica *r, const struct conn 
 /* Returns the path of the innermost subtree ACL that refuses the read, or an
  * absent slice if the path is one that only the superuser may read. */
 static struct slice find_denying_subtree(const struct replica *r,
-                                     const struct conn *conn, struct slice path)
+                                         const struct conn *conn,
+                                         struct slice path)
 {
     struct fence_request request = {path, ZK_PERM_READ, conn->auth.items,
                                     conn->auth.count};
@@ -111,7 +113,7 @@ static struct slice find_denying_subtree(const struct replica *r,
 }
 
 static bool has_reconnect_note(struct replica *r, const struct backlog *backlog,
-                           struct slice subtree)
+                               struct slice subtree)
 {
     LIST_EACH (&backlog->notes, at, after) {
         const struct note *note = LIST_ENTRY(at, struct note, link);
@@ -127,8 +129,9 @@ static bool has_reconnect_note(struct replica *r, const struct backlog *backlog,
     return false;
 }
 
-static bool note_fits_limits(const struct replica *r, const struct backlog *backlog,
-                 struct slice path, size_t fraction)
+static bool note_fits_limits(const struct replica *r,
+                             const struct backlog *backlog, struct slice path,
+                             size_t fraction)
 {
     size_t size = sizeof(struct note) + path.len;
 
@@ -139,8 +142,8 @@ static bool note_fits_limits(const struct replica *r, const struct backlog *back
 /* Adds a note to the connection's backlog. If memory is short, stores a
  * RECONNECT note instead, because one such note covers all events in its
  * subtree. */
-static void add_note(struct replica *r, const struct conn *conn, struct note note,
-                 struct slice path)
+static void add_note(struct replica *r, const struct conn *conn,
+                     struct note note, struct slice path)
 {
     struct backlog *backlog = find_or_add_backlog(r, conn);
     struct note *copy;
@@ -170,15 +173,15 @@ void missed_events_withhold(struct replica *r, const struct conn *conn,
                             bool one_shot)
 {
     add_note(r, conn,
-         (struct note){.action = one_shot ? SEND_EVENT : RECONNECT,
-                       .type = type},
-         path);
+             (struct note){.action = one_shot ? SEND_EVENT : RECONNECT,
+                           .type = type},
+             path);
 }
 
 /* Returns the enum zk_event_type that a watch would have reported since the
  * zxid `seen`, or 0 if no event was missed. */
 static int missed_event_type(enum watch_list which, const struct znode *node,
-                        int64_t seen)
+                             int64_t seen)
 {
     if (which == LIST_EXIST) {
         return node == NULL ? 0 : ZK_EVENT_CREATED;
@@ -229,10 +232,10 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
      * changed. */
     if (!fence_authorize_read(r, conn, path)) {
         add_note(r, conn,
-             (struct note){.action = RESTORE_WATCH,
-                           .which = which,
-                           .zxid_seen = zxid_seen},
-             path);
+                 (struct note){.action = RESTORE_WATCH,
+                               .which = which,
+                               .zxid_seen = zxid_seen},
+                 path);
         return;
     }
     (void)read_lookup_znode(r, path, &node);
@@ -250,7 +253,7 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
  * Returns false if may_pause is set and the budget is exhausted before the last
  * note. */
 static bool process_backlog(struct replica *r, struct backlog *backlog,
-                     struct conn *conn, bool may_pause)
+                            struct conn *conn, bool may_pause)
 {
     if (backlog->fence_changes == r->fences.table->changes &&
         backlog->auth_count == conn->auth.count) {

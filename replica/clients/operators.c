@@ -22,7 +22,8 @@ void operators_update_policy(struct replica *r)
     r->policy.operators_count = count;
 }
 
-void operators_set_digest(struct replica *r, uint64_t server_id, struct slice digest)
+void operators_set_digest(struct replica *r, uint64_t server_id,
+                          struct slice digest)
 {
     struct operators *operators = &r->operators;
     size_t slot = zab_member_index(r->zab, server_id);

@@ -12,7 +12,8 @@
 #include "proto/apache/session.h"
 #include "replica/replica_internal.h"
 
-struct origin owner_origin_from_msg(uint64_t server_id, const struct peer_msg *msg)
+struct origin owner_origin_from_msg(uint64_t server_id,
+                                    const struct peer_msg *msg)
 {
     struct origin origin = {.id = server_id};
 
@@ -84,8 +85,8 @@ static void propose_move(struct replica *r, const struct session *session,
 /* Closes the local connection with this session ID and attachment, whether it
  * is open or still in its handshake. Does nothing if there is no such
  * connection. */
-static void close_attached_conn(struct replica *r, uint64_t id, uint64_t attachment,
-                       const char *why)
+static void close_attached_conn(struct replica *r, uint64_t id,
+                                uint64_t attachment, const char *why)
 {
     const struct session *session = session_find(r->sessions, id);
     const struct forwarded_request *wait = forwarded_find(r, attachment);
@@ -111,7 +112,8 @@ static void send_session_moved(struct replica *r, uint64_t id,
     struct peer_msg *msg;
 
     if (server_id == r->self_id) {
-        close_attached_conn(r, id, attachment, "session moved to another server");
+        close_attached_conn(r, id, attachment,
+                            "session moved to another server");
     } else if (via != 0 && zab_peer_synced(r->zab, via)) {
         msg = peer_send_via(r, server_id, via, PEER_SESSION_MOVED);
         msg->session_moved.session_id = id;
@@ -131,7 +133,7 @@ static void set_owner(struct replica *r, struct session *session,
     }
     if (old_id == r->self_id) {
         close_attached_conn(r, session_id(session), old_attachment,
-                   "session resumed on another connection");
+                            "session resumed on another connection");
     } else {
         send_session_moved(r, session_id(session), old_id, old_attachment);
     }
@@ -141,22 +143,23 @@ static void set_owner(struct replica *r, struct session *session,
  * already owns it. The server ID is not sufficient, because a replacement
  * machine reuses it, so the upper half of the request ID, which identifies the
  * process, is compared too. */
-static bool is_same_owner_process(const struct session *session, uint64_t server_id,
-                  uint64_t origin_request)
+static bool is_same_owner_process(const struct session *session,
+                                  uint64_t server_id, uint64_t origin_request)
 {
     return session_owner(session) == server_id &&
            session_attachment(session) >> 32 == origin_request >> 32;
 }
 
 static void accept_resume(struct replica *r, struct session *session,
-                         uint64_t server_id, const struct peer_msg *msg)
+                          uint64_t server_id, const struct peer_msg *msg)
 {
     uint64_t origin_request = msg->revalidate.origin_request;
     /* Even a standalone server must record the move after a membership change,
      * because a removed server may still hold the old connection and be added
      * again. */
     bool others = !r->standalone || r->members.record.payload != NULL;
-    bool moves = others && !is_same_owner_process(session, server_id, origin_request);
+    bool moves =
+        others && !is_same_owner_process(session, server_id, origin_request);
     const struct forwarded_request *wait;
 
     set_owner(r, session, server_id, origin_request);
@@ -182,7 +185,7 @@ static void accept_resume(struct replica *r, struct session *session,
 }
 
 static void reject_resume(struct replica *r, uint64_t server_id,
-                   const struct peer_msg *msg)
+                          const struct peer_msg *msg)
 {
     propose_barrier(
         r, &(struct barrier){.kind = BARRIER_SESSION,
@@ -214,7 +217,7 @@ void owner_on_revalidate(struct replica *r, uint64_t server_id,
 /* Parses and consumes the next entry of a RECLAIM payload. Returns false at the
  * end. */
 static bool parse_reclaim_entry(struct slice *claims, struct origin *origin,
-                       int32_t *timeout_ms)
+                                int32_t *timeout_ms)
 {
     if (claims->len < PEER_RECLAIM_SIZE) {
         return false;
@@ -233,7 +236,7 @@ static bool is_owner(const struct session *session, const struct origin *origin)
 }
 
 bool owner_check_request(struct replica *r, struct session *session,
-                   const struct origin *origin)
+                         const struct origin *origin)
 {
     if (session_owner(session) == 0) {
         session_set_owner(session, origin->id, origin->attachment);
@@ -247,7 +250,7 @@ bool owner_check_request(struct replica *r, struct session *session,
 }
 
 static void reclaim_session(struct replica *r, const struct origin *origin,
-                    int32_t timeout_ms)
+                            int32_t timeout_ms)
 {
     struct session *session = session_find(r->sessions, origin->session_id);
 
@@ -281,7 +284,8 @@ void owner_on_reclaim(struct replica *r, uint64_t server_id,
     }
 }
 
-static void touch_session_if_owner(struct replica *r, const struct origin *origin)
+static void touch_session_if_owner(struct replica *r,
+                                   const struct origin *origin)
 {
     struct session *session = session_find(r->sessions, origin->session_id);
 
@@ -292,7 +296,7 @@ static void touch_session_if_owner(struct replica *r, const struct origin *origi
 }
 
 void owner_touch_sessions(struct replica *r, uint64_t server_id,
-                 const struct peer_msg *msg)
+                          const struct peer_msg *msg)
 {
     struct origin origin = owner_origin_from_msg(server_id, msg);
 
@@ -326,8 +330,9 @@ void owner_reset_for_new_leader(struct replica *r)
 
 void owner_on_moved(struct replica *r, const struct peer_msg *msg)
 {
-    close_attached_conn(r, msg->session_moved.session_id, msg->session_moved.attachment,
-               "session moved to another server");
+    close_attached_conn(r, msg->session_moved.session_id,
+                        msg->session_moved.attachment,
+                        "session moved to another server");
 }
 
 /* A SESSION_MOVED message can be lost when the leader fails, but the
@@ -343,8 +348,9 @@ void owner_on_txn_applied(struct replica *r, const struct txn *txn)
     /* Ignore transactions that no client requested and those from this process.
      * The server ID alone is not conclusive, because another machine may have
      * used it in the meantime. */
-    if (txn->origin_request == 0 || (txn->origin_id == r->self_id &&
-                                     forwarded_id_is_ours(r, txn->origin_request))) {
+    if (txn->origin_request == 0 ||
+        (txn->origin_id == r->self_id &&
+         forwarded_id_is_ours(r, txn->origin_request))) {
         return;
     }
     session = session_find(r->sessions, txn->session_id);

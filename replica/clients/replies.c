@@ -17,13 +17,14 @@ static bool run_read(struct replica *r, struct conn *conn,
 }
 
 void replies_send_in_order(struct replica *r, struct conn *conn,
-                  struct client_reply *reply, int64_t received_ms)
+                           struct client_reply *reply, int64_t received_ms)
 {
     count_reply(r, conn, reply->op, reply->xid, received_ms);
     if (conn_reply_queue_is_empty(conn)) {
         reply_send(r, conn, reply);
     } else {
-        reply_queue_push_reply(conn->replies, reply_encode_blob(r, conn, reply));
+        reply_queue_push_reply(conn->replies,
+                               reply_encode_blob(r, conn, reply));
     }
 }
 
@@ -36,7 +37,7 @@ enum zk_op error_reply_opcode(const struct client_frame *frame)
 }
 
 void replies_send_error(struct replica *r, struct conn *conn,
-                    const struct client_frame *frame, enum zk_code code)
+                        const struct client_frame *frame, enum zk_code code)
 {
     struct client_reply reply = {.xid = frame->header.xid,
                                  .op = error_reply_opcode(frame),
@@ -66,7 +67,8 @@ static bool may_begin_job(const struct replica *r, const struct conn *conn)
 
 /* Runs the read at the head of the reply queue. Returns false if the read must
  * keep waiting or has become a job. */
-static bool run_queued_read(struct replica *r, struct conn *conn, struct blob *held)
+static bool run_queued_read(struct replica *r, struct conn *conn,
+                            struct blob *held)
 {
     struct client_frame frame = decode_queued_read(held);
 
@@ -173,7 +175,8 @@ static void save_redaction_result(struct replica *r, struct conn *conn,
 }
 
 void replies_complete_request(struct replica *r, uint64_t origin_request,
-                    const struct forwarded_request *wait, struct client_reply *reply)
+                              const struct forwarded_request *wait,
+                              struct client_reply *reply)
 {
     struct conn *conn = conn_find(r, wait->conn_id);
     struct reply_queue_head head;
@@ -197,7 +200,7 @@ void replies_complete_request(struct replica *r, uint64_t origin_request,
         reply_queue_pop(conn->replies);
     } else {
         bool waited = reply_queue_set_reply(conn->replies, origin_request,
-                                         reply_encode_blob(r, conn, reply));
+                                            reply_encode_blob(r, conn, reply));
 
         CHECK(waited);
     }
@@ -206,7 +209,7 @@ void replies_complete_request(struct replica *r, uint64_t origin_request,
 }
 
 void replies_complete_sync(struct replica *r, uint64_t origin_request,
-                 const struct forwarded_request *wait)
+                           const struct forwarded_request *wait)
 {
     struct client_request request;
     struct client_reply reply = {
@@ -220,7 +223,7 @@ void replies_complete_sync(struct replica *r, uint64_t origin_request,
 }
 
 static void enqueue_read(struct replica *r, struct conn *conn,
-                      const struct client_frame *frame)
+                         const struct client_frame *frame)
 {
     uint8_t *bytes;
     struct blob *held = blob_create(HELD_PREFIX + frame->bytes.len, &bytes);
@@ -240,7 +243,7 @@ static void enqueue_read(struct replica *r, struct conn *conn,
 }
 
 void replies_run_or_queue_read(struct replica *r, struct conn *conn,
-                 const struct client_frame *frame)
+                               const struct client_frame *frame)
 {
     if (!conn_reply_queue_is_empty(conn)) {
         enqueue_read(r, conn, frame);
@@ -320,7 +323,8 @@ bool replies_run_earlier_reads(struct replica *r, struct conn *conn)
         replies_continue_job(r);
         return false;
     }
-    while (conn->state != CONN_DISCONNECTED && reply_queue_head(conn->replies, &head) &&
+    while (conn->state != CONN_DISCONNECTED &&
+           reply_queue_head(conn->replies, &head) &&
            head.type != REPLY_QUEUE_WAITING) {
         if (head.type == REPLY_QUEUE_REPLY) {
             reply_send_packet(r, conn, blob_bytes(head.bytes));

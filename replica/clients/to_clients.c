@@ -31,7 +31,7 @@ void packet_copy_send(struct replica *r, struct conn *conn, struct slice packet)
  * write has already been applied and the request bounds the size of the
  * reply. */
 void reply_reject_oversized(struct replica *r, struct conn *conn, size_t size,
-                   struct client_reply *reply)
+                            struct client_reply *reply)
 {
     const struct client_op *op = client_op_find(reply->op);
 
@@ -78,7 +78,7 @@ void reply_send(struct replica *r, struct conn *conn,
 }
 
 struct blob *reply_encode_blob(struct replica *r, struct conn *conn,
-                        struct client_reply *reply)
+                               struct client_reply *reply)
 {
     size_t size = client_reply_size(reply);
     struct blob *blob;
@@ -93,8 +93,8 @@ struct blob *reply_encode_blob(struct replica *r, struct conn *conn,
     return blob;
 }
 
-static void send_with_monotonic_zxid(struct replica *r, struct conn *conn, uint8_t *packet,
-                        size_t size)
+static void send_with_monotonic_zxid(struct replica *r, struct conn *conn,
+                                     uint8_t *packet, size_t size)
 {
     bytes_store64(packet + ZXID_AT,
                   raise_zxid(conn, bytes_load64(packet + ZXID_AT)));
@@ -110,7 +110,8 @@ void reply_send_packet(struct replica *r, struct conn *conn,
     send_with_monotonic_zxid(r, conn, copy, packet.len);
 }
 
-void reply_send_owned_packet(struct replica *r, struct conn *conn, struct buf *packet)
+void reply_send_owned_packet(struct replica *r, struct conn *conn,
+                             struct buf *packet)
 {
     arena_take(r->out->bytes, packet->data, packet->capacity);
     send_with_monotonic_zxid(r, conn, packet->data, packet->len);

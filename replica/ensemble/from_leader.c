@@ -59,8 +59,9 @@ bool from_leader_reply_due(const struct replica *r)
 /* Builds the reply to a failed multi in ZooKeeper's format. The header reports
  * success, and each operation has its own code: ZK_OK before the failed
  * operation, and ZK_RUNTIME_INCONSISTENCY after it. */
-static void build_failed_multi_reply(struct replica *r, const struct barrier *barrier,
-                          struct client_reply *reply)
+static void build_failed_multi_reply(struct replica *r,
+                                     const struct barrier *barrier,
+                                     struct client_reply *reply)
 {
     struct client_reply *parts =
         ARENA_NEW(r->arena, struct client_reply, barrier->parts_count);
@@ -76,8 +77,9 @@ static void build_failed_multi_reply(struct replica *r, const struct barrier *ba
     reply->multi.count = barrier->parts_count;
 }
 
-static void send_rejection_reply(struct replica *r, const struct barrier *barrier,
-                    const struct forwarded_request *wait)
+static void send_rejection_reply(struct replica *r,
+                                 const struct barrier *barrier,
+                                 const struct forwarded_request *wait)
 {
     struct client_reply reply = {
         .xid = wait->xid,
@@ -92,7 +94,8 @@ static void send_rejection_reply(struct replica *r, const struct barrier *barrie
     replies_complete_request(r, barrier->origin_request, wait, &reply);
 }
 
-static void complete_barrier_request(struct replica *r, const struct barrier *barrier)
+static void complete_barrier_request(struct replica *r,
+                                     const struct barrier *barrier)
 {
     struct forwarded_request wait;
 
@@ -134,7 +137,8 @@ static void handle_refused_msg(struct replica *r, const struct peer_msg *msg)
         .parts_count = msg->refused.parts_count,
         .part_failed = msg->refused.part_failed,
     };
-    const struct forwarded_request *wait = forwarded_find(r, barrier.origin_request);
+    const struct forwarded_request *wait =
+        forwarded_find(r, barrier.origin_request);
 
     if (wait == NULL) {
         return;
@@ -168,8 +172,8 @@ static void handle_sync_reply(struct replica *r, const struct peer_msg *msg)
         return;
     }
     complete_barrier_request(r, &(struct barrier){.kind = BARRIER_SYNC,
-                                        .origin_id = r->self_id,
-                                        .origin_request = request});
+                                                  .origin_id = r->self_id,
+                                                  .origin_request = request});
 }
 
 /* Due replies are handled before the next transaction is applied, so a reply

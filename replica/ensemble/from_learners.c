@@ -38,7 +38,8 @@ static bool is_from_local_session(const struct peer_msg *msg)
  * committed transactions remain to be applied. The learner may already have
  * applied the session's creation, and rejecting the session would then be
  * wrong. */
-static bool session_state_is_known(const struct replica *r, const struct peer_msg *msg)
+static bool session_state_is_known(const struct replica *r,
+                                   const struct peer_msg *msg)
 {
     uint64_t session_id = msg->type == PEER_REVALIDATE
                               ? msg->revalidate.session_id
@@ -58,12 +59,13 @@ static void drop_learner_link(struct replica *r, uint64_t via, const char *why)
 /* Queues a request for later. Drops the link if the learner exceeds its limit,
  * which is the maximum number of outstanding client requests plus one
  * RECLAIM. */
-static void queue_learner_request(struct replica *r, uint64_t server_id, uint64_t via,
-                 const struct peer_msg *msg)
+static void queue_learner_request(struct replica *r, uint64_t server_id,
+                                  uint64_t via, const struct peer_msg *msg)
 {
     if (r->learners.counts[server_id] > r->config.outstanding_max ||
         r->learners.bytes[server_id] > REMOTE_BYTES_MAX) {
-        drop_learner_link(r, via, "more requests than a server may have in flight");
+        drop_learner_link(r, via,
+                          "more requests than a server may have in flight");
         return;
     }
     owner_touch_sessions(r, server_id, msg);
@@ -100,7 +102,7 @@ static uint64_t request_id_of(const struct peer_msg *msg)
  * Request IDs increase within a process, and their upper half identifies the
  * process. */
 static bool is_stale_request(struct replica *r, uint64_t server_id,
-                    const struct peer_msg *msg)
+                             const struct peer_msg *msg)
 {
     uint64_t *last = &r->learners.last_request_id[server_id];
     uint64_t number = request_id_of(msg);
@@ -117,8 +119,9 @@ static bool is_stale_request(struct replica *r, uint64_t server_id,
 
 /* Decodes a forwarded request. Returns false if it is malformed or not a write,
  * which a correct learner would have detected before forwarding it. */
-static bool decode_forwarded_write(struct replica *r, const struct peer_msg *msg,
-                   struct client_request *request)
+static bool decode_forwarded_write(struct replica *r,
+                                   const struct peer_msg *msg,
+                                   struct client_request *request)
 {
     struct zk_request_header header;
     const struct client_op *op;
@@ -162,24 +165,25 @@ static bool check_owner(struct replica *r, struct origin *origin)
 }
 
 static void handle_write_request(struct replica *r, uint64_t server_id,
-                         const struct peer_msg *msg)
+                                 const struct peer_msg *msg)
 {
     struct client_request request;
     struct origin origin = owner_origin_from_msg(server_id, msg);
 
     if (!decode_forwarded_write(r, msg, &request)) {
         drop_learner_link(r, r->learners.paths[server_id],
-               "a request that its server should have refused");
+                          "a request that its server should have refused");
         return;
     }
     origin.cxid = request.xid;
     if (check_owner(r, &origin)) {
-        leader_handle_request(r, &origin, &request, blob_bytes(msg->payloads[0]));
+        leader_handle_request(r, &origin, &request,
+                              blob_bytes(msg->payloads[0]));
     }
 }
 
 static void handle_sync_request(struct replica *r, uint64_t server_id,
-                      const struct peer_msg *msg)
+                                const struct peer_msg *msg)
 {
     struct origin origin = owner_origin_from_msg(server_id, msg);
 
@@ -190,8 +194,8 @@ static void handle_sync_request(struct replica *r, uint64_t server_id,
     }
 }
 
-static void dispatch_learner_request(struct replica *r, uint64_t server_id, uint64_t via,
-                 const struct peer_msg *msg)
+static void dispatch_learner_request(struct replica *r, uint64_t server_id,
+                                     uint64_t via, const struct peer_msg *msg)
 {
     r->learners.paths[server_id] = (uint16_t)via;
     switch ((int)msg->type) {
@@ -221,7 +225,8 @@ static void dispatch_learner_request(struct replica *r, uint64_t server_id, uint
     }
 }
 
-void from_learner_handle_message(struct replica *r, uint64_t via, const struct peer_msg *msg)
+void from_learner_handle_message(struct replica *r, uint64_t via,
+                                 const struct peer_msg *msg)
 {
     uint64_t server_id = msg->observer != 0 ? msg->observer : via;
 
@@ -264,7 +269,8 @@ void from_learners_process_queue(struct replica *r)
                 remote.msg.payloads = &remote.payload;
                 remote.msg.payloads_count = 1;
             }
-            dispatch_learner_request(r, remote.server_id, remote.via, &remote.msg);
+            dispatch_learner_request(r, remote.server_id, remote.via,
+                                     &remote.msg);
         }
         learner_queue_free(&remote);
     }

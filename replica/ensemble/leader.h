@@ -121,7 +121,8 @@ struct operators {
 void operators_update_policy(struct replica *r);
 /* Records the operator digest from a server's hello message. digest is absent
  * if the server sent none. */
-void operators_set_digest(struct replica *r, uint64_t server_id, struct slice digest);
+void operators_set_digest(struct replica *r, uint64_t server_id,
+                          struct slice digest);
 
 /* The leader's state for proposing transactions and barriers (propose.c). */
 struct proposals {
@@ -173,7 +174,8 @@ void learner_queue_discard_link(struct replica *r, uint64_t via);
 void learner_queue_clear(struct replica *r);
 /* Sends a REFUSED, SYNC_REPLY or REVALIDATE_REPLY message for each completed
  * barrier up to and including `number`. Each message carries the given zxid. */
-void learner_queue_send_replies(struct replica *r, uint64_t number, zxid_t zxid);
+void learner_queue_send_replies(struct replica *r, uint64_t number,
+                                zxid_t zxid);
 
 /* ---- members_record.c */
 /* Stores a membership record that was applied or loaded, so that later
@@ -199,7 +201,7 @@ bool propose_accepts_requests(const struct replica *r);
 /* Initializes the context for preparing the next transaction on behalf of
  * origin. */
 void propose_init_context(const struct replica *r, const struct origin *origin,
-                     struct prep_context *context);
+                          struct prep_context *context);
 /* Checks a request, and either proposes its transaction or rejects the request.
  * Returns false without doing anything if the request is a multi that cannot be
  * prepared in one step. */
@@ -218,10 +220,11 @@ void propose_members(struct replica *r, const struct members *members,
 /* Replies to a request with the given result code without proposing a
  * transaction, using a barrier to keep the reply in order. */
 void propose_rejection(struct replica *r, const struct origin *origin,
-                     enum zk_code code);
+                       enum zk_code code);
 /* Returns the encoded author (the "who" field) for a transaction from origin.
  * The result is allocated in r->arena. */
-struct slice propose_encode_author(struct replica *r, const struct origin *origin);
+struct slice propose_encode_author(struct replica *r,
+                                   const struct origin *origin);
 /* Proposes closing a session. `by` is the administrator who requested it, or
  * NULL if the session has expired. */
 void propose_close(struct replica *r, struct session *session,
@@ -254,12 +257,13 @@ void members_set_own_host(struct replica *r, struct slice host);
 /* Records a learner's protocol version when its link comes up, or 0 when it
  * goes down. */
 void members_set_peer_version(struct replica *r, uint64_t server_id,
-                          uint32_t version);
+                              uint32_t version);
 /* Returns true if the member has an up-to-date copy of the data. */
 bool members_is_synced(const struct replica *r, uint64_t id);
 /* Returns true if every member that must read the record of this change is
  * synchronized and runs a release that supports membership records. */
-bool members_all_support_change(const struct replica *r, const struct members *change);
+bool members_all_support_change(const struct replica *r,
+                                const struct members *change);
 /* Returns true if a membership record may be written. This is the case if one
  * exists already, or if all members support such records and none has data from
  * an older release. */
@@ -283,16 +287,17 @@ void members_finalize_change(struct replica *r);
 
 /* ---- members_change.c */
 /* Handles a reconfig request on the leader, and either starts the membership
- * change or rejects the request. members_handle_request() does the same for Corral's own
- * members request. */
+ * change or rejects the request. members_handle_request() does the same for
+ * Corral's own members request. */
 void members_reconfig(struct replica *r, const struct origin *origin,
                       const struct zk_reconfig_request *request);
 void members_handle_request(struct replica *r, const struct origin *origin,
-                 const struct zk_members_request *request);
+                            const struct zk_members_request *request);
 
 /* ---- owner.c: the server and connection that own a session */
 /* Returns the origin of a REQUEST or SYNC_REQUEST message. */
-struct origin owner_origin_from_msg(uint64_t server_id, const struct peer_msg *msg);
+struct origin owner_origin_from_msg(uint64_t server_id,
+                                    const struct peer_msg *msg);
 /* These functions run on the leader, and open, resume and reclaim sessions for
  * the clients of any server. */
 void owner_on_open(struct replica *r, uint64_t server_id,
@@ -306,11 +311,11 @@ void owner_on_reclaim(struct replica *r, uint64_t server_id,
  * originating server, or closes the connection if it is local, and returns
  * false. */
 bool owner_check_request(struct replica *r, struct session *session,
-                   const struct origin *origin);
+                         const struct origin *origin);
 /* Extends the sessions named in a request that is about to be queued, because
  * its link may close before the request is processed. */
 void owner_touch_sessions(struct replica *r, uint64_t server_id,
-                 const struct peer_msg *msg);
+                          const struct peer_msg *msg);
 /* Resets the session owners at the start of a leadership, when only this
  * server's own connections are known. */
 void owner_reset_for_new_leader(struct replica *r);
@@ -340,7 +345,8 @@ void role_set_serving(struct replica *r, bool serving);
 /* ---- from_learners.c */
 /* Handles a message from a learner. `via` is the learner on whose link the
  * message arrived. msg is borrowed. */
-void from_learner_handle_message(struct replica *r, uint64_t via, const struct peer_msg *msg);
+void from_learner_handle_message(struct replica *r, uint64_t via,
+                                 const struct peer_msg *msg);
 bool from_learners_due(const struct replica *r);
 void from_learners_process_queue(struct replica *r);
 

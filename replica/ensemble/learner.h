@@ -55,7 +55,8 @@ struct digests {
 /* Records a server's protocol version when its link comes up. The version is
  * remembered while the server is down, because the server will later need to
  * read everything that is written in the meantime. */
-void peer_record_version(struct replica *r, uint64_t server_id, uint32_t version);
+void peer_record_version(struct replica *r, uint64_t server_id,
+                         uint32_t version);
 bool peer_is_older(const struct replica *r, uint64_t server_id,
                    uint32_t version);
 /* Returns true if no member is known to use a protocol older than version. */
@@ -65,7 +66,7 @@ uint32_t peer_payload_max(const struct replica *r);
 /* Returns false if the leader's release does not support the request, or one of
  * its operations in the case of a multi. */
 bool leader_supports_request(const struct replica *r,
-                  const struct client_request *request);
+                             const struct client_request *request);
 /* Queues a replica-level (non-zab) message on the quorum link: to the leader on
  * a learner, or to a synchronized learner on the leader. The caller must fill
  * in the returned message before adding another effect. */
@@ -75,10 +76,10 @@ struct peer_msg *peer_send(struct replica *r, uint64_t server_id,
  * which is either the recipient or the recipient's observer master. Only the
  * leader calls this function. */
 struct peer_msg *peer_send_via(struct replica *r, uint64_t server_id,
-                              uint64_t via, enum peer_msg_type type);
+                               uint64_t via, enum peer_msg_type type);
 /* Attaches a payload to a message, and takes ownership of the payload. */
 void peer_attach_payload(struct replica *r, struct peer_msg *msg,
-                  struct blob *payload);
+                         struct blob *payload);
 /* Queues a zab message. Consecutive PROPOSE, INFORM, ACK or COMMIT messages for
  * the same recipients are merged into one. */
 void peer_send_zab_message(struct replica *r, const struct zab_effect *effect);
@@ -88,19 +89,25 @@ void observer_master_init(struct replica *r);
 void observer_master_finish(struct replica *r);
 /* Handles an input from an observer's link. Returns true if the input was
  * consumed, or false if the caller must process it too. */
-bool observer_master_handle_input(struct replica *r, const struct replica_input *input);
+bool observer_master_handle_input(struct replica *r,
+                                  const struct replica_input *input);
 void observer_master_tick(struct replica *r);
 /* Passes a ZAB_IN_RESULT, ZAB_IN_PURGED or ZAB_IN_CHECKPOINT input to the
  * observer master. */
-void observer_master_on_disk_event(struct replica *r, const struct zab_input *input);
-void observer_master_forward_txn(struct replica *r, zxid_t zxid, struct blob *payload);
+void observer_master_on_disk_event(struct replica *r,
+                                   const struct zab_input *input);
+void observer_master_forward_txn(struct replica *r, zxid_t zxid,
+                                 struct blob *payload);
 /* Stops acting as an observer master and disconnects the observers. `why` is
  * the reason for the log. */
 void observer_master_stop(struct replica *r, const char *why);
 /* Forwards a reply from the leader to the observer that it is addressed to.
- * observer_master_forward_digest() forwards the leader's digest to all synchronized observers. */
-void observer_master_forward_reply(struct replica *r, const struct peer_msg *msg);
-void observer_master_forward_digest(struct replica *r, const struct peer_msg *msg);
+ * observer_master_forward_digest() forwards the leader's digest to all
+ * synchronized observers. */
+void observer_master_forward_reply(struct replica *r,
+                                   const struct peer_msg *msg);
+void observer_master_forward_digest(struct replica *r,
+                                    const struct peer_msg *msg);
 zxid_t observer_master_purge_limit(const struct replica *r);
 /* Returns the number of synchronized observers that this follower serves. */
 unsigned observer_master_synced_count(const struct replica *r);
@@ -122,8 +129,8 @@ bool status_disk_low(const struct replica *r);
 /* ---- to_leader.c */
 /* Proposes or rejects a write request. Only the leader calls this function. */
 void leader_handle_request(struct replica *r, const struct origin *origin,
-                         const struct client_request *request,
-                         struct slice frame);
+                           const struct client_request *request,
+                           struct slice frame);
 /* Returns true if a request can be submitted now, either because this server is
  * the leader and accepts requests or because its link to the leader has
  * capacity. */

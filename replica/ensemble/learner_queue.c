@@ -79,12 +79,14 @@ void learner_queue_add(struct replica *r, uint64_t server_id, uint64_t via,
         r->learners.bytes[server_id] += blob_bytes(remote->payload).len;
     }
     if (msg->type == PEER_REQUEST) {
-        remote->auth = duplicate_auth(msg->request.auth, msg->request.auth_count);
+        remote->auth =
+            duplicate_auth(msg->request.auth, msg->request.auth_count);
         remote->msg.request.auth = remote->auth;
     }
 }
 
-static void subtract_from_totals(struct replica *r, const struct learner_request *remote)
+static void subtract_from_totals(struct replica *r,
+                                 const struct learner_request *remote)
 {
     r->learners.counts[remote->server_id]--;
     if (remote->payload != NULL) {
@@ -125,15 +127,15 @@ void learner_queue_discard_link(struct replica *r, uint64_t via)
 }
 
 static void send_barrier_reply(struct replica *r, const struct barrier *barrier,
-                        zxid_t zxid)
+                               zxid_t zxid)
 {
     static const enum peer_msg_type types[] = {
         [BARRIER_REFUSED] = PEER_REFUSED,
         [BARRIER_SYNC] = PEER_SYNC_REPLY,
         [BARRIER_SESSION] = PEER_REVALIDATE_REPLY,
     };
-    struct peer_msg *msg =
-        peer_send_via(r, barrier->origin_id, barrier->via, types[barrier->kind]);
+    struct peer_msg *msg = peer_send_via(r, barrier->origin_id, barrier->via,
+                                         types[barrier->kind]);
 
     switch (barrier->kind) {
         case BARRIER_REFUSED:

@@ -64,7 +64,7 @@ uint32_t replica_min_peer_version(const struct replica *r)
 }
 
 void members_set_peer_version(struct replica *r, uint64_t server_id,
-                          uint32_t version)
+                              uint32_t version)
 {
     size_t index = zab_member_index(r->zab, server_id);
 
@@ -78,7 +78,7 @@ void members_set_peer_version(struct replica *r, uint64_t server_id,
  * exempt, because the other servers reject it if it returns with an older
  * release. */
 static bool must_read_record(const struct replica *r, size_t slot,
-                      const struct members *change)
+                             const struct members *change)
 {
     uint64_t id = zab_member_id(r->zab, slot);
     const struct member *old = members_find(&change->old, id);
@@ -98,7 +98,8 @@ bool members_is_synced(const struct replica *r, uint64_t id)
     struct zab_learner_status learner;
 
     return id == r->self_id ||
-           (index != SIZE_MAX && zab_get_learner_status(r->zab, index, &learner) &&
+           (index != SIZE_MAX &&
+            zab_get_learner_status(r->zab, index, &learner) &&
             (learner.synced || learner.fed));
 }
 
@@ -114,7 +115,8 @@ static bool can_read_record(const struct replica *r, size_t slot)
                             r->members.versions[slot] >= PEER_VERSION_MEMBERS));
 }
 
-bool members_all_support_change(const struct replica *r, const struct members *change)
+bool members_all_support_change(const struct replica *r,
+                                const struct members *change)
 {
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
         if (must_read_record(r, i, change) && !can_read_record(r, i)) {
@@ -124,13 +126,15 @@ bool members_all_support_change(const struct replica *r, const struct members *c
     return true;
 }
 
-static bool all_data_ids_are_new(const struct replica *r, const struct members *change)
+static bool all_data_ids_are_new(const struct replica *r,
+                                 const struct members *change)
 {
     for (size_t i = 0; i < zab_slots_count(r->zab); i++) {
         struct zab_learner_status learner;
 
-        if (must_read_record(r, i, change) && zab_get_learner_status(r->zab, i, &learner) &&
-            !learner.fed && !members_data_id_is_new(learner.data)) {
+        if (must_read_record(r, i, change) &&
+            zab_get_learner_status(r->zab, i, &learner) && !learner.fed &&
+            !members_data_id_is_new(learner.data)) {
             return false;
         }
     }
@@ -140,7 +144,8 @@ static bool all_data_ids_are_new(const struct replica *r, const struct members *
 bool members_may_change(const struct replica *r, const struct members *change)
 {
     return r->members.record.payload != NULL ||
-           (members_all_support_change(r, change) && all_data_ids_are_new(r, change));
+           (members_all_support_change(r, change) &&
+            all_data_ids_are_new(r, change));
 }
 
 /* ---- /zookeeper/config ---- */
@@ -190,8 +195,9 @@ static struct slice own_config_text(struct replica *r)
     return own;
 }
 
-static enum zk_code prepare_config_update(struct replica *r, const struct origin *origin,
-                                 struct slice text, struct txn *txn)
+static enum zk_code prepare_config_update(struct replica *r,
+                                          const struct origin *origin,
+                                          struct slice text, struct txn *txn)
 {
     struct client_request request = {.op = ZK_OP_SET_DATA};
     struct prep_context context;
@@ -268,7 +274,7 @@ void members_begin_change(struct replica *r, const struct origin *origin,
  * change could not be committed, and an election would need both the old and
  * the new machine. */
 static bool has_replaced_data(const struct member *member,
-                         const struct zab_learner_status *learner)
+                              const struct zab_learner_status *learner)
 {
     return member->weight > 0 && member->data != 0 && learner->data != 0 &&
            learner->may_replace && learner->data != member->data;
@@ -277,7 +283,8 @@ static bool has_replaced_data(const struct member *member,
 /* Updates *member to what a membership record should contain for it, and
  * returns true if a new record is needed. The first record also admits the
  * servers that are waiting to join (joinEnsemble). */
-static bool update_member_for_record(const struct replica *r, struct member *member)
+static bool update_member_for_record(const struct replica *r,
+                                     struct member *member)
 {
     size_t index = zab_member_index(r->zab, member->id);
     struct zab_learner_status learner;
@@ -327,7 +334,7 @@ void members_on_record_applied(struct replica *r)
     r->role.successor = 0;
     if (r->role.leading) {
         replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_RESIGN,
-                                           .peer_id = successor});
+                                                .peer_id = successor});
     }
 }
 
@@ -357,8 +364,8 @@ void members_finalize_change(struct replica *r)
     origin.session_id = joint.session_id;
     origin.cxid = joint.cxid;
     members_text_print(&members.now, zab_next_zxid(r->zab), &text);
-    code =
-        prepare_config_update(r, &origin, arena_copy(r->arena, buf_bytes(&text)), &txn);
+    code = prepare_config_update(r, &origin,
+                                 arena_copy(r->arena, buf_bytes(&text)), &txn);
     buf_finish(&text);
     CHECK(code == ZK_OK);
     txn.request_op = ZK_OP_RECONFIG;

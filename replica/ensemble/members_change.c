@@ -47,7 +47,8 @@ static uint64_t parse_server_id(struct slice text)
 
 /* Returns true, and logs a warning, if a member's address is valid only on its
  * own machine, so that other servers could not reach it. */
-static bool has_unreachable_address(struct replica *r, const struct member_list *next)
+static bool has_unreachable_address(struct replica *r,
+                                    const struct member_list *next)
 {
     const struct member *member = members_find_unreachable(next);
 
@@ -76,13 +77,14 @@ static bool server_number_too_high(struct slice line)
         from--;
         digits++;
     }
-    return digits >= 3 && parse_server_id(slice_make(line.ptr + from, digits)) == 0;
+    return digits >= 3 &&
+           parse_server_id(slice_make(line.ptr + from, digits)) == 0;
 }
 
 /* Adds or replaces a member from a server line. Unlike in zoo.cfg, the line
  * must include a client port. */
 static enum zk_code add_member_from_line(struct replica *r, struct slice line,
-                         struct member_list *list)
+                                         struct member_list *list)
 {
     struct member member;
 
@@ -95,10 +97,9 @@ static enum zk_code add_member_from_line(struct replica *r, struct slice line,
     return ZK_OK;
 }
 
-static enum zk_code parse_incremental_reconfig(struct replica *r,
-                              const struct zk_reconfig_request *request,
-                              const struct member_list *now,
-                              struct member_list *next)
+static enum zk_code parse_incremental_reconfig(
+    struct replica *r, const struct zk_reconfig_request *request,
+    const struct member_list *now, struct member_list *next)
 {
     struct slice leaving = request->leaving, joining = request->joining;
 
@@ -132,13 +133,14 @@ static enum zk_code parse_incremental_reconfig(struct replica *r,
 }
 
 static enum zk_code parse_reconfig(struct replica *r,
-                                  const struct zk_reconfig_request *request,
-                                  const struct member_list *now,
-                                  struct member_list *next)
+                                   const struct zk_reconfig_request *request,
+                                   const struct member_list *now,
+                                   struct member_list *next)
 {
     const char *wrong;
 
-    if (server_list_is_too_long(r, request->joining) || server_list_is_too_long(r, request->leaving) ||
+    if (server_list_is_too_long(r, request->joining) ||
+        server_list_is_too_long(r, request->leaving) ||
         server_list_is_too_long(r, request->members)) {
         return ZK_BAD_ARGUMENTS;
     }
@@ -168,7 +170,7 @@ static bool any_server_number_too_high(struct slice joining)
  * so that a previous machine with the same server number cannot vote if it is
  * switched on again. */
 static uint64_t choose_voter_data_id(const struct replica *r, uint64_t id,
-                        const struct member *before)
+                                     const struct member *before)
 {
     size_t index = zab_member_index(r->zab, id);
     struct zab_learner_status learner;
@@ -184,8 +186,9 @@ static uint64_t choose_voter_data_id(const struct replica *r, uint64_t id,
 /* Binds the voters in the new member list to their data IDs, which a reconfig
  * request does not specify. Existing voters that have no data ID are left
  * unbound. */
-static void bind_voters_to_data(const struct replica *r, const struct member_list *now,
-                      struct member_list *next)
+static void bind_voters_to_data(const struct replica *r,
+                                const struct member_list *now,
+                                struct member_list *next)
 {
     struct member *items = ARENA_NEW(r->arena, struct member, next->count + 1);
 
@@ -211,7 +214,8 @@ static size_t count_voters(const struct member_list *list)
     return voters;
 }
 
-static bool may_write_config_znode(struct replica *r, const struct origin *origin)
+static bool may_write_config_znode(struct replica *r,
+                                   const struct origin *origin)
 {
     struct prep_context context;
 
@@ -280,8 +284,9 @@ static bool request_has_server_lines(const struct zk_members_request *request)
 /* Returns true if all new voters are synchronized and the new members can form
  * a quorum. Without this check, growing from one server to two would block all
  * writes until the new server had caught up. */
-static bool new_voters_are_ready(const struct replica *r, const struct member_list *now,
-                      const struct member_list *next)
+static bool new_voters_are_ready(const struct replica *r,
+                                 const struct member_list *now,
+                                 const struct member_list *next)
 {
     for (size_t i = 0; i < next->count; i++) {
         const struct member *member = &next->items[i];
@@ -307,8 +312,9 @@ static bool all_have_addresses(const struct member_list *list)
 
 /* Fills in the attributes that a server line does not contain: the member's
  * group, and a voter's weight and data ID. */
-static void inherit_member_attributes(const struct replica *r, const struct member_list *list,
-                      struct member *member)
+static void inherit_member_attributes(const struct replica *r,
+                                      const struct member_list *list,
+                                      struct member *member)
 {
     const struct member *before = members_find(list, member->id);
 
@@ -338,15 +344,16 @@ static bool all_voters_have_group(const struct member_list *list)
 }
 
 static enum zk_code apply_server_list(struct replica *r,
-                                 const struct zk_members_request *request,
-                                 struct member_list *next)
+                                      const struct zk_members_request *request,
+                                      struct member_list *next)
 {
     struct slice rest = request->servers;
 
     if (request->action == ZK_MEMBERS_UPGRADE) {
         return ZK_OK;
     }
-    if ((!request_has_server_lines(request) && request->action != ZK_MEMBERS_REMOVE) ||
+    if ((!request_has_server_lines(request) &&
+         request->action != ZK_MEMBERS_REMOVE) ||
         server_list_is_too_long(r, request->servers)) {
         return ZK_BAD_ARGUMENTS;
     }
@@ -384,8 +391,8 @@ static enum zk_code apply_server_list(struct replica *r,
 /* Validates the target of a leadership transfer. The request is answered by a
  * no-op membership change, after which this leader resigns. */
 static enum zk_code validate_successor(const struct replica *r,
-                                   const struct zk_members_request *request,
-                                   const struct member_list *now)
+                                       const struct zk_members_request *request,
+                                       const struct member_list *now)
 {
     uint64_t id = parse_server_id(request->servers);
     const struct member *member = members_find(now, id);
@@ -402,22 +409,22 @@ static enum zk_code validate_successor(const struct replica *r,
 /* Returns true if the member's current data will hold its vote after this
  * change. */
 static bool current_data_keeps_vote(const struct replica *r, uint64_t id,
-                     const struct members *change)
+                                    const struct members *change)
 {
     const struct member *member = members_find(&change->now, id);
     size_t index = zab_member_index(r->zab, id);
     struct zab_learner_status learner;
 
     return member == NULL || member->data == 0 || index == SIZE_MAX ||
-           !zab_get_learner_status(r->zab, index, &learner) || learner.data == 0 ||
-           learner.data == member->data;
+           !zab_get_learner_status(r->zab, index, &learner) ||
+           learner.data == 0 || learner.data == member->data;
 }
 
 /* Returns true if the request names an existing member whose new machine is not
  * yet synchronized or cannot receive the vote now. */
 static bool names_unsynced_member(const struct replica *r,
-                         const struct zk_members_request *request,
-                         const struct members *change)
+                                  const struct zk_members_request *request,
+                                  const struct members *change)
 {
     struct slice rest = request->servers;
 
@@ -438,9 +445,10 @@ static bool names_unsynced_member(const struct replica *r,
 
 /* Validates a members request and fills in change->now with the resulting
  * members. */
-static enum zk_code validate_members_request(struct replica *r, const struct origin *origin,
-                          const struct zk_members_request *request,
-                          struct members *change)
+static enum zk_code
+validate_members_request(struct replica *r, const struct origin *origin,
+                         const struct zk_members_request *request,
+                         struct members *change)
 {
     const struct member_list *now = &change->old;
     struct member_list *next = &change->now;
@@ -458,8 +466,9 @@ static enum zk_code validate_members_request(struct replica *r, const struct ori
         return ZK_BAD_VERSION;
     }
     *next = *now;
-    code = request->action == ZK_MEMBERS_LEAD ? validate_successor(r, request, now)
-                                              : apply_server_list(r, request, next);
+    code = request->action == ZK_MEMBERS_LEAD
+               ? validate_successor(r, request, now)
+               : apply_server_list(r, request, next);
     if (code != ZK_OK) {
         return code;
     }
@@ -468,7 +477,8 @@ static enum zk_code validate_members_request(struct replica *r, const struct ori
             : !members_may_change(r, change)) {
         /* Report a missing quorum if the only problem may be that the new
          * machine is not synchronized yet. */
-        return r->config.data_is_new && names_unsynced_member(r, request, change)
+        return r->config.data_is_new &&
+                       names_unsynced_member(r, request, change)
                    ? ZK_NEW_CONFIG_NO_QUORUM
                    : ZK_RECONFIG_DISABLED;
     }
@@ -477,14 +487,15 @@ static enum zk_code validate_members_request(struct replica *r, const struct ori
         return ZK_NEW_CONFIG_NO_QUORUM;
     }
     if (count_voters(next) == 0 || members_count(change) > MEMBERS_RECORD_MAX ||
-        !all_have_addresses(next) || has_unreachable_address(r, next) || !all_voters_have_group(next)) {
+        !all_have_addresses(next) || has_unreachable_address(r, next) ||
+        !all_voters_have_group(next)) {
         return ZK_BAD_ARGUMENTS;
     }
     return new_voters_are_ready(r, now, next) ? ZK_OK : ZK_NEW_CONFIG_NO_QUORUM;
 }
 
 void members_handle_request(struct replica *r, const struct origin *origin,
-                 const struct zk_members_request *request)
+                            const struct zk_members_request *request)
 {
     struct members change = {.old = {0}};
     enum zk_code code;

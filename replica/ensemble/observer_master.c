@@ -51,9 +51,8 @@ static uint64_t slots_to_member_bitmap(const struct replica *r, uint64_t slots)
 
     for (size_t i = 0; i < MEMBERS_MAX && slots >> i != 0; i++) {
         if ((slots >> i & 1) != 0) {
-            members |=
-                UINT64_C(1)
-                << zab_member_index(r->zab, zab_member_id(r->observer_master->zab, i));
+            members |= UINT64_C(1) << zab_member_index(
+                           r->zab, zab_member_id(r->observer_master->zab, i));
         }
     }
     return members;
@@ -67,7 +66,7 @@ static void drop_observers(struct replica *r, const struct zab_effect *effect)
     for (size_t i = 0; i < MEMBERS_MAX; i++) {
         if ((members >> i & 1) != 0) {
             peer_drop_link(r, PEER_LINK_LEARNER, zab_member_id(r->zab, i),
-                        effect->why);
+                           effect->why);
         }
     }
 }
@@ -116,7 +115,8 @@ static void step_observer_zab(struct replica *r, const struct zab_input *input)
     }
 }
 
-static void on_observer_link_up(struct replica *r, const struct replica_input *input)
+static void on_observer_link_up(struct replica *r,
+                                const struct replica_input *input)
 {
     struct zab_input in = {.type = ZAB_IN_PEER_UP,
                            .link = PEER_LINK_LEARNER,
@@ -125,13 +125,15 @@ static void on_observer_link_up(struct replica *r, const struct replica_input *i
     replica_step_zab(r, &in);
     if (!can_serve_observers(r)) {
         peer_drop_link(r, PEER_LINK_LEARNER, input->peer_id,
-                    "we cannot feed it: we do not follow");
+                       "we cannot feed it: we do not follow");
         return;
     }
     if (r->observer_master->zab == NULL) {
-        r->observer_master->zab = zab_observer_master_create(r->zab, r->zxid_delivered, r->observer_master->seq);
+        r->observer_master->zab = zab_observer_master_create(
+            r->zab, r->zxid_delivered, r->observer_master->seq);
     }
-    r->observer_master->links |= UINT64_C(1) << zab_member_index(r->zab, input->peer_id);
+    r->observer_master->links |= UINT64_C(1)
+                                 << zab_member_index(r->zab, input->peer_id);
     step_observer_zab(r, &in);
 }
 
@@ -141,10 +143,10 @@ static void on_observer_link_down(struct replica *r, size_t index)
 
     if ((r->observer_master->links & bit) != 0) {
         r->observer_master->links &= ~bit;
-        step_observer_zab(r,
-                  &(struct zab_input){.type = ZAB_IN_PEER_DOWN,
-                                      .link = PEER_LINK_LEARNER,
-                                      .peer_id = zab_member_id(r->zab, index)});
+        step_observer_zab(
+            r, &(struct zab_input){.type = ZAB_IN_PEER_DOWN,
+                                   .link = PEER_LINK_LEARNER,
+                                   .peer_id = zab_member_id(r->zab, index)});
     }
 }
 
@@ -167,7 +169,8 @@ static void copy_auth(struct replica *r, struct peer_msg *msg)
     msg->request.auth = auth;
 }
 
-void observer_master_forward_reply(struct replica *r, const struct peer_msg *msg)
+void observer_master_forward_reply(struct replica *r,
+                                   const struct peer_msg *msg)
 {
     size_t index = zab_member_index(r->zab, msg->observer);
     struct replica_effect *effect;
@@ -189,7 +192,7 @@ void observer_master_forward_reply(struct replica *r, const struct peer_msg *msg
  * else the error to reply with. The observer cannot check this itself, because
  * it knows only this server's protocol version. */
 static enum zk_code check_leader_support(const struct replica *r,
-                                  const struct peer_msg *msg)
+                                         const struct peer_msg *msg)
 {
     struct slice frame = blob_bytes(msg->payloads[0]);
     struct client_request request;
@@ -235,7 +238,8 @@ static void forward_to_leader(struct replica *r, uint64_t observer_id,
     }
 }
 
-static void handle_observer_message(struct replica *r, const struct replica_input *input)
+static void handle_observer_message(struct replica *r,
+                                    const struct replica_input *input)
 {
     const struct peer_msg *msg = input->message;
 
@@ -244,13 +248,13 @@ static void handle_observer_message(struct replica *r, const struct replica_inpu
     }
     if (!peer_msg_is_for_replica(msg->type)) {
         step_observer_zab(r, &(struct zab_input){.type = ZAB_IN_MESSAGE,
-                                         .link = PEER_LINK_LEARNER,
-                                         .peer_id = input->peer_id,
-                                         .message = msg});
+                                                 .link = PEER_LINK_LEARNER,
+                                                 .peer_id = input->peer_id,
+                                                 .message = msg});
     } else if (!zab_peer_synced(r->observer_master->zab, input->peer_id) ||
                msg->observer != 0) {
         peer_drop_link(r, PEER_LINK_LEARNER, input->peer_id,
-                    "a request before the observer was synced");
+                       "a request before the observer was synced");
     } else if (zab_peer_synced(r->zab, zab_leader_id(r->zab))) {
         /* Forward the message only while the leader is reachable. If the leader
          * has been lost, the observer's link is about to be closed anyway. */
@@ -258,7 +262,8 @@ static void handle_observer_message(struct replica *r, const struct replica_inpu
     }
 }
 
-bool observer_master_handle_input(struct replica *r, const struct replica_input *input)
+bool observer_master_handle_input(struct replica *r,
+                                  const struct replica_input *input)
 {
     size_t index = zab_member_index(r->zab, input->peer_id);
 
@@ -266,7 +271,8 @@ bool observer_master_handle_input(struct replica *r, const struct replica_input 
         return false;
     }
     if (input->type == REPLICA_PEER_MESSAGE) {
-        if (index == SIZE_MAX || (r->observer_master->links >> index & 1) == 0) {
+        if (index == SIZE_MAX ||
+            (r->observer_master->links >> index & 1) == 0) {
             return false;
         }
         handle_observer_message(r, input);
@@ -292,7 +298,8 @@ void observer_master_tick(struct replica *r)
     }
 }
 
-void observer_master_on_disk_event(struct replica *r, const struct zab_input *input)
+void observer_master_on_disk_event(struct replica *r,
+                                   const struct zab_input *input)
 {
     if (r->observer_master->zab != NULL) {
         step_observer_zab(r, input);
@@ -304,26 +311,31 @@ void observer_master_stop(struct replica *r, const char *why)
     if (r->observer_master->zab == NULL) {
         return;
     }
-    zab_observer_master_stop(r->observer_master->zab, why, &r->observer_master->effects);
+    zab_observer_master_stop(r->observer_master->zab, why,
+                             &r->observer_master->effects);
     route_effects(r);
-    r->observer_master->seq = zab_observer_master_store_seq(r->observer_master->zab);
+    r->observer_master->seq =
+        zab_observer_master_store_seq(r->observer_master->zab);
     zab_destroy(r->observer_master->zab);
     r->observer_master->zab = NULL;
 }
 
-void observer_master_forward_txn(struct replica *r, zxid_t zxid, struct blob *payload)
+void observer_master_forward_txn(struct replica *r, zxid_t zxid,
+                                 struct blob *payload)
 {
     if (r->observer_master->zab == NULL) {
         return;
     }
-    if (zab_observer_master_forward(r->observer_master->zab, zxid, payload, &r->observer_master->effects)) {
+    if (zab_observer_master_forward(r->observer_master->zab, zxid, payload,
+                                    &r->observer_master->effects)) {
         route_effects(r);
     } else {
         observer_master_stop(r, "the epoch has changed");
     }
 }
 
-void observer_master_forward_digest(struct replica *r, const struct peer_msg *msg)
+void observer_master_forward_digest(struct replica *r,
+                                    const struct peer_msg *msg)
 {
     uint64_t members;
     struct replica_effect *effect;
@@ -331,7 +343,8 @@ void observer_master_forward_digest(struct replica *r, const struct peer_msg *ms
     if (r->observer_master->zab == NULL) {
         return;
     }
-    members = slots_to_member_bitmap(r, zab_synced_learners(r->observer_master->zab));
+    members =
+        slots_to_member_bitmap(r, zab_synced_learners(r->observer_master->zab));
     if (members != 0) {
         effect = effect_push(r, REPLICA_SEND_PEER);
         effect->link = PEER_LINK_LEARNER;
@@ -344,12 +357,15 @@ void observer_master_forward_digest(struct replica *r, const struct peer_msg *ms
 
 zxid_t observer_master_purge_limit(const struct replica *r)
 {
-    return r->observer_master->zab == NULL ? UINT64_MAX : zab_max_purgeable_zxid(r->observer_master->zab);
+    return r->observer_master->zab == NULL
+               ? UINT64_MAX
+               : zab_max_purgeable_zxid(r->observer_master->zab);
 }
 
 unsigned observer_master_synced_count(const struct replica *r)
 {
-    return r->observer_master->zab == NULL ? 0
-                                : (unsigned)__builtin_popcountll(
-                                      zab_synced_learners(r->observer_master->zab));
+    return r->observer_master->zab == NULL
+               ? 0
+               : (unsigned)__builtin_popcountll(
+                     zab_synced_learners(r->observer_master->zab));
 }

@@ -19,7 +19,8 @@ void route_finish(struct replica *r)
     mem_free(r->route.effects.items);
 }
 
-static void route_link_effect(struct replica *r, const struct zab_effect *effect)
+static void route_link_effect(struct replica *r,
+                              const struct zab_effect *effect)
 {
     struct replica_effect *out =
         effect_push(r, effect->type == ZAB_CONNECT ? REPLICA_CONNECT_PEER
@@ -40,8 +41,8 @@ static void route_link_effect(struct replica *r, const struct zab_effect *effect
     }
 }
 
-static struct queued_effect *enqueue_effect(struct replica *r,
-                                     enum zab_effect_type type, uint64_t value)
+static struct queued_effect *
+enqueue_effect(struct replica *r, enum zab_effect_type type, uint64_t value)
 {
     struct queued_effect *queued = ring_push(&r->route.queue);
 
@@ -153,10 +154,10 @@ void replica_step_zab(struct replica *r, const struct zab_input *input)
 }
 
 void peer_drop_link(struct replica *r, enum peer_link link, uint64_t peer_id,
-                 const char *why)
+                    const char *why)
 {
     replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_PROTOCOL_ERROR,
-                                       .link = link,
-                                       .peer_id = peer_id,
-                                       .why = why});
+                                            .link = link,
+                                            .peer_id = peer_id,
+                                            .why = why});
 }

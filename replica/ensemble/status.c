@@ -24,7 +24,8 @@ void status_reset(struct replica *r)
 
 /* Encodes the live sessions for a STATUS message. Protocol version 1 carries
  * only the session IDs, without attachments. */
-static struct blob *encode_status_payload(const struct replica *r, struct slice touched)
+static struct blob *encode_status_payload(const struct replica *r,
+                                          struct slice touched)
 {
     size_t count = touched.len / PEER_STATUS_OWNED_SIZE;
     struct blob *payload;
@@ -69,7 +70,9 @@ static void send_status(struct replica *r)
         msg->status.identity = r->identities.for_status;
         msg->status.owned = size > 0 && r->status.version >= PEER_VERSION_OWNED;
         if (size > 0) {
-            peer_attach_payload(r, msg, encode_status_payload(r, slice_make(touched.ptr, size)));
+            peer_attach_payload(
+                r, msg,
+                encode_status_payload(r, slice_make(touched.ptr, size)));
         }
         touched = slice_after(touched, size);
     } while (touched.len > 0);
@@ -98,7 +101,8 @@ static void keep_alive_conn_list(struct replica *r, const struct list *conns)
 static void keep_alive_fair_queues(struct replica *r, const struct list *queues)
 {
     LIST_EACH (queues, at, after) {
-        keep_alive_conn_list(r, &LIST_ENTRY(at, struct identity_queue, link)->conns);
+        keep_alive_conn_list(
+            r, &LIST_ENTRY(at, struct identity_queue, link)->conns);
     }
 }
 
@@ -215,8 +219,9 @@ void status_tick(struct replica *r)
 
 /* Extends a session if the report comes from its current owner. Protocol
  * version 1 identifies only the server, so by_attachment is false for it. */
-static void touch_reported_session(struct replica *r, const struct origin *origin,
-                  bool by_attachment)
+static void touch_reported_session(struct replica *r,
+                                   const struct origin *origin,
+                                   bool by_attachment)
 {
     struct session *session = session_find(r->sessions, origin->session_id);
 
@@ -226,7 +231,8 @@ static void touch_reported_session(struct replica *r, const struct origin *origi
     }
 }
 
-static void record_learner_disk_state(struct replica *r, uint64_t server_id, bool low)
+static void record_learner_disk_state(struct replica *r, uint64_t server_id,
+                                      bool low)
 {
     uint64_t bit = UINT64_C(1) << zab_member_index(r->zab, server_id);
 

@@ -24,8 +24,8 @@ bool to_leader_can_send(const struct replica *r)
 }
 
 void leader_handle_request(struct replica *r, const struct origin *origin,
-                         const struct client_request *request,
-                         struct slice frame)
+                           const struct client_request *request,
+                           struct slice frame)
 {
     if (request->op == ZK_OP_RECONFIG && !origin->session_closing) {
         members_reconfig(r, origin, &request->reconfig);

@@ -7,9 +7,11 @@
  * delayed. */
 #define MERGED_BYTES_MAX ((size_t)256 * 1024)
 
-void peer_record_version(struct replica *r, uint64_t server_id, uint32_t version)
+void peer_record_version(struct replica *r, uint64_t server_id,
+                         uint32_t version)
 {
-    r->members.last_versions[server_id] = (uint8_t)max_size(version, PEER_VERSION_MIN);
+    r->members.last_versions[server_id] =
+        (uint8_t)max_size(version, PEER_VERSION_MIN);
     r->members.any_older |= version < PEER_VERSION_MAX;
 }
 
@@ -31,7 +33,8 @@ bool peers_support_version(const struct replica *r, uint32_t version)
     return true;
 }
 
-bool leader_supports_request(const struct replica *r, const struct client_request *request)
+bool leader_supports_request(const struct replica *r,
+                             const struct client_request *request)
 {
     if (r->role.leading || r->status.version >= PEER_VERSION_CHECK_STAT) {
         return true;
@@ -51,7 +54,7 @@ bool leader_supports_request(const struct replica *r, const struct client_reques
 uint32_t peer_payload_max(const struct replica *r)
 {
     return (peers_support_version(r, PEER_VERSION_LONG) ? PEER_FRAME_SIZE_MAX
-                                              : PEER_FRAME_SIZE_OLD) -
+                                                        : PEER_FRAME_SIZE_OLD) -
            PEER_HEADER_RESERVE;
 }
 
@@ -70,7 +73,7 @@ struct peer_msg *peer_send(struct replica *r, uint64_t server_id,
 }
 
 struct peer_msg *peer_send_via(struct replica *r, uint64_t server_id,
-                              uint64_t via, enum peer_msg_type type)
+                               uint64_t via, enum peer_msg_type type)
 {
     struct peer_msg *msg = peer_send(r, via, type);
 
@@ -78,7 +81,8 @@ struct peer_msg *peer_send_via(struct replica *r, uint64_t server_id,
     return msg;
 }
 
-void peer_attach_payload(struct replica *r, struct peer_msg *msg, struct blob *payload)
+void peer_attach_payload(struct replica *r, struct peer_msg *msg,
+                         struct blob *payload)
 {
     msg->payloads = ARENA_NEW(r->out->bytes, struct blob *, 1);
     msg->payloads[0] = payload;
@@ -119,7 +123,8 @@ static bool merge_payloads(struct replica *r, struct peer_msg *last,
         return false;
     }
     if (capacity > payloads_capacity(count)) {
-        struct blob **payloads = ARENA_NEW(r->out->bytes, struct blob *, capacity);
+        struct blob **payloads =
+            ARENA_NEW(r->out->bytes, struct blob *, capacity);
 
         memcpy(payloads, last->payloads, count * sizeof(struct blob *));
         last->payloads = payloads;
@@ -134,7 +139,8 @@ static bool merge_payloads(struct replica *r, struct peer_msg *last,
 /* Merges a message into the previous one if possible, and returns true on
  * success. ACK and COMMIT are cumulative, and proposals with consecutive zxids
  * can share a message. */
-static bool merge_with_previous_message(struct replica *r, const struct zab_effect *effect)
+static bool merge_with_previous_message(struct replica *r,
+                                        const struct zab_effect *effect)
 {
     const struct peer_msg *next = &effect->message;
     struct replica_effect *last;

@@ -101,7 +101,7 @@ void find_tick(struct replica *r)
 /* Returns the connection's walk with this ID, or NULL if the walk has ended or
  * belongs to another connection. */
 static struct find_walk *resume_walk(struct replica *r, const struct conn *conn,
-                                int64_t id)
+                                     int64_t id)
 {
     for (size_t i = 0; i < WALKS_MAX; i++) {
         struct find_walk *walk = &r->finds->walks[i];
@@ -112,7 +112,7 @@ static struct find_walk *resume_walk(struct replica *r, const struct conn *conn,
             if (!walk->cursor.lost &&
                 (walk->cursor.next == NULL || !fences_exist(r->fences.table) ||
                  fence_permits(r, conn, znode_path(walk->cursor.root, r->arena),
-                            ZK_PERM_READ))) {
+                               ZK_PERM_READ))) {
                 return walk;
             }
             walk_end(walk);
@@ -124,7 +124,7 @@ static struct find_walk *resume_walk(struct replica *r, const struct conn *conn,
 /* Starts a walk at root. Returns NULL if all slots are in use and none is idle
  * enough to evict. */
 static struct find_walk *begin_walk(struct replica *r, const struct conn *conn,
-                               const struct znode *root)
+                                    const struct znode *root)
 {
     struct find_walk *walk = &r->finds->walks[0];
 
@@ -249,7 +249,8 @@ static bool wants_name_lengths(const struct zk_find_request *request)
 
 /* Adds an entry for the znode to the reply and returns it, or returns NULL if
  * the reply is full. */
-static struct zk_found *add_result_entry(struct find_context *finding, const struct znode *node)
+static struct zk_found *add_result_entry(struct find_context *finding,
+                                         const struct znode *node)
 {
     size_t max = min_size(REPLY_MAX, finding->r->config.reply_size_max / 2);
     struct slice path = tree_path(finding->r->tree, node, finding->r->arena);
@@ -313,9 +314,11 @@ static bool visit_next_znode(struct find_context *finding)
         finding->sum = NULL;
     }
     znode_stat(node, &stat);
-    charge_search_work(finding, 1 + request->name.len * min_size(name.len, FIND_NAME_MAX) /
-                           COMPARED_PER_UNIT);
-    if (find_matches(request, name, find_kind_of_znode(node), readable ? &stat : NULL)) {
+    charge_search_work(finding, 1 + request->name.len *
+                                        min_size(name.len, FIND_NAME_MAX) /
+                                        COMPARED_PER_UNIT);
+    if (find_matches(request, name, find_kind_of_znode(node),
+                     readable ? &stat : NULL)) {
         search = search_data(finding, node);
         if (search == SEARCH_INCOMPLETE ||
             (search == SEARCH_FOUND && !record_match(finding, node))) {
@@ -349,13 +352,14 @@ static void continue_walk(struct find_context *finding)
 }
 
 enum zk_code find_handle_request(struct replica *r, struct conn *conn,
-                        const struct zk_find_request *request,
-                        struct zk_find_response *reply)
+                                 const struct zk_find_request *request,
+                                 struct zk_find_response *reply)
 {
     struct find_context finding = {.r = r,
-                              .conn = conn,
-                              .request = request,
-                              .units = max_size(max_znodes_per_step(r), 1)};
+                                   .conn = conn,
+                                   .request = request,
+                                   .units =
+                                       max_size(max_znodes_per_step(r), 1)};
     const struct znode *root;
     enum zk_code code;
 

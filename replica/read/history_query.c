@@ -7,7 +7,8 @@
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
-static enum zk_code authorize_history_request(struct replica *r, struct conn *conn,
+static enum zk_code
+authorize_history_request(struct replica *r, struct conn *conn,
                           const struct zk_history_request *request)
 {
     if (!history_request_valid(request)) {
@@ -49,18 +50,19 @@ static enum frame_outcome finish_redaction(struct replica *r, struct conn *conn,
 }
 
 enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
-                                const struct client_frame *frame)
+                                       const struct client_frame *frame)
 {
     struct history_client_query question = {.conn_id = conn_id(conn),
-                                        .frame = frame->bytes,
-                                        .auth = conn->auth.items,
-                                        .auth_count = conn->auth.count,
-                                        .now = r->zxid_delivered};
+                                            .frame = frame->bytes,
+                                            .auth = conn->auth.items,
+                                            .auth_count = conn->auth.count,
+                                            .now = r->zxid_delivered};
     struct client_request request;
     struct client_reply reply = {.code = ZK_MARSHALLING_ERROR};
     struct history_client_query *copy;
 
-    if (!conn_reply_queue_is_empty(conn) || conn->output >= r->config.output_mark) {
+    if (!conn_reply_queue_is_empty(conn) ||
+        conn->output >= r->config.output_mark) {
         return FRAME_DEFERRED;
     }
     if (conn->redaction != NULL) {
@@ -96,7 +98,8 @@ enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
     return FRAME_DEFERRED;
 }
 
-void history_query_complete(struct replica *r, struct conn *conn, struct slice packet)
+void history_query_complete(struct replica *r, struct conn *conn,
+                            struct slice packet)
 {
     struct client_reply reply = {.xid = (int32_t)bytes_load32(packet.ptr + 4),
                                  .op = ZK_OP_HISTORY,

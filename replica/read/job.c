@@ -82,7 +82,7 @@ static enum job_type job_type_for_op(enum zk_op op)
 }
 
 static struct list_version list_version_of(const struct replica *r,
-                                      const struct znode *node)
+                                           const struct znode *node)
 {
     return (struct list_version){znode_czxid(node), znode_pzxid(node),
                                  znode_aversion(node),
@@ -115,7 +115,8 @@ bool job_is_current(const struct replica *r)
         return true;
     }
     if (!lists_children(job) ||
-        read_lookup_znode(r, read_request_path(&job->request), &node) != ZK_OK) {
+        read_lookup_znode(r, read_request_path(&job->request), &node) !=
+            ZK_OK) {
         return false;
     }
     now = list_version_of(r, node);
@@ -152,7 +153,8 @@ void read_job_begin(struct replica *r, struct conn *conn,
     buf_clear(&job->bytes);
     if (job->type == JOB_NAMES || job->type == JOB_COUNT ||
         job->type == JOB_PAGE) {
-        CHECK(read_lookup_znode(r, read_request_path(&job->request), &node) == ZK_OK);
+        CHECK(read_lookup_znode(r, read_request_path(&job->request), &node) ==
+              ZK_OK);
         job->root = node;
         job->version = list_version_of(r, node);
         job->at = job->type == JOB_COUNT ? node : NULL;

@@ -136,18 +136,18 @@ void replica_step_zab(struct replica *r, const struct zab_input *input);
 /* Drops the link to a peer that has violated the protocol, if the link is still
  * up. */
 void peer_drop_link(struct replica *r, enum peer_link link, uint64_t peer_id,
-                 const char *why);
+                    const char *why);
 
 /* ---- authorize.c */
 /* Looks up a znode and checks that the client has READ permission on it. */
 enum zk_code read_lookup_checked(const struct replica *r,
-                                const struct conn *conn, struct slice path,
-                                const struct znode **node);
+                                 const struct conn *conn, struct slice path,
+                                 const struct znode **node);
 /* Returns true if the credentials belong to an administrator: the superuser,
  * the operator or an identity in config.administrators. If the ACL of "/" is
  * restricted, identities with all permissions on "/" are administrators too. */
 bool access_is_admin(const struct replica *r, const struct zk_auth *auth,
-                        size_t auth_count);
+                     size_t auth_count);
 /* Returns true if the client may back up the whole tree. It must be an
  * administrator that every subtree ACL allows to read. A client that is an
  * administrator only through the ACL of "/" must also be able to read every
@@ -158,7 +158,7 @@ bool access_may_backup(const struct replica *r, const struct conn *conn);
  * enforced, because a restore removes them. */
 bool access_may_restore(const struct replica *r, const struct conn *conn);
 bool access_may_redact(const struct replica *r, const struct conn *conn,
-                      const struct zk_history_request *request);
+                       const struct zk_history_request *request);
 /* Returns the path of a request that reads a single znode, so that the caller
  * can check it against the subtree ACLs. Returns an absent slice for any other
  * request. */
@@ -171,17 +171,17 @@ enum read_status { READ_ANSWER, READ_LONG };
 /* The following functions try to complete a read in one step. They fill in
  * *reply and return READ_ANSWER, or return READ_LONG. */
 enum read_status read_children(struct replica *r, struct conn *conn,
-                            const struct client_request *request,
-                            struct client_reply *reply);
+                               const struct client_request *request,
+                               struct client_reply *reply);
 enum read_status read_children_page(struct replica *r, struct conn *conn,
-                           const struct client_request *request,
-                           struct client_reply *reply);
+                                    const struct client_request *request,
+                                    struct client_reply *reply);
 enum read_status read_ephemerals(struct replica *r, struct conn *conn,
                                  const struct client_request *request,
                                  struct client_reply *reply);
 enum read_status read_descendant_count(struct replica *r, struct conn *conn,
-                            const struct client_request *request,
-                            struct client_reply *reply);
+                                       const struct client_request *request,
+                                       struct client_reply *reply);
 enum read_status read_multi(struct replica *r, struct conn *conn,
                             const struct client_request *request,
                             struct client_reply *reply);
@@ -208,8 +208,8 @@ void find_finish(struct replica *r);
 /* Ends the walks that belong to closed connections. */
 void find_tick(struct replica *r);
 enum zk_code find_handle_request(struct replica *r, struct conn *conn,
-                        const struct zk_find_request *request,
-                        struct zk_find_response *reply);
+                                 const struct zk_find_request *request,
+                                 struct zk_find_response *reply);
 
 /* ---- read.c */
 /* Runs a read and sends its reply. Returns false, without side effects, if the

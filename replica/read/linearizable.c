@@ -53,9 +53,9 @@ void linear_begin_round(struct replica *r)
     origin = conn_origin(r, conn);
     r->linear.begun++;
     r->linear.out = true;
-    origin.request = forwarded_add(r, &(struct forwarded_request){.received_ms = r->now_ms,
-                                                .op = ZK_OP_SYNC,
-                                                .kind = WAIT_READS});
+    origin.request = forwarded_add(
+        r, &(struct forwarded_request){
+               .received_ms = r->now_ms, .op = ZK_OP_SYNC, .kind = WAIT_READS});
     to_leader_sync(r, &origin);
 }
 

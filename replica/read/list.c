@@ -21,7 +21,7 @@ bool read_list_is_long(const struct replica *r, const struct znode *node)
 /* Fills list with the names of the znode's children, and returns the total
  * length of the names. */
 static size_t collect_child_names(struct replica *r, const struct znode *node,
-                         struct zk_strings_response *list)
+                                  struct zk_strings_response *list)
 {
     size_t count = znode_children_count(node);
     struct slice *names = ARENA_NEW(r->arena, struct slice, count + 1);
@@ -40,8 +40,8 @@ static size_t collect_child_names(struct replica *r, const struct znode *node,
 }
 
 enum read_status read_children(struct replica *r, struct conn *conn,
-                            const struct client_request *request,
-                            struct client_reply *reply)
+                               const struct client_request *request,
+                               struct client_reply *reply)
 {
     struct slice path = request->path_watch.path;
     const struct znode *node;
@@ -79,8 +79,9 @@ static struct slice ephemerals_prefix(const struct client_request *request)
                : request->path.path;
 }
 
-static bool should_list_ephemeral(const struct replica *r, const struct conn *conn,
-                      struct slice path, struct slice prefix)
+static bool should_list_ephemeral(const struct replica *r,
+                                  const struct conn *conn, struct slice path,
+                                  struct slice prefix)
 {
     return slice_starts_with(path, prefix) &&
            fence_permits(r, conn, path, ZK_PERM_READ);
@@ -118,17 +119,18 @@ enum read_status read_ephemerals(struct replica *r, struct conn *conn,
 /* Returns the next znode to count. A znode that a subtree ACL hides is counted,
  * because its parent lists it, but its descendants are skipped. */
 static const struct znode *next_znode_to_count(const struct replica *r,
-                                      const struct conn *conn,
-                                      const struct znode *root,
-                                      const struct znode *at)
+                                               const struct conn *conn,
+                                               const struct znode *root,
+                                               const struct znode *at)
 {
-    return fence_permits_descent(r, conn, at) ? znode_walk_next(root, at)
-                                        : znode_walk_skip_subtree(root, at);
+    return fence_permits_descent(r, conn, at)
+               ? znode_walk_next(root, at)
+               : znode_walk_skip_subtree(root, at);
 }
 
 enum read_status read_descendant_count(struct replica *r, struct conn *conn,
-                            const struct client_request *request,
-                            struct client_reply *reply)
+                                       const struct client_request *request,
+                                       struct client_reply *reply)
 {
     const struct znode *root, *node;
     uint64_t end = budget_spent(&r->budget) + r->config.slice_units;
@@ -158,8 +160,8 @@ enum read_status read_descendant_count(struct replica *r, struct conn *conn,
 /* Runs one operation of a multiRead. Returns the number of bytes of data or
  * names in the result. */
 static size_t run_multi_read_op(struct replica *r, struct conn *conn,
-                       const struct client_request *op,
-                       struct client_reply *part)
+                                const struct client_request *op,
+                                struct client_reply *part)
 {
     const struct znode *node;
 
@@ -280,9 +282,10 @@ bool read_count_continue(struct replica *r, struct job *job)
 }
 
 /* Appends the result of one multiRead operation to the reply. For a long list
- * of children, appends only the header and leaves the names to append_child_names(). */
+ * of children, appends only the header and leaves the names to
+ * append_child_names(). */
 static void append_multi_read_result(struct replica *r, struct job *job,
-                        const struct client_request *op)
+                                     const struct client_request *op)
 {
     struct client_reply part;
     struct client_reply one = {.op = ZK_OP_MULTI_READ,
@@ -293,7 +296,8 @@ static void append_multi_read_result(struct replica *r, struct job *job,
     size_t size;
 
     if (op->op == ZK_OP_GET_CHILDREN &&
-        read_lookup_checked(r, job->conn, op->path_watch.path, &node) == ZK_OK &&
+        read_lookup_checked(r, job->conn, op->path_watch.path, &node) ==
+            ZK_OK &&
         read_list_is_long(r, node) &&
         fence_permits(r, job->conn, op->path_watch.path, ZK_PERM_READ)) {
         writer.at = buf_extend(&job->bytes, 4 + 1 + 4 + 4);
@@ -305,7 +309,8 @@ static void append_multi_read_result(struct replica *r, struct job *job,
         job->at = NULL;
         return;
     }
-    budget_charge_bytes(&r->budget, 2 * run_multi_read_op(r, job->conn, op, &part));
+    budget_charge_bytes(&r->budget,
+                        2 * run_multi_read_op(r, job->conn, op, &part));
     size = client_reply_size(&one);
     if (job->bytes.len + size > r->config.reply_size_max) {
         job->failed = true;
@@ -328,7 +333,8 @@ bool read_multi_continue(struct replica *r, struct job *job)
             }
             job->root = NULL;
         } else if (job->index < job->request.multi.count) {
-            append_multi_read_result(r, job, &job->request.multi.ops[job->index++]);
+            append_multi_read_result(r, job,
+                                     &job->request.multi.ops[job->index++]);
         } else {
             return true;
         }

@@ -21,8 +21,8 @@
 #define SAMPLES 16
 
 enum read_status read_children_page(struct replica *r, struct conn *conn,
-                           const struct client_request *request,
-                           struct client_reply *reply)
+                                    const struct client_request *request,
+                                    struct client_reply *reply)
 {
     const struct znode *node;
 
@@ -68,7 +68,8 @@ static uint64_t make_sort_key(const struct job_page *page, struct slice name)
     return key;
 }
 
-static bool child_sorts_before(const struct page_child *a, const struct page_child *b)
+static bool child_sorts_before(const struct page_child *a,
+                               const struct page_child *b)
 {
     return a->key != b->key
                ? a->key < b->key
@@ -91,7 +92,8 @@ static void heap_push(struct job_page *page, const struct page_child *child)
                            sizeof(*page->items));
     page->items[at] = *child;
     page->bytes += jute_size_bytes(znode_name(child->node));
-    while (at > 0 && child_sorts_before(&page->items[(at - 1) / 2], &page->items[at])) {
+    while (at > 0 &&
+           child_sorts_before(&page->items[(at - 1) / 2], &page->items[at])) {
         heap_swap(page, (at - 1) / 2, at);
         at = (at - 1) / 2;
     }
@@ -111,7 +113,8 @@ static void heap_pop(struct job_page *page)
             child_sorts_before(&page->items[child], &page->items[child + 1])) {
             child++;
         }
-        if (child >= last || !child_sorts_before(&page->items[at], &page->items[child])) {
+        if (child >= last ||
+            !child_sorts_before(&page->items[at], &page->items[child])) {
             break;
         }
         heap_swap(page, at, child);

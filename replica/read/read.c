@@ -5,8 +5,8 @@
 #include "replica/replica_internal.h"
 
 static enum zk_code handle_get_data(struct replica *r, struct conn *conn,
-                             const struct client_request *request,
-                             struct client_reply *reply)
+                                    const struct client_request *request,
+                                    struct client_reply *reply)
 {
     const struct znode *node;
     enum zk_code code = read_lookup_znode(r, request->path_watch.path, &node);
@@ -29,8 +29,8 @@ static enum zk_code handle_get_data(struct replica *r, struct conn *conn,
 /* Handles exists. Unlike other reads, it sets its watch even if the znode does
  * not exist. */
 static enum zk_code handle_exists(struct replica *r, struct conn *conn,
-                           const struct client_request *request,
-                           struct client_reply *reply)
+                                  const struct client_request *request,
+                                  struct client_reply *reply)
 {
     struct slice path = request->path_watch.path;
     const struct znode *node;
@@ -60,8 +60,8 @@ static enum zk_code handle_exists(struct replica *r, struct conn *conn,
 }
 
 static enum zk_code handle_get_acl(struct replica *r, struct conn *conn,
-                            const struct client_request *request,
-                            struct client_reply *reply)
+                                   const struct client_request *request,
+                                   struct client_reply *reply)
 {
     const struct znode *node;
     enum zk_code code = read_lookup_znode(r, request->path.path, &node);
@@ -89,7 +89,7 @@ static enum zk_code handle_get_acl(struct replica *r, struct conn *conn,
 /* Handles whoAmI. A superuser gets an additional "super" entry without a name,
  * after the ID that it authenticated with. */
 static void handle_who_am_i(struct replica *r, const struct conn *conn,
-                     struct client_reply *reply)
+                            struct client_reply *reply)
 {
     struct zk_client_info *infos =
         ARENA_NEW(r->arena, struct zk_client_info, conn->auth.count + 1);
@@ -105,8 +105,8 @@ static void handle_who_am_i(struct replica *r, const struct conn *conn,
 }
 
 static enum read_status dispatch_read(struct replica *r, struct conn *conn,
-                                const struct client_request *request,
-                                struct client_reply *reply)
+                                      const struct client_request *request,
+                                      struct client_reply *reply)
 {
     switch ((int)request->op) {
         case ZK_OP_GET_DATA:
@@ -121,7 +121,8 @@ static enum read_status dispatch_read(struct replica *r, struct conn *conn,
         case ZK_OP_CHILDREN_PAGE:
             return read_children_page(r, conn, request, reply);
         case ZK_OP_FIND:
-            reply->code = find_handle_request(r, conn, &request->find, &reply->find);
+            reply->code =
+                find_handle_request(r, conn, &request->find, &reply->find);
             break;
         case ZK_OP_GET_ACL:
             reply->code = handle_get_acl(r, conn, request, reply);
@@ -169,7 +170,8 @@ bool read_may_be_long(struct replica *r, const struct client_frame *frame)
         case ZK_OP_GET_CHILDREN:
         case ZK_OP_GET_CHILDREN2:
             return request_decode(r, frame->bytes, &request) == 0 &&
-                   read_lookup_znode(r, request.path_watch.path, &node) == ZK_OK &&
+                   read_lookup_znode(r, request.path_watch.path, &node) ==
+                       ZK_OK &&
                    (read_list_is_long(r, node) ||
                     znode_children_count(node) >
                         max_names_per_step(r) / SHORT_LISTS_AT_ONCE);

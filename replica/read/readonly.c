@@ -64,7 +64,7 @@ void read_only_end(struct replica *r)
 }
 
 void read_only_reject_request(struct replica *r, struct conn *conn,
-                      const struct client_frame *frame)
+                              const struct client_frame *frame)
 {
     if (frame->header.type == ZK_OP_CLOSE_SESSION &&
         session_find(r->sessions, conn->session_id) == NULL) {

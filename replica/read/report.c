@@ -25,7 +25,7 @@ static const struct report {
 };
 
 static bool report_matches_request(const struct report *report,
-                    const struct client_request *request)
+                                   const struct client_request *request)
 {
     struct slice name = slice_from_text(report->name);
 

@@ -8,8 +8,8 @@
 #define AUTH_BYTES_PER_WATCH 2048
 
 static const struct slice *
-get_watch_paths(const struct zk_set_watches2_request *request, enum watch_list which,
-        size_t *count)
+get_watch_paths(const struct zk_set_watches2_request *request,
+                enum watch_list which, size_t *count)
 {
     switch (which) {
         case LIST_DATA:
@@ -33,8 +33,9 @@ get_watch_paths(const struct zk_set_watches2_request *request, enum watch_list w
     UNREACHABLE();
 }
 
-static void restore_watch(struct replica *r, struct conn *conn, enum watch_list which,
-                    struct slice path, zxid_t zxid_seen, struct buf *verdicts)
+static void restore_watch(struct replica *r, struct conn *conn,
+                          enum watch_list which, struct slice path,
+                          zxid_t zxid_seen, struct buf *verdicts)
 {
     budget_charge(&r->budget, COST_WATCH);
     budget_charge_path(&r->budget, path.len);
@@ -49,9 +50,10 @@ static void restore_watch(struct replica *r, struct conn *conn, enum watch_list 
 
 /* Sets the watch at this position of the concatenated lists. Returns false if
  * the position is past their end. */
-static bool restore_watch_at_index(struct replica *r, struct conn *conn,
-                   const struct zk_set_watches2_request *request, size_t index,
-                   struct buf *verdicts)
+static bool
+restore_watch_at_index(struct replica *r, struct conn *conn,
+                       const struct zk_set_watches2_request *request,
+                       size_t index, struct buf *verdicts)
 {
     for (int which = 0; which < LISTS_COUNT; which++) {
         size_t count;
@@ -60,7 +62,7 @@ static bool restore_watch_at_index(struct replica *r, struct conn *conn,
 
         if (index < count) {
             restore_watch(r, conn, (enum watch_list)which, paths[index],
-                    request->relative_zxid, verdicts);
+                          request->relative_zxid, verdicts);
             return true;
         }
         index -= count;
@@ -70,8 +72,8 @@ static bool restore_watch_at_index(struct replica *r, struct conn *conn,
 
 bool read_set_watches_continue(struct replica *r, struct job *job)
 {
-    while (restore_watch_at_index(r, job->conn, &job->request.set_watches, job->index++,
-                  &job->verdicts)) {
+    while (restore_watch_at_index(r, job->conn, &job->request.set_watches,
+                                  job->index++, &job->verdicts)) {
         if (budget_exhausted(&r->budget)) {
             return false;
         }
@@ -86,8 +88,8 @@ static bool has_null_path(const struct client_request *request)
 
     for (int which = 0; which < lists; which++) {
         size_t count;
-        const struct slice *paths =
-            get_watch_paths(&request->set_watches, (enum watch_list)which, &count);
+        const struct slice *paths = get_watch_paths(
+            &request->set_watches, (enum watch_list)which, &count);
 
         if (paths == NULL) {
             return true;

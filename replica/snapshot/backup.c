@@ -32,15 +32,15 @@ void backup_finish(struct replica *r)
 }
 
 uint64_t disk_add_pending_request(struct replica *r, struct conn *conn,
-                   const struct client_frame *frame)
+                                  const struct client_frame *frame)
 {
-    uint64_t request =
-        forwarded_add(r, &(struct forwarded_request){.conn_id = conn_id(conn),
-                                   .received_ms = r->now_ms,
-                                   .xid = frame->header.xid,
-                                   .bytes = (uint32_t)frame->bytes.len,
-                                   .op = frame->op->op,
-                                   .kind = WAIT_DISK});
+    uint64_t request = forwarded_add(
+        r, &(struct forwarded_request){.conn_id = conn_id(conn),
+                                       .received_ms = r->now_ms,
+                                       .xid = frame->header.xid,
+                                       .bytes = (uint32_t)frame->bytes.len,
+                                       .op = frame->op->op,
+                                       .kind = WAIT_DISK});
 
     reply_queue_push_waiting(conn_reply_queue(r, conn), request);
     conn_inc_outstanding(r, conn);
@@ -70,9 +70,10 @@ static void close_backup(struct replica *r, struct backup *backup)
 
 /* Validates a request for a part, and sets *backup to the connection's existing
  * or newly started backup. */
-static enum zk_code find_or_start_backup(struct replica *r, struct conn *conn,
-                          const struct zk_backup_request *request,
-                          struct backup **backup)
+static enum zk_code
+find_or_start_backup(struct replica *r, struct conn *conn,
+                     const struct zk_backup_request *request,
+                     struct backup **backup)
 {
     struct backup *own = find_backup(r, conn_id(conn));
 
@@ -99,7 +100,7 @@ static enum zk_code find_or_start_backup(struct replica *r, struct conn *conn,
 }
 
 enum frame_outcome backup_handle_request(struct replica *r, struct conn *conn,
-                               const struct client_frame *frame)
+                                         const struct client_frame *frame)
 {
     struct client_request request;
     struct store_op op = {.type = STORE_READ_SNAP, .size_max = PART_SIZE};
@@ -135,7 +136,8 @@ enum frame_outcome backup_handle_request(struct replica *r, struct conn *conn,
 }
 
 static void encode_backup_part(const struct replica *r, struct backup *backup,
-                     const struct store_result *result, struct buf *bytes)
+                               const struct store_result *result,
+                               struct buf *bytes)
 {
     if (backup->number == 1) {
         struct backup_head head = {
@@ -152,7 +154,8 @@ static void encode_backup_part(const struct replica *r, struct backup *backup,
     }
 }
 
-void backup_on_store_result(struct replica *r, const struct store_result *result)
+void backup_on_store_result(struct replica *r,
+                            const struct store_result *result)
 {
     struct backup *backup = find_backup(r, result->reader_id);
     struct client_reply reply = {.op = ZK_OP_BACKUP, .zxid = r->zxid_delivered};

@@ -48,12 +48,14 @@ void snapshot_builder_destroy(struct snapshot_builder *builder)
     mem_free(builder);
 }
 
-int snapshot_builder_add_session(struct snapshot_builder *builder, const struct session_record *session)
+int snapshot_builder_add_session(struct snapshot_builder *builder,
+                                 const struct session_record *session)
 {
     return session_load(builder->sessions, session);
 }
 
-int snapshot_builder_add_znode(struct snapshot_builder *builder, const struct znode_record *znode)
+int snapshot_builder_add_znode(struct snapshot_builder *builder,
+                               const struct znode_record *znode)
 {
     return tree_load(builder->tree, znode);
 }
@@ -63,7 +65,8 @@ void snapshot_builder_end_records(struct snapshot_builder *builder)
     tree_load_end(builder->tree);
 }
 
-static void apply_session(struct snapshot_builder *builder, zxid_t zxid, const struct txn *txn)
+static void apply_session(struct snapshot_builder *builder, zxid_t zxid,
+                          const struct txn *txn)
 {
     struct session *session = session_find(builder->sessions, txn->session_id);
 
@@ -77,7 +80,8 @@ static void apply_session(struct snapshot_builder *builder, zxid_t zxid, const s
     }
 }
 
-void snapshot_builder_apply_txn(struct snapshot_builder *builder, zxid_t zxid, const struct txn *txn)
+void snapshot_builder_apply_txn(struct snapshot_builder *builder, zxid_t zxid,
+                                const struct txn *txn)
 {
     arena_reset(builder->arena);
     if (txn->op != ZK_OP_CREATE_SESSION) {
@@ -88,7 +92,8 @@ void snapshot_builder_apply_txn(struct snapshot_builder *builder, zxid_t zxid, c
 
 /* ---- records ---- */
 
-static void put_marker(const struct snapshot_builder *builder, zxid_t zxid, struct buf *list)
+static void put_marker(const struct snapshot_builder *builder, zxid_t zxid,
+                       struct buf *list)
 {
     struct marker_record marker = {
         .zxid = zxid,
@@ -102,8 +107,8 @@ static void put_marker(const struct snapshot_builder *builder, zxid_t zxid, stru
     record_put_marker(list, &marker);
 }
 
-static void put_znode(struct snapshot_builder *builder, const struct znode *node,
-                      struct buf *list)
+static void put_znode(struct snapshot_builder *builder,
+                      const struct znode *node, struct buf *list)
 {
     struct znode_record record;
 
@@ -121,7 +126,8 @@ static void put_session(const struct session *session, struct buf *list)
     record_put_session(list, &record);
 }
 
-bool snapshot_builder_next_chunk(struct snapshot_builder *builder, zxid_t zxid, struct buf *list)
+bool snapshot_builder_next_chunk(struct snapshot_builder *builder, zxid_t zxid,
+                                 struct buf *list)
 {
     const struct znode *root = tree_find(builder->tree, SLICE_LITERAL("/"));
 

@@ -17,16 +17,20 @@ void snapshot_builder_destroy(struct snapshot_builder *builder);
 /* These functions add a session or a znode. Parents must be added before their
  * children. They return ERR_CORRUPT if a record is a duplicate or has no
  * parent. */
-int snapshot_builder_add_session(struct snapshot_builder *builder, const struct session_record *session);
-int snapshot_builder_add_znode(struct snapshot_builder *builder, const struct znode_record *znode);
-/* Finishes adding records. Transactions can then be replayed with snapshot_builder_apply_txn().
- * The records may already include some of the transactions, as far as
- * tree_replay() allows. */
+int snapshot_builder_add_session(struct snapshot_builder *builder,
+                                 const struct session_record *session);
+int snapshot_builder_add_znode(struct snapshot_builder *builder,
+                               const struct znode_record *znode);
+/* Finishes adding records. Transactions can then be replayed with
+ * snapshot_builder_apply_txn(). The records may already include some of the
+ * transactions, as far as tree_replay() allows. */
 void snapshot_builder_end_records(struct snapshot_builder *builder);
-void snapshot_builder_apply_txn(struct snapshot_builder *builder, zxid_t zxid, const struct txn *txn);
+void snapshot_builder_apply_txn(struct snapshot_builder *builder, zxid_t zxid,
+                                const struct txn *txn);
 
 /* Appends about 256 kB of checkpoint records for zxid to list. Returns true if
  * these are the last records. */
-bool snapshot_builder_next_chunk(struct snapshot_builder *builder, zxid_t zxid, struct buf *list);
+bool snapshot_builder_next_chunk(struct snapshot_builder *builder, zxid_t zxid,
+                                 struct buf *list);
 
 #endif

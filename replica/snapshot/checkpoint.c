@@ -122,9 +122,9 @@ static void send_part(struct replica *r, struct slice records, bool last)
 
 bool checkpoint_continue(struct replica *r, struct job *job)
 {
-    bool last =
-        session_encode_dirty(r->sessions, max_znodes_per_step(r), &job->bytes) &&
-        tree_encode_dirty(r->tree, max_znodes_per_step(r), &job->bytes);
+    bool last = session_encode_dirty(r->sessions, max_znodes_per_step(r),
+                                     &job->bytes) &&
+                tree_encode_dirty(r->tree, max_znodes_per_step(r), &job->bytes);
 
     CHECK(r->checkpoint.pending_zxid == r->zxid_delivered);
     if (last) {
@@ -151,7 +151,8 @@ static void report_to_zab(struct replica *r, const struct zab_input *input)
 
 /* Handles a completed checkpoint write or log purge. Failures never get here,
  * because a disk error terminates the process. */
-void checkpoint_on_store_result(struct replica *r, const struct store_result *result)
+void checkpoint_on_store_result(struct replica *r,
+                                const struct store_result *result)
 {
     struct store_op op = {.type = STORE_PURGE};
 

@@ -16,9 +16,9 @@ struct checkpoint {
     uint64_t seq;
     /* Parts sent to the disk thread but not yet written. */
     unsigned parts_unwritten;
-    zxid_t pending_zxid;      /* The zxid of the checkpoint in progress. */
-    int64_t started_ms; /* When the checkpoint in progress was started. */
-    zxid_t zxid;        /* The zxid of the last durable checkpoint. */
+    zxid_t pending_zxid; /* The zxid of the checkpoint in progress. */
+    int64_t started_ms;  /* When the checkpoint in progress was started. */
+    zxid_t zxid;         /* The zxid of the last durable checkpoint. */
     /* When the last checkpoint became durable, or 0 if that was before
      * startup. */
     int64_t wall_ms;
@@ -42,7 +42,8 @@ bool checkpoint_continue(struct replica *r, struct job *job);
 /* Returns true if the job is a checkpoint that must wait for the disk
  * thread. */
 bool checkpoint_waits_for_disk(const struct replica *r);
-void checkpoint_on_store_result(struct replica *r, const struct store_result *result);
+void checkpoint_on_store_result(struct replica *r,
+                                const struct store_result *result);
 /* Submits a store operation on behalf of the replica instead of zab. Its
  * sequence number is left in checkpoint.store_seq. */
 void disk_submit_op(struct replica *r, struct store_op *op);
@@ -53,17 +54,19 @@ void backup_finish(struct replica *r);
 /* Registers a client request that is waiting for the local disk, and returns
  * its request ID. */
 uint64_t disk_add_pending_request(struct replica *r, struct conn *conn,
-                   const struct client_frame *frame);
+                                  const struct client_frame *frame);
 enum frame_outcome backup_handle_request(struct replica *r, struct conn *conn,
-                               const struct client_frame *frame);
-void backup_on_store_result(struct replica *r, const struct store_result *result);
+                                         const struct client_frame *frame);
+void backup_on_store_result(struct replica *r,
+                            const struct store_result *result);
 void backup_tick(struct replica *r);
 
 /* ---- restore.c */
 void restore_init(struct replica *r);
 enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
-                                const struct client_frame *frame);
-void restore_on_store_result(struct replica *r, const struct store_result *result);
+                                          const struct client_frame *frame);
+void restore_on_store_result(struct replica *r,
+                             const struct store_result *result);
 void restore_tick(struct replica *r);
 void restore_finish(struct replica *r);
 

@@ -45,7 +45,8 @@ void restore_finish(struct replica *r)
     mem_free(r->restore);
 }
 
-static void submit_staging_op(struct replica *r, enum store_op_type type, struct slice list)
+static void submit_staging_op(struct replica *r, enum store_op_type type,
+                              struct slice list)
 {
     struct store_op op = {.type = type};
 
@@ -110,9 +111,10 @@ static int add_record(struct replica *r, const struct record_entry *entry,
 
     if (entry->key.len == 0 || entry->key.ptr[0] != 'n' ||
         slice_is_absent(entry->value) ||
-        record_verify_value(entry->key,
-                    slice_make(entry->value.ptr, entry->value.len + CRC_SIZE),
-                    &value) != 0 ||
+        record_verify_value(
+            entry->key,
+            slice_make(entry->value.ptr, entry->value.len + CRC_SIZE),
+            &value) != 0 ||
         record_get_znode(entry, r->arena, &znode) != 0 ||
         zk_owner_kind(znode.ephemeral_owner) == ZK_NODE_EPHEMERAL) {
         return ERR_CORRUPT;
@@ -207,8 +209,8 @@ static void add_config_znode(struct replica *r, zxid_t zxid, struct buf *list)
 }
 
 static void audit_restore(struct replica *r, const struct conn *conn,
-                  const struct client_frame *frame,
-                  const struct client_reply *reply)
+                          const struct client_frame *frame,
+                          const struct client_reply *reply)
 {
     struct blob *kept;
 
@@ -222,7 +224,7 @@ static void audit_restore(struct replica *r, const struct conn *conn,
 /* Completes the staged checkpoint, replies to the client, and tells zab to
  * replace the tree. */
 static enum frame_outcome commit_restore(struct replica *r, struct conn *conn,
-                              const struct client_frame *frame)
+                                         const struct client_frame *frame)
 {
     struct restore *restore = r->restore;
     struct client_reply reply = {.xid = frame->header.xid,
@@ -286,7 +288,7 @@ static void abort_restore(struct replica *r)
 }
 
 enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
-                                const struct client_frame *frame)
+                                          const struct client_frame *frame)
 {
     struct restore *restore = r->restore;
     bool ours = restore->conn_id == conn_id(conn);
@@ -341,7 +343,8 @@ enum frame_outcome restore_handle_request(struct replica *r, struct conn *conn,
     return FRAME_HANDLED;
 }
 
-void restore_on_store_result(struct replica *r, const struct store_result *result)
+void restore_on_store_result(struct replica *r,
+                             const struct store_result *result)
 {
     struct restore *restore = r->restore;
     struct client_reply reply = {.op = ZK_OP_RESTORE,

@@ -167,7 +167,8 @@ static struct slice client_address(const struct conn *conn)
     return SLICE_LITERAL("");
 }
 
-static size_t append_truncated(char text[IDENTITY_MAX], size_t len, struct slice more)
+static size_t append_truncated(char text[IDENTITY_MAX], size_t len,
+                               struct slice more)
 {
     size_t size = min_size(more.len, IDENTITY_MAX - len);
 
@@ -180,7 +181,7 @@ static size_t append_truncated(char text[IDENTITY_MAX], size_t len, struct slice
 /* Formats the client's identity, such as "digest:app", into text and returns
  * it. The result is empty if the client has not authenticated. */
 static struct slice format_identity(const struct conn *conn,
-                                char text[IDENTITY_MAX])
+                                    char text[IDENTITY_MAX])
 {
     const struct zk_auth *auth =
         auth_primary_id(conn->auth.items, conn->auth.count);
@@ -233,22 +234,24 @@ static struct slice top_level_subtree(struct slice path)
     return path;
 }
 
-static void count_top_talkers(struct replica *r, const struct conn *conn, struct slice path,
-                uint64_t requests, uint64_t bytes)
+static void count_top_talkers(struct replica *r, const struct conn *conn,
+                              struct slice path, uint64_t requests,
+                              uint64_t bytes)
 {
-    struct heavy_hitters *top_talkers = current_period(r->activity)->top_talkers;
+    struct heavy_hitters *top_talkers =
+        current_period(r->activity)->top_talkers;
     char identity[IDENTITY_MAX];
 
-    heavy_hitters_add(&top_talkers[ACTIVITY_ADDRESSES], client_address(conn), requests,
-                      bytes);
+    heavy_hitters_add(&top_talkers[ACTIVITY_ADDRESSES], client_address(conn),
+                      requests, bytes);
     heavy_hitters_add(&top_talkers[ACTIVITY_IDENTITIES],
                       format_identity(conn, identity), requests, bytes);
-    heavy_hitters_add(&top_talkers[ACTIVITY_SUBTREES], top_level_subtree(path), requests,
-                      bytes);
+    heavy_hitters_add(&top_talkers[ACTIVITY_SUBTREES], top_level_subtree(path),
+                      requests, bytes);
 }
 
 static void store_sample(struct replica *r, const struct conn *conn,
-                 const struct client_frame *frame, struct slice path)
+                         const struct client_frame *frame, struct slice path)
 {
     struct samples *kept = &current_period(r->activity)->kept;
     char identity[IDENTITY_MAX];
@@ -274,7 +277,7 @@ void activity_sample(struct replica *r, const struct conn *conn,
     struct slice path = peek_request_path(frame);
 
     count_top_talkers(r, conn, path, activity->gap,
-        activity->gap * (frame->bytes.len + sent));
+                      activity->gap * (frame->bytes.len + sent));
     store_sample(r, conn, frame, path);
     activity->gap =
         ++current_period(activity)->samples < SAMPLED_FIRST
@@ -329,7 +332,7 @@ static int64_t slow_threshold_ms(const struct activity_minute *minute)
 }
 
 void activity_record_slow(struct replica *r, const struct conn *conn,
-                   const struct client_op *op, int64_t received_ms)
+                          const struct client_op *op, int64_t received_ms)
 {
     struct activity_minute *minute = minute_at(r->activity, current_minute(r));
     struct activity_slow *slow;

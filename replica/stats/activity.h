@@ -108,7 +108,7 @@ void activity_long_read(struct replica *r, const struct conn *conn,
                         struct slice path, uint64_t sent);
 /* Records a completed request as one of the slowest of this minute. */
 void activity_record_slow(struct replica *r, const struct conn *conn,
-                   const struct client_op *op, int64_t received_ms);
+                          const struct client_op *op, int64_t received_ms);
 /* Returns the number of the oldest period within the last minute. The minute
  * has fewer periods if the process was suspended. */
 uint64_t activity_first_period(const struct replica *r);

@@ -36,7 +36,8 @@ static void put_int_or_null(struct json *json, const char *key, int64_t value)
     }
 }
 
-static void put_write_stages(struct json *json, const struct write_stages *steps)
+static void put_write_stages(struct json *json,
+                             const struct write_stages *steps)
 {
     put_int_or_null(json, "queue_ms", steps->queue_ms);
     put_int_or_null(json, "disk_ms", steps->disk_ms);
@@ -46,7 +47,8 @@ static void put_write_stages(struct json *json, const struct write_stages *steps
 
 /* Returns the average duration of each stage of a write. The histograms measure
  * from the write's arrival, so consecutive averages are subtracted. */
-static struct write_stages average_write_stages(const struct activity_totals *totals)
+static struct write_stages
+average_write_stages(const struct activity_totals *totals)
 {
     int64_t at_ms[INSPECT_STEPS];
     struct write_stages steps;
@@ -98,8 +100,8 @@ static void put_last_minute_stats(const struct replica *r, struct json *json)
     json_close(json, '}');
 }
 
-static void put_text_if_shown(struct json *json, const char *key, struct slice text,
-                     bool shown)
+static void put_text_if_shown(struct json *json, const char *key,
+                              struct slice text, bool shown)
 {
     json_slice(json, key, shown && text.len > 0 ? text : (struct slice){0});
 }
@@ -107,15 +109,15 @@ static void put_text_if_shown(struct json *json, const char *key, struct slice t
 /* Returns true if the report may show the path to this client, or to every
  * client if conn is NULL. */
 static bool may_show_path(const struct replica *r, const struct conn *conn,
-                     struct slice path)
+                          struct slice path)
 {
     return conn == NULL ? inspect_is_public(r, path)
                         : fence_permits(r, conn, path, ZK_PERM_READ);
 }
 
 static void put_slow_request(const struct replica *r, const struct conn *conn,
-                     const struct activity_slow *slow, bool administers,
-                     struct json *json)
+                             const struct activity_slow *slow, bool administers,
+                             struct json *json)
 {
     struct slice path = slice_make(slow->path, slow->path_len);
     char session[24];
@@ -126,18 +128,22 @@ static void put_slow_request(const struct replica *r, const struct conn *conn,
     json_int(json, "time", r->wall_ms - (r->now_ms - slow->at_ms));
     json_int(json, "ms", slow->ms);
     json_text(json, "operation", slow->op->name);
-    put_text_if_shown(json, "path", path, administers && may_show_path(r, conn, path));
-    put_text_if_shown(json, "address", slice_make(slow->address, slow->address_len),
-             administers);
-    put_text_if_shown(json, "identity", slice_make(slow->identity, slow->identity_len),
-             administers);
+    put_text_if_shown(json, "path", path,
+                      administers && may_show_path(r, conn, path));
+    put_text_if_shown(json, "address",
+                      slice_make(slow->address, slow->address_len),
+                      administers);
+    put_text_if_shown(json, "identity",
+                      slice_make(slow->identity, slow->identity_len),
+                      administers);
     json_text(json, "session", administers ? session : NULL);
     put_write_stages(json, &slow->steps);
     json_close(json, '}');
 }
 
-static void put_slowest_requests(const struct replica *r, const struct conn *conn,
-                        int64_t minutes, bool administers, struct json *json)
+static void put_slowest_requests(const struct replica *r,
+                                 const struct conn *conn, int64_t minutes,
+                                 bool administers, struct json *json)
 {
     int64_t now = r->now_ms / 60000 + 1;
 
@@ -154,7 +160,7 @@ static void put_slowest_requests(const struct replica *r, const struct conn *con
 }
 
 static void put_top_talkers(const struct replica *r, const struct conn *conn,
-                        struct json *json)
+                            struct json *json)
 {
     static const struct {
         const char *list, *key;
@@ -231,8 +237,7 @@ enum zk_code activity_report(struct replica *r, struct report_page *page)
 {
     const struct conn *conn = page->conn;
     struct json json = {.out = page->lines};
-    bool administers =
-        access_is_admin(r, conn->auth.items, conn->auth.count);
+    bool administers = access_is_admin(r, conn->auth.items, conn->auth.count);
     bool public = slice_starts_with(page->query, PUBLIC);
     struct slice query = slice_after(page->query, public ? PUBLIC.len : 0);
     bool history = slice_equal_text(query, "history");
@@ -245,8 +250,8 @@ enum zk_code activity_report(struct replica *r, struct report_page *page)
     json_int(&json, "time", r->wall_ms);
     json_int(&json, "connections", (int64_t)map_count(&r->conns.by_id));
     put_last_minute_stats(r, &json);
-    put_slowest_requests(r, conn, history ? ACTIVITY_MINUTES : SLOW_MINUTES, administers,
-                &json);
+    put_slowest_requests(r, conn, history ? ACTIVITY_MINUTES : SLOW_MINUTES,
+                         administers, &json);
     if (administers) {
         put_top_talkers(r, conn, &json);
     } else {

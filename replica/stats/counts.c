@@ -56,7 +56,7 @@ void counts_update_role_times(struct replica *r)
 }
 
 void count_reply(struct replica *r, struct conn *conn, enum zk_op op,
-                  int32_t xid, int64_t taken_ms)
+                 int32_t xid, int64_t taken_ms)
 {
     struct conn_counts *counts = &conn->counts;
     const struct client_op *found = client_op_find(op);

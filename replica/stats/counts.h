@@ -37,16 +37,16 @@ struct counts {
 /* Saves a write request and its client's identity, so that the write can be
  * audited when its reply is sent. The caller owns the result. */
 struct blob *audit_save_request(struct replica *r, const struct conn *conn,
-                        struct slice frame);
+                                struct slice frame);
 /* Writes the audit line for a completed write, or one line per operation for a
  * successful multi. reply is NULL if the leader was lost before it replied. */
 void audit_log_reply(struct replica *r, const struct blob *kept,
-                  const struct client_reply *reply);
+                     const struct client_reply *reply);
 
 /* A committed multi whose audit lines are written over several steps. */
 struct audit_multi {
-    /* The owned result of audit_save_request(), or NULL if there are no lines to
-     * write. */
+    /* The owned result of audit_save_request(), or NULL if there are no lines
+     * to write. */
     struct blob *kept;
     struct client_request request;
     struct client_reply reply;
@@ -55,8 +55,8 @@ struct audit_multi {
 /* Writes lines until the budget is exhausted. Returns true if all are written.
  */
 bool audit_multi_continue(struct replica *r, struct audit_multi *multi);
-/* Decodes the result of audit_save_request(). The request refers to kept and to the
- * arena. */
+/* Decodes the result of audit_save_request(). The request refers to kept and to
+ * the arena. */
 bool audit_decode(const struct blob *kept, struct arena *arena,
                   struct client_request *request);
 /* Writes the audit line for an ephemeral znode that was deleted with its
@@ -72,7 +72,8 @@ void write_timing_finish(struct replica *r);
 void write_timing_appended(struct replica *r, const struct store_op *op);
 void write_timing_synced(struct replica *r, uint64_t seq);
 void write_timing_committed(struct replica *r, zxid_t zxid);
-void write_timing_applied(struct replica *r, zxid_t zxid, const struct txn *txn);
+void write_timing_applied(struct replica *r, zxid_t zxid,
+                          const struct txn *txn);
 /* Clears the timings of the applied write after its reply has been sent. */
 void write_timing_clear(struct replica *r);
 /* Adds the stage latencies of the current write to the histograms. Called when
@@ -89,19 +90,20 @@ struct write_stages {
     int64_t quorum_ms;
     int64_t apply_ms; /* From the commit until the reply. */
 };
-struct write_stages write_timing_stages(const struct replica *r, int64_t taken_ms);
+struct write_stages write_timing_stages(const struct replica *r,
+                                        int64_t taken_ms);
 /* Returns the path of the write being answered, or an empty slice if it is
  * unknown. */
 struct slice write_timing_path(const struct replica *r);
 /* Logs a request that exceeded slow_request_ms. */
 void log_slow_request(struct replica *r, const struct conn *conn, enum zk_op op,
-                   int32_t xid, int64_t taken_ms);
+                      int32_t xid, int64_t taken_ms);
 
 /* ---- counts.c */
 void counts_reset(struct replica *r);
 void counts_update_role_times(struct replica *r);
 void count_reply(struct replica *r, struct conn *conn, enum zk_op op,
-                  int32_t xid, int64_t taken_ms);
+                 int32_t xid, int64_t taken_ms);
 void count_checkpoint(struct replica *r, int64_t taken_ms);
 void count_commit(struct replica *r, const struct txn *txn);
 

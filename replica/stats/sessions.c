@@ -31,7 +31,7 @@ struct session_scan {
 /* Positions the scan at a cursor. Returns false if the cursor is invalid or
  * none of its sessions exists any longer. */
 static bool seek_to_cursor(const struct replica *r, struct slice after,
-                       struct session_scan *scan)
+                           struct session_scan *scan)
 {
     char text[CURSOR_SIZE + 1];
     const char *rest = text;
@@ -63,7 +63,7 @@ static bool seek_to_cursor(const struct replica *r, struct slice after,
 /* Returns the cursor for the next page, which lists the latest session first.
  * It is allocated in r->arena. */
 static struct slice format_cursor(const struct replica *r,
-                                const struct session_scan *scan)
+                                  const struct session_scan *scan)
 {
     char *text = ARENA_NEW(r->arena, char, CURSOR_SIZE + 1);
     size_t len = 0;
@@ -132,7 +132,8 @@ static void put_connection(const struct replica *r, const struct conn *conn,
                  : r->now_ms - conn->counts.last_response_ms);
 }
 
-static void put_session(const struct replica *r, const struct session_scan *scan,
+static void put_session(const struct replica *r,
+                        const struct session_scan *scan,
                         const struct conn *conn, struct buf *out)
 {
     struct json json = {.out = out};

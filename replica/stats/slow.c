@@ -90,8 +90,8 @@ void write_timing_clear(struct replica *r)
     r->slow->delivered = (struct slow_write){0};
 }
 
-static void record_stage_latency(struct replica *r, enum inspect_step step, int64_t at_ms,
-                      int64_t taken_ms)
+static void record_stage_latency(struct replica *r, enum inspect_step step,
+                                 int64_t at_ms, int64_t taken_ms)
 {
     if (at_ms >= taken_ms) { /* at_ms is 0 if the stage was skipped. */
         histogram_add(&r->counts.steps[step], (uint64_t)(at_ms - taken_ms));
@@ -105,7 +105,8 @@ void write_timing_record(struct replica *r, int64_t taken_ms)
     if (write->zxid != 0) { /* A rejected write has no timings. */
         record_stage_latency(r, INSPECT_PROPOSED, write->proposed_ms, taken_ms);
         record_stage_latency(r, INSPECT_SYNCED, write->synced_ms, taken_ms);
-        record_stage_latency(r, INSPECT_COMMITTED, write->committed_ms, taken_ms);
+        record_stage_latency(r, INSPECT_COMMITTED, write->committed_ms,
+                             taken_ms);
         record_stage_latency(r, INSPECT_ANSWERED, r->now_ms, taken_ms);
     }
 }
@@ -115,7 +116,8 @@ static int64_t elapsed_ms(int64_t at_ms, int64_t before_ms)
     return at_ms > before_ms ? at_ms - before_ms : 0;
 }
 
-struct write_stages write_timing_stages(const struct replica *r, int64_t taken_ms)
+struct write_stages write_timing_stages(const struct replica *r,
+                                        int64_t taken_ms)
 {
     const struct slow_write *write = &r->slow->delivered;
     int64_t synced_ms = write->synced_ms;
@@ -133,8 +135,8 @@ struct write_stages write_timing_stages(const struct replica *r, int64_t taken_m
         .disk_ms = elapsed_ms(synced_ms, write->proposed_ms),
         .quorum_ms = elapsed_ms(write->committed_ms, synced_ms),
         .apply_ms = elapsed_ms(r->now_ms, write->committed_ms > synced_ms
-                                         ? write->committed_ms
-                                         : synced_ms),
+                                              ? write->committed_ms
+                                              : synced_ms),
     };
 }
 
@@ -145,8 +147,8 @@ struct slice write_timing_path(const struct replica *r)
 
 /* Appends the milliseconds from the request's arrival to a stage, unless the
  * write skipped that stage. */
-static void append_stage_time(struct line *stages, const char *name, int64_t at_ms,
-                     int64_t taken_ms)
+static void append_stage_time(struct line *stages, const char *name,
+                              int64_t at_ms, int64_t taken_ms)
 {
     if (at_ms != 0) {
         line_printf(stages, " %s=%lld", name, (long long)(at_ms - taken_ms));
@@ -154,7 +156,7 @@ static void append_stage_time(struct line *stages, const char *name, int64_t at_
 }
 
 void log_slow_request(struct replica *r, const struct conn *conn, enum zk_op op,
-                   int32_t xid, int64_t taken_ms)
+                      int32_t xid, int64_t taken_ms)
 {
     const struct client_op *row = client_op_find(op);
     const struct slow_write *write = &r->slow->delivered;

@@ -42,7 +42,8 @@ static bool page_has_capacity(const struct usage_page *page)
     return page->units > 0 && page->bytes > 0;
 }
 
-static void charge_page_budget(struct usage_page *page, size_t units, size_t bytes)
+static void charge_page_budget(struct usage_page *page, size_t units,
+                               size_t bytes)
 {
     page->units -= min_size(units, page->units);
     page->bytes -= min_size(bytes, page->bytes);
@@ -50,7 +51,8 @@ static void charge_page_budget(struct usage_page *page, size_t units, size_t byt
 
 /* Returns true if path is root or a descendant of it. Sets *name to the child
  * of root that contains path, or to an absent slice if path is root. */
-static bool find_containing_child(struct slice root, struct slice path, struct slice *name)
+static bool find_containing_child(struct slice root, struct slice path,
+                                  struct slice *name)
 {
     *name = (struct slice){0};
     if (slice_equal(path, root)) {
@@ -67,14 +69,16 @@ static bool find_containing_child(struct slice root, struct slice path, struct s
 
 /* Adds a use of path to the page, if the path is within the report's subtree
  * and the client may read it. */
-static void add_usage_entry(struct usage_page *page, struct slice path, struct usage_entry use)
+static void add_usage_entry(struct usage_page *page, struct slice path,
+                            struct usage_entry use)
 {
     path.len = min_size(path.len, SAMPLE_PATH_MAX);
     charge_page_budget(page, 1 + path.len / PATH_BYTES_PER_UNIT, 0);
     if (find_containing_child(page->path, path, &use.name) &&
         fence_permits(page->r, page->requester, path, ZK_PERM_READ)) {
         page->uses[page->count++] = use;
-        charge_page_budget(page, 0, LINE_BYTES + use.name.len + use.identity.len);
+        charge_page_budget(page, 0,
+                           LINE_BYTES + use.name.len + use.identity.len);
     }
 }
 
@@ -109,11 +113,12 @@ static struct slice add_samples(struct usage_page *page, uint64_t at)
         }
         sample = samples->items[at % SAMPLES_MAX];
         add_usage_entry(page, sample->path,
-            (struct usage_entry){.session_id = sample->session_id,
-                         .identity = sample->identity,
-                         .address = sample->address,
-                         .reads = sample->writes ? 0 : sample->requests,
-                         .writes = sample->writes ? sample->requests : 0});
+                        (struct usage_entry){
+                            .session_id = sample->session_id,
+                            .identity = sample->identity,
+                            .address = sample->address,
+                            .reads = sample->writes ? 0 : sample->requests,
+                            .writes = sample->writes ? sample->requests : 0});
     }
     return format_cursor(page->r, 'w', 0);
 }
@@ -136,7 +141,8 @@ static struct slice add_watches(struct usage_page *page, uint64_t at)
             charge_page_budget(page, 1, 0);
         } else {
             add_usage_entry(page, watch.path,
-                (struct usage_entry){.session_id = conn->session_id, .watches = 1});
+                            (struct usage_entry){.session_id = conn->session_id,
+                                                 .watches = 1});
         }
     }
     return format_cursor(page->r, 'f', 0);
@@ -171,7 +177,8 @@ static void put_fence(struct usage_page *page, const struct fence *fence,
 /* Writes the subtree ACLs, skipping the first `at` of them, which earlier pages
  * covered. A path would be a more stable cursor, but could reveal a subtree ACL
  * that another one hides. */
-static struct slice put_fences(struct usage_page *page, uint64_t at, struct buf *out)
+static struct slice put_fences(struct usage_page *page, uint64_t at,
+                               struct buf *out)
 {
     const struct map *map = &page->r->fences.table->by_path;
     uint64_t number = 0;
@@ -265,10 +272,10 @@ enum zk_code usage_report(struct replica *r, struct report_page *report)
 {
     size_t units = max_size(max_znodes_per_step(r), 1);
     struct usage_page page = {.r = r,
-                        .requester = report->conn,
-                        .path = report->query,
-                        .units = units,
-                        .bytes = report->bytes_max};
+                              .requester = report->conn,
+                              .path = report->query,
+                              .units = units,
+                              .bytes = report->bytes_max};
     struct buf *lines = report->lines;
     uint8_t part = report->after.len == 0 ? 's' : report->after.ptr[0];
     uint64_t at;

@@ -33,15 +33,16 @@ void admin_query_enqueue(struct replica *r, struct conn *conn)
 static int64_t available_query_budget(const struct replica *r)
 {
     int64_t per_ms = 1 + r->config.slice_units / SHARE;
-    int64_t saved =
-        r->admin_queries.budget + (r->now_ms - r->admin_queries.counted_ms) * per_ms;
+    int64_t saved = r->admin_queries.budget +
+                    (r->now_ms - r->admin_queries.counted_ms) * per_ms;
 
     return saved < per_ms * TICK_MS ? saved : per_ms * TICK_MS;
 }
 
 bool admin_query_due(const struct replica *r)
 {
-    return !list_empty(&r->admin_queries.waiters) && available_query_budget(r) > 0;
+    return !list_empty(&r->admin_queries.waiters) &&
+           available_query_budget(r) > 0;
 }
 
 struct conn *admin_query_begin(struct replica *r)

@@ -30,8 +30,8 @@ static enum queue_kind queue_kind_of_frame(const struct client_frame *frame)
  * in flight. Without this rule, a stream of new writes could keep the delivery
  * queue from draining and starve all lower-priority work. */
 static bool may_process_now(const struct replica *r,
-                     const struct client_identity *identity,
-                     enum queue_kind kind, bool in_turn)
+                            const struct client_identity *identity,
+                            enum queue_kind kind, bool in_turn)
 {
     bool first = list_empty(&identity->queues[kind].conns);
 
@@ -43,8 +43,9 @@ static bool may_process_now(const struct replica *r,
             (first && (identity->in_flight == 0 || r->route.queue.count == 0)));
 }
 
-enum frame_outcome fair_queue_process_frame(struct replica *r, struct conn *conn,
-                             const struct client_frame *frame)
+enum frame_outcome fair_queue_process_frame(struct replica *r,
+                                            struct conn *conn,
+                                            const struct client_frame *frame)
 {
     enum queue_kind kind = queue_kind_of_frame(frame);
     uint64_t before = budget_spent(&r->budget);
@@ -64,12 +65,13 @@ enum frame_outcome fair_queue_process_frame(struct replica *r, struct conn *conn
     }
     in_turn = r->fair_queue.identity == identity && r->fair_queue.conn == conn;
     spent = &identity->queues[in_turn ? r->fair_queue.kind : kind].usage;
-    if (!round_usage_below_limit(r, spent) || !may_process_now(r, identity, kind, in_turn)) {
+    if (!round_usage_below_limit(r, spent) ||
+        !may_process_now(r, identity, kind, in_turn)) {
         return FRAME_THROTTLED;
     }
     outcome = client_dispatch_request(r, conn, frame);
     round_usage_add(r, spent, conn_id(conn), kind,
-              (size_t)(budget_spent(&r->budget) - before));
+                    (size_t)(budget_spent(&r->budget) - before));
     return outcome;
 }
 
@@ -85,8 +87,8 @@ bool fair_queue_has_work(const struct replica *r)
 
 void fair_queue_enqueue_conn(struct replica *r, struct conn *conn)
 {
-    enum queue_kind kind =
-        queue_kind_of_frame(&LIST_ENTRY(conn->inbox.next, struct held_frame, link)->frame);
+    enum queue_kind kind = queue_kind_of_frame(
+        &LIST_ENTRY(conn->inbox.next, struct held_frame, link)->frame);
     struct identity_queue *queue = &conn->identity->queues[kind];
 
     list_remove(&conn->in_inboxes);
@@ -98,10 +100,11 @@ void fair_queue_enqueue_conn(struct replica *r, struct conn *conn)
 }
 
 static bool can_serve_queue(const struct replica *r,
-                     const struct client_identity *identity,
-                     enum queue_kind kind)
+                            const struct client_identity *identity,
+                            enum queue_kind kind)
 {
-    return round_usage_below_limit(r, &identity->queues[kind].usage) && !frames_must_wait(r) &&
+    return round_usage_below_limit(r, &identity->queues[kind].usage) &&
+           !frames_must_wait(r) &&
            (kind == QUEUE_READS || to_leader_can_send(r));
 }
 
@@ -144,8 +147,10 @@ struct conn *fair_queue_next_conn(struct replica *r)
     const struct list *conns = &identity->queues[r->fair_queue.kind].conns;
     struct conn *conn;
 
-    if (list_empty(conns) || !can_serve_queue(r, identity, r->fair_queue.kind) ||
-        (r->fair_queue.kind == QUEUE_WRITES && !identity_may_write(r, identity))) {
+    if (list_empty(conns) ||
+        !can_serve_queue(r, identity, r->fair_queue.kind) ||
+        (r->fair_queue.kind == QUEUE_WRITES &&
+         !identity_may_write(r, identity))) {
         return NULL;
     }
     conn = LIST_ENTRY(conns->next, struct conn, in_inboxes);

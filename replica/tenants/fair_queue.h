@@ -98,7 +98,8 @@ void identities_init(struct replica *r, uint64_t seed);
 void identities_finish(struct replica *r);
 void identities_tick(struct replica *r);
 /* Marks the connection's identity as active and returns it. */
-struct client_identity *identity_mark_active(struct replica *r, struct conn *conn);
+struct client_identity *identity_mark_active(struct replica *r,
+                                             struct conn *conn);
 /* Records activity of an identity, on this server or reported by a learner, and
  * activates fair queuing if several are active. hash may be an IDENTITY_
  * constant. */
@@ -113,34 +114,37 @@ void identity_invalidate(struct replica *r, struct conn *conn);
 void identity_unref(struct replica *r, struct client_identity *identity);
 /* Returns true if the work done in this round is within the per-identity
  * limit. */
-bool round_usage_below_limit(const struct replica *r, const struct round_usage *spent);
+bool round_usage_below_limit(const struct replica *r,
+                             const struct round_usage *spent);
 /* Charges the fixed cost of a request plus the given number of units. */
 void round_usage_add(const struct replica *r, struct round_usage *spent,
-               uint64_t conn_id, enum queue_kind kind, size_t units);
+                     uint64_t conn_id, enum queue_kind kind, size_t units);
 bool identity_may_write(const struct replica *r,
                         const struct client_identity *identity);
 /* Counts a write toward its identity's in-flight limit until
  * identity_write_ended() is called. */
 void identity_write_sent(struct replica *r, const struct conn *conn,
                          struct forwarded_request *wait);
-void identity_write_ended(struct replica *r, const struct forwarded_request *wait);
+void identity_write_ended(struct replica *r,
+                          const struct forwarded_request *wait);
 
 /* ---- fair_queue.c */
 void fair_queue_init(struct replica *r);
-/* Processes a frame with client_dispatch_request() if fair queuing allows it. Otherwise,
- * returns FRAME_THROTTLED. */
-enum frame_outcome fair_queue_process_frame(struct replica *r, struct conn *conn,
-                             const struct client_frame *frame);
+/* Processes a frame with client_dispatch_request() if fair queuing allows it.
+ * Otherwise, returns FRAME_THROTTLED. */
+enum frame_outcome fair_queue_process_frame(struct replica *r,
+                                            struct conn *conn,
+                                            const struct client_frame *frame);
 /* Adds the connection to its identity's queue after the first frame in its
  * inbox returned FRAME_THROTTLED. */
 void fair_queue_enqueue_conn(struct replica *r, struct conn *conn);
 /* Returns true if queued requests can be served in the next round. */
 bool fair_queue_has_work(const struct replica *r);
 /* Starts the turn of the next identity that has queued requests of this kind.
- * Returns false if no turn can start in this round. Otherwise, fair_queue_next_conn()
- * returns the identity's connections one at a time, and NULL when the turn is
- * over. The caller must remove each connection from its queue, and finally call
- * fair_queue_end_turn(). */
+ * Returns false if no turn can start in this round. Otherwise,
+ * fair_queue_next_conn() returns the identity's connections one at a time, and
+ * NULL when the turn is over. The caller must remove each connection from its
+ * queue, and finally call fair_queue_end_turn(). */
 bool fair_queue_begin_turn(struct replica *r, enum queue_kind kind);
 struct conn *fair_queue_next_conn(struct replica *r);
 void fair_queue_end_turn(struct replica *r);

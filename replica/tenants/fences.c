@@ -98,7 +98,8 @@ static struct slice client_name(struct replica *r,
         r->arena, slice_make(text->data, min_size(text->len, IDENTITY_MAX)));
 }
 
-static bool is_new_client(const struct heavy_hitters *clients, struct slice client)
+static bool is_new_client(const struct heavy_hitters *clients,
+                          struct slice client)
 {
     for (size_t i = 0; i < clients->count; i++) {
         if (slice_equal(heavy_hitter_key(&clients->items[i]), client)) {
@@ -139,8 +140,8 @@ static const char *perm_name(enum zk_perm perm)
     }
 }
 
-/* Quotes text for the log and copies it to the arena, because quote_for_log() reuses
- * one buffer and a log line needs three strings. */
+/* Quotes text for the log and copies it to the arena, because quote_for_log()
+ * reuses one buffer and a log line needs three strings. */
 static const char *quote_to_arena(struct replica *r, struct slice text)
 {
     const char *line = quote_for_log(r, text);
@@ -151,7 +152,8 @@ static const char *quote_to_arena(struct replica *r, struct slice text)
 }
 
 static void record_refusal(struct replica *r, const struct fence *fence,
-                  enum fence_kind kind, const struct fence_request *request)
+                           enum fence_kind kind,
+                           const struct fence_request *request)
 {
     const struct znode *node = fence->nodes[kind];
     struct refusals *refusals = refusals_find(r, node);
@@ -163,24 +165,25 @@ static void record_refusal(struct replica *r, const struct fence *fence,
         refusals = refusals_find(r, node);
     }
     if (log_rate_limit_allows(r, is_new_client(&refusals->clients, client))) {
-        replica_log(r, REPLICA_WARN,
-                    kind == FENCE_TRIAL ? "fence_would_refuse"
-                                        : "fence_refused",
-                    "fence=%s client=%s permission=%s path=%s",
-                    quote_to_arena(r, fence_path(fence)), quote_to_arena(r, client),
-                    perm_name(request->perm), quote_to_arena(r, request->path));
+        replica_log(
+            r, REPLICA_WARN,
+            kind == FENCE_TRIAL ? "fence_would_refuse" : "fence_refused",
+            "fence=%s client=%s permission=%s path=%s",
+            quote_to_arena(r, fence_path(fence)), quote_to_arena(r, client),
+            perm_name(request->perm), quote_to_arena(r, request->path));
     }
     refusals->count++;
     heavy_hitters_add(&refusals->clients, client, 1, 0);
 }
 
-void fences_record_refusal(struct replica *r, const struct fence_request *request)
+void fences_record_refusal(struct replica *r,
+                           const struct fence_request *request)
 {
     const struct fence *fence;
     size_t at = 0;
 
-    while ((fence = fences_next_covering(r->fences.table, request->path, &at)) !=
-           NULL) {
+    while ((fence = fences_next_covering(r->fences.table, request->path,
+                                         &at)) != NULL) {
         if (!fence_allows(r->tree, fence, FENCE_TRIAL, request)) {
             record_refusal(r, fence, FENCE_TRIAL, request);
         }
@@ -192,14 +195,15 @@ void fences_record_refusal(struct replica *r, const struct fence_request *reques
 }
 
 static struct fence_request make_fence_request(const struct conn *conn,
-                                       struct slice path, enum zk_perm perm)
+                                               struct slice path,
+                                               enum zk_perm perm)
 {
     return (struct fence_request){path, perm, conn->auth.items,
                                   conn->auth.count};
 }
 
 bool fence_permits(const struct replica *r, const struct conn *conn,
-                struct slice path, enum zk_perm perm)
+                   struct slice path, enum zk_perm perm)
 {
     struct fence_request request = make_fence_request(conn, path, perm);
 
@@ -207,11 +211,11 @@ bool fence_permits(const struct replica *r, const struct conn *conn,
 }
 
 bool fence_permits_descent(const struct replica *r, const struct conn *conn,
-                     const struct znode *node)
+                           const struct znode *node)
 {
     return !fences_exist(r->fences.table) || !znode_may_be_fenced(node) ||
            fence_permits(r, conn, tree_path(r->tree, node, r->arena),
-                      ZK_PERM_READ);
+                         ZK_PERM_READ);
 }
 
 bool fence_check_read(struct replica *r, struct conn *conn, struct slice path)
@@ -234,7 +238,7 @@ bool inspect_is_public(const struct replica *replica, struct slice path)
 }
 
 static void write_fence_json(const struct replica *r, const struct fence *fence,
-                      enum fence_kind kind, struct buf *lines)
+                             enum fence_kind kind, struct buf *lines)
 {
     const struct refusals *refusals = refusals_find(r, fence->nodes[kind]);
     struct json json = {.out = lines};

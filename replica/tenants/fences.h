@@ -19,21 +19,22 @@ void fence_stats_finish(struct replica *r);
 void fences_tick(struct replica *r);
 
 /* Returns true if the subtree ACLs allow a requested read or a watch event, and
- * counts a denial. Call fence_authorize_read() instead, which can usually skip the
- * lookup. */
+ * counts a denial. Call fence_authorize_read() instead, which can usually skip
+ * the lookup. */
 bool fence_check_read(struct replica *r, struct conn *conn, struct slice path);
 /* Counts and logs a request that a subtree ACL has denied, or would deny in
  * dry-run mode. */
-void fences_record_refusal(struct replica *r, const struct fence_request *request);
+void fences_record_refusal(struct replica *r,
+                           const struct fence_request *request);
 
 /* Returns true if the subtree ACLs grant perm on the path. Denials are not
  * counted, so use this function to filter the contents of a reply. */
 bool fence_permits(const struct replica *r, const struct conn *conn,
-                struct slice path, enum zk_perm perm);
+                   struct slice path, enum zk_perm perm);
 /* Returns true if the subtree ACLs allow reading a znode during a top-down
  * traversal. The caller must already have checked the znode's parent. Denials
  * are not counted. */
 bool fence_permits_descent(const struct replica *r, const struct conn *conn,
-                     const struct znode *node);
+                           const struct znode *node);
 
 #endif

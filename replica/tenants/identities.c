@@ -6,8 +6,8 @@
 #include "replica/replica_internal.h"
 
 /* Fair queuing starts when two identities send requests within OVERLAP_MS of
- * each other. It stays active for FAIR_QUEUE_HOLD_MS, so that it also protects a client
- * that sends requests rarely. */
+ * each other. It stays active for FAIR_QUEUE_HOLD_MS, so that it also protects
+ * a client that sends requests rarely. */
 #define OVERLAP_MS 1000
 #define FAIR_QUEUE_HOLD_MS 10000
 /* How long fair queuing stays active on a learner after the leader has
@@ -72,7 +72,8 @@ static uint64_t hash_conn_identity(const struct conn *conn)
     return hash > IDENTITY_SEVERAL ? hash : IDENTITY_SEVERAL + 1;
 }
 
-static struct client_identity *find_or_create_identity(struct replica *r, uint64_t hash)
+static struct client_identity *find_or_create_identity(struct replica *r,
+                                                       uint64_t hash)
 {
     struct map_link *link = map_find_number(&r->identities.by_hash, hash);
     struct client_identity *identity;
@@ -134,7 +135,8 @@ void identities_record_activity(struct replica *r, uint64_t hash)
     all->last_ms = r->now_ms;
 }
 
-struct client_identity *identity_mark_active(struct replica *r, struct conn *conn)
+struct client_identity *identity_mark_active(struct replica *r,
+                                             struct conn *conn)
 {
     struct identities *all = &r->identities;
     uint64_t hash;
@@ -170,14 +172,15 @@ void identity_invalidate(struct replica *r, struct conn *conn)
 
 /* ---- Per-identity limits ---- */
 
-bool round_usage_below_limit(const struct replica *r, const struct round_usage *spent)
+bool round_usage_below_limit(const struct replica *r,
+                             const struct round_usage *spent)
 {
     return !fair_queue_active(r) || spent->round != r->fair_queue.round ||
            spent->units <= r->config.slice_units / ROUND_PART;
 }
 
 void round_usage_add(const struct replica *r, struct round_usage *spent,
-               uint64_t conn_id, enum queue_kind kind, size_t units)
+                     uint64_t conn_id, enum queue_kind kind, size_t units)
 {
     if (spent->round != r->fair_queue.round) {
         *spent = (struct round_usage){.round = r->fair_queue.round};
@@ -224,7 +227,8 @@ static void record_write_latency(struct identities *all, uint32_t took_ms)
 /* Writes are committed in batches, so the step ends once an identity has used
  * its share for replies. Other clients' reads can then run in the middle of a
  * batch. */
-void identity_write_ended(struct replica *r, const struct forwarded_request *wait)
+void identity_write_ended(struct replica *r,
+                          const struct forwarded_request *wait)
 {
     struct client_identity *identity = wait->identity;
     struct identity_queue *queue = &identity->queues[QUEUE_WRITES];
@@ -238,7 +242,7 @@ void identity_write_ended(struct replica *r, const struct forwarded_request *wai
         r->conns.inboxes_wake = true;
     }
     round_usage_add(r, &identity->answers, wait->conn_id, QUEUE_WRITES,
-              wait->bytes / BYTES_PER_UNIT);
+                    wait->bytes / BYTES_PER_UNIT);
     if (!round_usage_below_limit(r, &identity->answers)) {
         budget_yield(&r->budget);
     }

@@ -85,7 +85,8 @@ static void create_session(struct replica *r, const struct txn *txn)
 /* Sends one watch event to its recipients, which all share one packet. Clients
  * that are denied READ permission by the znode's ACL or a subtree ACL get no
  * event (CVE-2024-23944). Returns false if the budget is exhausted first. */
-static bool send_event_to_watchers(struct replica *r, const struct tree_event *event)
+static bool send_event_to_watchers(struct replica *r,
+                                   const struct tree_event *event)
 {
     struct delivery *d = &r->delivery;
     size_t size;
@@ -204,7 +205,7 @@ static bool txn_answers_op(enum zk_op asked, enum zk_op request_op)
  * *wait. Returns false if no local client is waiting. Request IDs from an
  * earlier process never match. */
 static bool take_pending_request(struct replica *r, const struct txn *txn,
-                      struct forwarded_request *wait)
+                                 struct forwarded_request *wait)
 {
     const struct forwarded_request *entry;
 
@@ -278,7 +279,7 @@ static void begin_multi_audit(struct replica *r)
 }
 
 static void reply_to_client(struct replica *r, const struct txn *txn,
-                   const struct apply_result *result)
+                            const struct apply_result *result)
 {
     struct forwarded_request wait;
     struct client_reply reply;
@@ -287,7 +288,8 @@ static void reply_to_client(struct replica *r, const struct txn *txn,
         return;
     }
     if (wait.kind == WAIT_NEW_SESSION || wait.kind == WAIT_END) {
-        handshake_complete(r, &wait, wait.kind == WAIT_END ? 0 : txn->session_id);
+        handshake_complete(r, &wait,
+                           wait.kind == WAIT_END ? 0 : txn->session_id);
         return;
     }
     reply.xid = wait.xid;

@@ -24,7 +24,8 @@ uint64_t forwarded_add(struct replica *r, const struct forwarded_request *wait)
     return r->waits.first + r->waits.entries.count - 1;
 }
 
-const struct forwarded_request *forwarded_find(const struct replica *r, uint64_t origin_request)
+const struct forwarded_request *forwarded_find(const struct replica *r,
+                                               uint64_t origin_request)
 {
     const struct forwarded_request *entry;
 
@@ -92,7 +93,8 @@ static void charge_rule_change(struct replica *r)
         cost_ms < RULES_SAVED_MS ? cost_ms : RULES_SAVED_MS;
 }
 
-bool forwarded_take(struct replica *r, uint64_t origin_request, struct forwarded_request *wait)
+bool forwarded_take(struct replica *r, uint64_t origin_request,
+                    struct forwarded_request *wait)
 {
     struct forwarded_request *entry;
 

@@ -22,7 +22,7 @@ void multi_finish(struct replica *r)
 /* Starts a large multi. Copies the request and the client's credentials,
  * because the connection may be closed before the multi is complete. */
 static void begin_large_multi(struct replica *r, const struct origin *origin,
-                  struct slice frame)
+                              struct slice frame)
 {
     struct large_multi *multi = &r->multi;
 

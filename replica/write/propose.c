@@ -48,7 +48,7 @@ static uint32_t txn_size_max(const struct replica *r)
 }
 
 void propose_init_context(const struct replica *r, const struct origin *origin,
-                     struct prep_context *context)
+                          struct prep_context *context)
 {
     *context = (struct prep_context){
         .txn_size_max = txn_size_max(r),
@@ -92,8 +92,8 @@ void propose_members(struct replica *r, const struct members *members,
         waits = r->learners.paths[txn->origin_id];
     }
     replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_PROPOSE,
-                                       .peer_id = waits,
-                                       .proposal = proposal});
+                                            .peer_id = waits,
+                                            .proposal = proposal});
     blob_unref(proposal);
     r->proposals.frequent =
         r->now_ms - r->proposals.last_ms <= r->config.commit_wait_ms;
@@ -117,16 +117,16 @@ void propose_barrier(struct replica *r, const struct barrier *barrier)
         entry->via = r->learners.paths[barrier->origin_id];
     }
     replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_BARRIER,
-                                       .peer_id = entry->via,
-                                       .barrier = entry->number});
+                                            .peer_id = entry->via,
+                                            .barrier = entry->number});
 }
 
 /* Rejects a request. A rejection has no log record, so a barrier orders it
  * relative to transactions. `failed` is the index of the failed operation in a
  * multi, or SIZE_MAX. */
 static void reject_request_at(struct replica *r, const struct origin *origin,
-                        const struct client_request *request, enum zk_code code,
-                        size_t failed)
+                              const struct client_request *request,
+                              enum zk_code code, size_t failed)
 {
     struct barrier barrier = {.origin_id = origin->id,
                               .origin_request = origin->request,
@@ -140,12 +140,13 @@ static void reject_request_at(struct replica *r, const struct origin *origin,
 }
 
 void propose_rejection(struct replica *r, const struct origin *origin,
-                     enum zk_code code)
+                       enum zk_code code)
 {
     reject_request_at(r, origin, NULL, code, SIZE_MAX);
 }
 
-struct slice propose_encode_author(struct replica *r, const struct origin *origin)
+struct slice propose_encode_author(struct replica *r,
+                                   const struct origin *origin)
 {
     return auth_format_author(origin->auth, origin->auth_count, r->arena);
 }
@@ -153,8 +154,9 @@ struct slice propose_encode_author(struct replica *r, const struct origin *origi
 /* Proposes closing the session of origin. `by` identifies who requested it. It
  * is NULL if the session has expired, and has no credentials if a server made
  * the request. */
-static void propose_close_session(struct replica *r, const struct origin *origin,
-                          const struct origin *by)
+static void propose_close_session(struct replica *r,
+                                  const struct origin *origin,
+                                  const struct origin *by)
 {
     struct session *session = session_find(r->sessions, origin->session_id);
     struct prep_context context;
@@ -195,7 +197,8 @@ static size_t first_op_adding_data(const struct client_request *request)
     return SIZE_MAX;
 }
 
-static void log_quota_exceeded(struct replica *r, struct slice path, bool refused)
+static void log_quota_exceeded(struct replica *r, struct slice path,
+                               bool refused)
 {
     int64_t *logged_ms = &r->proposals.quota_logged_ms[refused];
 
@@ -220,8 +223,9 @@ static bool modifies_znodes(const struct txn *txn)
     return false;
 }
 
-static void log_expensive_request(struct replica *r, const struct origin *origin,
-                          const char *reason)
+static void log_expensive_request(struct replica *r,
+                                  const struct origin *origin,
+                                  const char *reason)
 {
     int64_t *logged_ms = &r->proposals.expensive_logged_ms;
 
@@ -240,7 +244,8 @@ void propose_prepared(struct replica *r, const struct origin *origin,
                       const struct prep_result *result)
 {
     if (!slice_is_absent(context->quota_path)) {
-        log_quota_exceeded(r, context->quota_path, result->code == ZK_QUOTA_EXCEEDED);
+        log_quota_exceeded(r, context->quota_path,
+                           result->code == ZK_QUOTA_EXCEEDED);
     }
     if (context->fence_verdict != FENCE_PASSES) {
         fences_record_refusal(r, &context->fenced);
@@ -255,12 +260,14 @@ void propose_prepared(struct replica *r, const struct origin *origin,
         log_expensive_request(r, origin, context->over_budget);
     }
     if (result->code != ZK_OK) {
-        reject_request_at(r, origin, request, result->code, result->failed_index);
+        reject_request_at(r, origin, request, result->code,
+                          result->failed_index);
         return;
     }
     if (modifies_znodes(txn) &&
         (origin->session_local ||
-         session_must_record_author(origin->session, context->zxid, origin->auth_count))) {
+         session_must_record_author(origin->session, context->zxid,
+                                    origin->auth_count))) {
         txn->who = propose_encode_author(r, origin);
     }
     propose_txn(r, txn);
@@ -270,8 +277,9 @@ void propose_prepared(struct replica *r, const struct origin *origin,
  * hard quotas and the check for a full disk. There is no exemption if a subtree
  * ACL hides the item from the client, because the error code would then reveal
  * whether the item exists. */
-static bool is_exempt_from_limits(struct replica *r, const struct origin *origin,
-                      const struct client_request *request)
+static bool is_exempt_from_limits(struct replica *r,
+                                  const struct origin *origin,
+                                  const struct client_request *request)
 {
     struct fence_request item = {.perm = ZK_PERM_READ,
                                  .auth = origin->auth,

@@ -108,7 +108,8 @@ void redactions_record(const struct replica *r, struct tree *tree,
 /* Returns true if the oldest redaction must be deleted before another is added.
  * Also checks the configured limits on children, which would otherwise make the
  * create fail. */
-static bool redaction_list_is_full(const struct replica *r, const struct znode *parent)
+static bool redaction_list_is_full(const struct replica *r,
+                                   const struct znode *parent)
 {
     size_t count = znode_children_count(parent);
     size_t children_max = r->config.children_max;
@@ -119,8 +120,8 @@ static bool redaction_list_is_full(const struct replica *r, const struct znode *
                          (bytes_max != 0 && count >= bytes_max / NAME_BYTES));
 }
 
-static struct client_request make_redaction_multi(struct replica *r,
-                                        const struct redaction *redaction)
+static struct client_request
+make_redaction_multi(struct replica *r, const struct redaction *redaction)
 {
     struct client_request *ops = ARENA_NEW(r->arena, struct client_request, 2);
     const struct znode *parent = find_redactions_parent(r);
@@ -136,7 +137,8 @@ static struct client_request make_redaction_multi(struct replica *r,
     } else if (redaction_list_is_full(r, parent)) {
         ops[count++] = (struct client_request){
             .op = ZK_OP_DELETE,
-            .path_version = {znode_path(find_oldest_redaction(parent), r->arena), -1}};
+            .path_version = {
+                znode_path(find_oldest_redaction(parent), r->arena), -1}};
     }
     ops[count++] = (struct client_request){
         .op = ZK_OP_CREATE,
@@ -167,10 +169,11 @@ static void send_multi(struct replica *r, struct conn *conn,
         return; /* The connection has been closed. */
     }
     client_request_encode(&multi, &frame);
-    origin.request = forwarded_add(r, &(struct forwarded_request){.conn_id = conn_id(conn),
-                                                .bytes = (uint32_t)frame.len,
-                                                .op = ZK_OP_MULTI,
-                                                .kind = WAIT_WRITE});
+    origin.request = forwarded_add(
+        r, &(struct forwarded_request){.conn_id = conn_id(conn),
+                                       .bytes = (uint32_t)frame.len,
+                                       .op = ZK_OP_MULTI,
+                                       .kind = WAIT_WRITE});
     reply_queue_push_waiting(conn_reply_queue(r, conn), origin.request);
     conn_inc_outstanding(r, conn);
     conn->redaction->attempts++;

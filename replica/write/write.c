@@ -3,7 +3,7 @@
 #include "replica/replica_internal.h"
 
 static void reply_malformed_request(struct replica *r, struct conn *conn,
-                             const struct client_frame *frame)
+                                    const struct client_frame *frame)
 {
     struct client_reply reply = {.xid = frame->header.xid,
                                  .op = frame->op->op,
@@ -16,8 +16,8 @@ static void reply_malformed_request(struct replica *r, struct conn *conn,
 /* Handles endSession if its target is a local session. Returns false if it is
  * not, in which case the request must go to the leader. */
 static bool handle_end_local_session(struct replica *r, struct conn *conn,
-                      const struct client_frame *frame,
-                      const struct client_request *request)
+                                     const struct client_frame *frame,
+                                     const struct client_request *request)
 {
     struct client_reply reply = {.xid = frame->header.xid,
                                  .op = ZK_OP_END_SESSION,
@@ -47,15 +47,16 @@ static bool handle_end_local_session(struct replica *r, struct conn *conn,
 /* Registers a pending request, through which the leader's result will reach the
  * client, and reserves its position in the connection's reply queue. */
 static void register_pending_request(struct replica *r, struct conn *conn,
-                          const struct client_frame *frame, enum forwarded_kind kind,
-                          struct origin *origin)
+                                     const struct client_frame *frame,
+                                     enum forwarded_kind kind,
+                                     struct origin *origin)
 {
     struct forwarded_request wait = {.conn_id = conn_id(conn),
-                        .received_ms = frame->received_ms,
-                        .xid = frame->header.xid,
-                        .bytes = (uint32_t)frame->bytes.len,
-                        .op = frame->op->op,
-                        .kind = kind};
+                                     .received_ms = frame->received_ms,
+                                     .xid = frame->header.xid,
+                                     .bytes = (uint32_t)frame->bytes.len,
+                                     .op = frame->op->op,
+                                     .kind = kind};
 
     /* A forwarded write carries a copy of the connection's credentials. */
     if (kind == WAIT_WRITE && !r->role.leading) {
@@ -76,7 +77,7 @@ static void register_pending_request(struct replica *r, struct conn *conn,
 }
 
 enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
-                              const struct client_frame *frame)
+                                        const struct client_frame *frame)
 {
     struct client_request request;
     struct origin origin = conn_origin(r, conn);
@@ -116,7 +117,8 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
         if (local_session_start_upgrade(r, conn, &request)) {
             return FRAME_DEFERRED;
         }
-    } else if (r->role.leading && !owner_check_request(r, conn->session, &origin)) {
+    } else if (r->role.leading &&
+               !owner_check_request(r, conn->session, &origin)) {
         return FRAME_HANDLED; /* The connection has been closed. */
     }
     register_pending_request(r, conn, frame, WAIT_WRITE, &origin);
@@ -130,7 +132,7 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
 }
 
 enum frame_outcome sync_handle_request(struct replica *r, struct conn *conn,
-                             const struct client_frame *frame)
+                                       const struct client_frame *frame)
 {
     struct client_request request;
     struct origin origin = conn_origin(r, conn);

@@ -38,7 +38,7 @@ bool admin_needs_argument(const char *word, struct slice rest)
 }
 
 static struct admin_job *create_job(struct loop *loop,
-                              const struct admin_command *command)
+                                    const struct admin_command *command)
 {
     struct admin_job *job = MEM_NEW(struct admin_job);
 
@@ -66,11 +66,11 @@ struct admin_job *admin_begin(struct loop *loop, const char *word,
 }
 
 struct admin_job *admin_begin_http(struct loop *loop,
-                            const struct admin_request *request)
+                                   const struct admin_request *request)
 {
-    struct admin_job *job =
-        create_job(loop, request->path != NULL ? admin_find_page(request->path)
-                                         : admin_find_command(request->name));
+    struct admin_job *job = create_job(
+        loop, request->path != NULL ? admin_find_page(request->path)
+                                    : admin_find_command(request->name));
 
     job->request = request;
     job->as_json =
@@ -130,19 +130,21 @@ static void authorize_request(struct admin_job *job)
     int code;
 
     if (request->authorization == NULL) {
-        set_job_error(job, 401,
-               "Auth info is missing for the command: the header Authorization "
-               "names an administrator");
+        set_job_error(
+            job, 401,
+            "Auth info is missing for the command: the header Authorization "
+            "names an administrator");
         return;
     }
     space = strchrnul(request->authorization, ' ');
     credentials.scheme = slice_make(request->authorization,
-                            (size_t)(space - request->authorization));
+                                    (size_t)(space - request->authorization));
     credentials.auth = slice_from_text(*space == ' ' ? space + 1 : space);
     if (request->certificate != NULL) {
         credentials.certificate = slice_from_text(request->certificate);
     }
-    if (credentials.scheme.len == 5 && strncasecmp(space - 5, "Basic", 5) == 0 &&
+    if (credentials.scheme.len == 5 &&
+        strncasecmp(space - 5, "Basic", 5) == 0 &&
         base64_decode(&basic, credentials.auth)) {
         credentials.scheme = SLICE_LITERAL("digest");
         credentials.auth = buf_bytes(&basic);
@@ -156,11 +158,12 @@ static void authorize_request(struct admin_job *job)
             set_job_error(job, 401, "Not authenticated");
             return;
         default:
-            set_job_error(job, 403,
-                   "Not authorized: this is for administrators. On the "
-                   "server's machine use the password in "
-                   "dataDir/operator.auth; for others zoo.cfg has the key "
-                   "administrators");
+            set_job_error(
+                job, 403,
+                "Not authorized: this is for administrators. On the "
+                "server's machine use the password in "
+                "dataDir/operator.auth; for others zoo.cfg has the key "
+                "administrators");
             return;
     }
 }
@@ -171,7 +174,8 @@ static void parse_trace_mask(struct admin_job *job)
     int64_t mask;
 
     if (text == NULL) {
-        set_job_error(job, 200, "setTraceMask requires long traceMask argument");
+        set_job_error(job, 200,
+                      "setTraceMask requires long traceMask argument");
         return;
     }
     if (parse_int(slice_from_text(text), PARSE_SPACE | PARSE_PLUS, INT64_MIN,

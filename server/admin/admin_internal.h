@@ -57,14 +57,14 @@ struct admin_request {
 /* Creates a job for an HTTP request, which must remain valid until the caller
  * frees the job with admin_end(). */
 struct admin_job *admin_begin_http(struct loop *loop,
-                            const struct admin_request *request);
+                                   const struct admin_request *request);
 /* Returns the job's HTTP status code, which is valid after the first slice. */
 int admin_status(const struct admin_job *job);
 bool admin_job_is_dump(const struct admin_job *job);
 /* Detaches the job from the event loop if it has copied all the data it needs,
  * and returns true in that case. Another thread may then print the remaining
- * output with admin_step_detached(), which works like admin_step(), and free the
- * job. */
+ * output with admin_step_detached(), which works like admin_step(), and free
+ * the job. */
 bool admin_try_detach_job(struct admin_job *job);
 bool admin_step_detached(struct admin_job *job, struct buf *out);
 
@@ -122,7 +122,8 @@ struct admin_job {
 };
 
 /* These functions freeze and unfreeze the replica for a dump. Client requests
- * wait from admin_freeze_replica() until admin_unfreeze_replica() or the end of the job. */
+ * wait from admin_freeze_replica() until admin_unfreeze_replica() or the end of
+ * the job. */
 void admin_freeze_replica(struct admin_job *job);
 void admin_unfreeze_replica(struct admin_job *job);
 /* Counts one item, and returns true if the slice has used up its time. The
@@ -137,7 +138,8 @@ void admin_print_decimal(struct buf *out, double value);
 double admin_round_decimal(double value);
 /* Calls inspect_server(), but sets server->standalone by ZooKeeper's
  * definition: no ensemble is configured. */
-void admin_inspect_server(const struct admin_job *job, struct inspect_server *server);
+void admin_inspect_server(const struct admin_job *job,
+                          struct inspect_server *server);
 const char *admin_mode(const struct inspect_server *server);
 
 /* These functions look up a command by four-letter name, HTTP name or page
@@ -154,22 +156,24 @@ const char *admin_command_name(size_t index);
 extern const char admin_version_labels[];
 
 /* The command implementations, grouped by source file. */
-admin_fn admin_ruok, admin_isro, admin_reset_conn_stats, admin_reset_server_stats,
-    admin_digests, admin_get_trace_mask, admin_set_trace_mask; /* short.c */
-admin_fn admin_srvr, admin_stat, admin_cons;       /* stat.c */
+admin_fn admin_ruok, admin_isro, admin_reset_conn_stats,
+    admin_reset_server_stats, admin_digests, admin_get_trace_mask,
+    admin_set_trace_mask;                    /* short.c */
+admin_fn admin_srvr, admin_stat, admin_cons; /* stat.c */
 admin_fn admin_conf, admin_envi, admin_dirs, admin_initial_conf,
-    admin_properties;                                           /* info.c */
-admin_fn admin_dump;                                            /* dump.c */
-admin_fn admin_watches, admin_watches_by_path, admin_watch_summary; /* watches.c */
-admin_fn admin_mntr;                                            /* mntr.c */
+    admin_properties; /* info.c */
+admin_fn admin_dump;  /* dump.c */
+admin_fn admin_watches, admin_watches_by_path,
+    admin_watch_summary; /* watches.c */
+admin_fn admin_mntr;     /* mntr.c */
 admin_fn admin_leader, admin_observers, admin_reset_observer_stats,
-    admin_voting_view, admin_zab_state, admin_last_snapshot; /* ensemble.c */
-admin_fn admin_snapshot, admin_restore, admin_shed_connections;          /* change.c */
-admin_fn admin_migrate, admin_migrate_order;                 /* migrate.c */
+    admin_voting_view, admin_zab_state, admin_last_snapshot;    /* ensemble.c */
+admin_fn admin_snapshot, admin_restore, admin_shed_connections; /* change.c */
+admin_fn admin_migrate, admin_migrate_order;                    /* migrate.c */
 /* The HTTP pages outside /commands. */
 admin_fn admin_livez, admin_readyz, admin_health; /* health.c */
-admin_fn admin_scrape;                          /* scrape.c */
-admin_fn admin_version_page;                    /* version.c */
+admin_fn admin_scrape;                            /* scrape.c */
+admin_fn admin_version_page;                      /* version.c */
 
 /* dump.c */
 void admin_table_finish(struct admin_table *table);

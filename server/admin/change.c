@@ -16,15 +16,17 @@ static bool report_unsupported(struct admin_job *job, const char *why)
 bool admin_snapshot(struct admin_job *job, struct buf *out)
 {
     (void)out;
-    return report_unsupported(job, "Corral makes no snapshots in ZooKeeper's format: "
-                       "'corral backup' copies all nodes");
+    return report_unsupported(
+        job, "Corral makes no snapshots in ZooKeeper's format: "
+             "'corral backup' copies all nodes");
 }
 
 bool admin_restore(struct admin_job *job, struct buf *out)
 {
     (void)out;
-    return report_unsupported(job, "Corral reads no snapshots in ZooKeeper's format: "
-                       "'corral restore' brings a backup back");
+    return report_unsupported(
+        job, "Corral reads no snapshots in ZooKeeper's format: "
+             "'corral restore' brings a backup back");
 }
 
 /* Parses a body of the form {"percentage": 10}. Returns the percentage, or -1

@@ -54,7 +54,8 @@ double admin_round_decimal(double value)
     return strtod(text, NULL);
 }
 
-void admin_inspect_server(const struct admin_job *job, struct inspect_server *server)
+void admin_inspect_server(const struct admin_job *job,
+                          struct inspect_server *server)
 {
     inspect_server(job->replica, server);
     server->standalone = !job->view.config->ensemble;

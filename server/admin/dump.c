@@ -24,7 +24,8 @@ void admin_table_finish(struct admin_table *table)
 }
 
 /* Returns the index of the first bucket at or after time_ms. */
-static size_t find_bucket_index(const struct admin_table *table, int64_t time_ms)
+static size_t find_bucket_index(const struct admin_table *table,
+                                int64_t time_ms)
 {
     size_t low = 0, high = table->buckets_count;
 
@@ -41,7 +42,7 @@ static size_t find_bucket_index(const struct admin_table *table, int64_t time_ms
 }
 
 static struct admin_bucket *find_or_add_bucket(struct admin_table *table,
-                                      int64_t time_ms)
+                                               int64_t time_ms)
 {
     size_t position = find_bucket_index(table, time_ms);
     struct admin_bucket *bucket;
@@ -101,7 +102,8 @@ typedef void print_row_fn(struct admin_job *job, const struct admin_row *row,
                           struct buf *out);
 
 static void print_bucket_heading(struct admin_job *job,
-                         const struct admin_bucket *bucket, struct buf *out)
+                                 const struct admin_bucket *bucket,
+                                 struct buf *out)
 {
     if (job->as_json) {
         char time[32];
@@ -203,8 +205,8 @@ static bool collect_sessions(struct admin_job *job, next_session_fn *next)
     return true;
 }
 
-static void print_session_sets_heading(const struct admin_job *job, const char *kind,
-                       struct buf *out)
+static void print_session_sets_heading(const struct admin_job *job,
+                                       const char *kind, struct buf *out)
 {
     buf_printf(out, "%sSession Sets (%zu)/(%zu):\n", kind,
                job->table.buckets_count, job->table.rows_count);
@@ -236,11 +238,11 @@ static bool collect_global_sessions(struct admin_job *job, struct buf *out)
     }
     if (!job->as_json) {
         print_session_sets_heading(job,
-                   job->view.config->local_sessions &&
-                           job->view.config->ensemble
-                       ? "Global "
-                       : "",
-                   out);
+                                   job->view.config->local_sessions &&
+                                           job->view.config->ensemble
+                                       ? "Global "
+                                       : "",
+                                   out);
     }
     return true;
 }
@@ -315,7 +317,7 @@ static bool collect_ephemeral_owners(struct admin_job *job, struct buf *out)
 }
 
 static void print_owner_heading(struct admin_job *job, uint64_t session_id,
-                        struct buf *out)
+                                struct buf *out)
 {
     if (job->as_json) {
         char id[32];

@@ -43,7 +43,8 @@ static const char *address_text(const char *host, uint16_t port,
     return text;
 }
 
-static void add_single_item_array(struct json *json, const char *key, const char *text)
+static void add_single_item_array(struct json *json, const char *key,
+                                  const char *text)
 {
     json_open(json, key, '[');
     json_text(json, NULL, text);
@@ -51,7 +52,7 @@ static void add_single_item_array(struct json *json, const char *key, const char
 }
 
 static const char *client_address_text(const struct server_line *line,
-                               char text[ADDRESS_SIZE])
+                                       char text[ADDRESS_SIZE])
 {
     if (line->client_port == 0) {
         return "";
@@ -68,9 +69,9 @@ static void add_voter(struct json *json, const struct server_line *line)
     (void)snprintf(id, sizeof(id), "%" PRIu64, server_number(line->id));
     json_open(json, id, '{');
     add_single_item_array(json, "server_addresses",
-             address_text(line->host, line->quorum_port, text));
+                          address_text(line->host, line->quorum_port, text));
     add_single_item_array(json, "election_addresses",
-             address_text(line->host, line->election_port, text));
+                          address_text(line->host, line->election_port, text));
     json_text(json, "client_address", client_address_text(line, text));
     json_text(json, "learner_type", "participant");
     json_close(json, '}');
@@ -170,7 +171,8 @@ static void add_address(struct json *json, const char *key, const char *host,
 
     json_open(json, key, '{');
     json_bool(json, "empty", false);
-    add_single_item_array(json, "all_addresses", address_text(host, port, text));
+    add_single_item_array(json, "all_addresses",
+                          address_text(host, port, text));
     json_open(json, "all_ports", '[');
     json_int(json, NULL, port);
     json_close(json, ']');
@@ -179,7 +181,8 @@ static void add_address(struct json *json, const char *key, const char *host,
     json_close(json, '}');
 }
 
-static void add_own_addresses(struct admin_job *job, const struct inspect_server *server)
+static void add_own_addresses(struct admin_job *job,
+                              const struct inspect_server *server)
 {
     const struct config *config = job->view.config;
     const struct server_line *self = config_own_server_line(config);
@@ -192,7 +195,8 @@ static void add_own_addresses(struct admin_job *job, const struct inspect_server
         add_address(json, "quorum_address", self->host, self->quorum_port);
         add_address(json, "election_address", self->host, self->election_port);
         json_text(json, "client_address",
-                  self->client_port != 0 ? client_address_text(self, text) : NULL);
+                  self->client_port != 0 ? client_address_text(self, text)
+                                         : NULL);
     }
 }
 

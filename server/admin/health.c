@@ -56,7 +56,8 @@ static void check_caught_up(const struct inspect_server *server,
 }
 
 static void check_disk(const struct admin_job *job,
-                       const struct inspect_server *server, struct health_check *check)
+                       const struct inspect_server *server,
+                       struct health_check *check)
 {
     if (server->disk_low) {
         (void)snprintf(check->problem, sizeof(check->problem),
@@ -67,7 +68,8 @@ static void check_disk(const struct admin_job *job,
 
 /* Removes the named check from the array. Returns false if there is no such
  * check. */
-static bool exclude_check(const char *name, struct health_check *checks, size_t *count)
+static bool exclude_check(const char *name, struct health_check *checks,
+                          size_t *count)
 {
     for (size_t i = 0; i < *count; i++) {
         if (strcmp(checks[i].name, name) == 0) {
@@ -80,7 +82,8 @@ static bool exclude_check(const char *name, struct health_check *checks, size_t 
 }
 
 static void print_checks(struct admin_job *job, const char *page,
-                         struct health_check *checks, size_t count, struct buf *out)
+                         struct health_check *checks, size_t count,
+                         struct buf *out)
 {
     const char *excluded = job->request->exclude;
     const char *problem = NULL;
@@ -135,8 +138,8 @@ bool admin_readyz(struct admin_job *job, struct buf *out)
 
 /* ---- hlth ---------------------------------------------------------------- */
 
-static void print_number_field(struct admin_job *job, struct buf *out, const char *name,
-                       uint64_t value)
+static void print_number_field(struct admin_job *job, struct buf *out,
+                               const char *name, uint64_t value)
 {
     if (job->as_json) {
         json_int(&job->json, name, (int64_t)value);
@@ -168,7 +171,7 @@ static void print_members(struct admin_job *job, struct buf *out)
 /* Returns the number of members that are not connected to this server. A leader
  * also counts the voters that are still synchronizing. */
 static uint64_t count_absent_members(const struct admin_job *job,
-                             const struct inspect_server *server)
+                                     const struct inspect_server *server)
 {
     const struct config *config = job->view.config;
     uint64_t absent = 0, unsynced = 0;
@@ -197,7 +200,7 @@ bool admin_health(struct admin_job *job, struct buf *out)
 
     admin_inspect_server(job, &server);
     print_number_field(job, out, "server",
-               config->ensemble ? server_number(config->my_id) : 0);
+                       config->ensemble ? server_number(config->my_id) : 0);
     if (job->as_json) {
         json_text(&job->json, "waits", waits[0] != '\0' ? waits : NULL);
     } else if (waits[0] != '\0') {
@@ -211,12 +214,14 @@ bool admin_health(struct admin_job *job, struct buf *out)
     print_number_field(job, out, "rejoins", job->view.rejoins);
     print_number_field(job, out, "leader_changes", job->view.leader_changes);
     print_number_field(job, out, "uptime_ms", (uint64_t)server.uptime_ms);
-    print_number_field(job, out, "members_absent", count_absent_members(job, &server));
+    print_number_field(job, out, "members_absent",
+                       count_absent_members(job, &server));
     print_number_field(job, out, "damaged", job->view.store.damaged);
     if (job->view.uses_tls) {
         int days = job->view.certificate_days;
 
-        print_number_field(job, out, "certificate_days", days < 0 ? 0 : (uint64_t)days);
+        print_number_field(job, out, "certificate_days",
+                           days < 0 ? 0 : (uint64_t)days);
         print_number_field(job, out, "certificate_ended", days < 0);
     }
     /* /v1/history and /commands/monitor provide the history's status as

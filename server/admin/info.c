@@ -105,8 +105,8 @@ bool admin_initial_conf(struct admin_job *job, struct buf *out)
     return true;
 }
 
-static void print_property(struct admin_job *job, struct buf *out, const char *name,
-                     const char *value)
+static void print_property(struct admin_job *job, struct buf *out,
+                           const char *name, const char *value)
 {
     if (value == NULL) {
         value = "<NA>";
@@ -165,7 +165,7 @@ static uint64_t resident_bytes(void)
 }
 
 static void print_memory_property(struct admin_job *job, struct buf *out,
-                            const char *name, uint64_t bytes)
+                                  const char *name, uint64_t bytes)
 {
     char text[32];
 
@@ -198,9 +198,9 @@ bool admin_envi(struct admin_job *job, struct buf *out)
     print_system_properties(job, out);
     print_user_properties(job, out);
     print_memory_property(job, out, "jvm.memory.free",
-                    (uint64_t)sysconf(_SC_AVPHYS_PAGES) * page);
+                          (uint64_t)sysconf(_SC_AVPHYS_PAGES) * page);
     print_memory_property(job, out, "jvm.memory.max",
-                    (uint64_t)sysconf(_SC_PHYS_PAGES) * page);
+                          (uint64_t)sysconf(_SC_PHYS_PAGES) * page);
     print_memory_property(job, out, "jvm.memory.total", resident_bytes());
     return true;
 }

@@ -24,7 +24,7 @@ static const struct {
                  {"quantile=\"0.99\"", 0.99}};
 
 static void add_sample(struct metrics *to, const char *name, const char *suffix,
-                 const char *labels, double value)
+                       const char *labels, double value)
 {
     const struct series *series = series_find(name);
     struct metrics_sample *sample;
@@ -131,7 +131,8 @@ void metric_labelled(struct metrics *to, const char *name, const char *labels,
 
 /* Builds a name such as "avg_NAME" in text and returns it. A "corral_" prefix
  * stays in front, as in "corral_avg_sync_time". */
-static const char *summary_field_name(const char *part, const char *name, char text[80])
+static const char *summary_field_name(const char *part, const char *name,
+                                      char text[80])
 {
     static const char ours[] = "corral_";
     size_t len = strncmp(name, ours, strlen(ours)) == 0 ? strlen(ours) : 0;
@@ -171,7 +172,8 @@ void metric_times(struct metrics *to, const char *name,
             double value =
                 histogram_quantile(times->recent, quantiles[i].share);
 
-            add_sample(to, name, "", quantiles[i].label, value * times->unit_ms);
+            add_sample(to, name, "", quantiles[i].label,
+                       value * times->unit_ms);
         }
         add_sample(to, name, "_sum", "", sum_ms);
         add_sample(to, name, "_count", "", (double)count);
@@ -208,8 +210,8 @@ static void print_value(struct buf *out, double value)
     buf_printf(out, is_integer ? " %.0f\n" : " %.9g\n", value);
 }
 
-static void print_series_header(struct buf *out, const char *name, const char *type,
-                       const char *help)
+static void print_series_header(struct buf *out, const char *name,
+                                const char *type, const char *help)
 {
     buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
 }

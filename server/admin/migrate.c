@@ -48,7 +48,8 @@ static bool is_observer(const struct config *config)
     return false;
 }
 
-static void add_zookeeper_servers(const struct config *config, struct json *json)
+static void add_zookeeper_servers(const struct config *config,
+                                  struct json *json)
 {
     json_open(json, "zookeeper", '[');
     for (size_t i = 0; i < config->sources_count; i++) {
@@ -65,7 +66,8 @@ static void add_zookeeper_servers(const struct config *config, struct json *json
     json_close(json, ']');
 }
 
-static void add_replication_status(const struct migrate_view *view, struct json *json)
+static void add_replication_status(const struct migrate_view *view,
+                                   struct json *json)
 {
     json_int(json, "leader", (int64_t)server_number(view->leader_id));
     json_text(json, "address", view->address);

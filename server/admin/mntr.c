@@ -12,7 +12,7 @@
 #define TIMES_MS 60000
 
 static void update_recent_histograms(struct admin_job *job,
-                          const struct inspect_server *server)
+                                     const struct inspect_server *server)
 {
     struct admin_state *state = loop_admin_state(job->loop);
     const struct histogram *all[] = {[TIMES_READS] = server->reads,
@@ -53,7 +53,8 @@ static uint64_t count_open_files(void)
     return count > 3 ? count - 3 : 0;
 }
 
-static void add_descriptor_metrics(const struct admin_job *job, struct metrics *to)
+static void add_descriptor_metrics(const struct admin_job *job,
+                                   struct metrics *to)
 {
     struct rlimit limit = {0, 0};
     size_t conns = job->view.clients;
@@ -68,7 +69,8 @@ static void add_descriptor_metrics(const struct admin_job *job, struct metrics *
 }
 
 static void add_server_metrics(struct admin_job *job,
-                      const struct inspect_server *server, struct metrics *to)
+                               const struct inspect_server *server,
+                               struct metrics *to)
 {
     metric_decimal(to, "avg_latency", server->latency_ms_avg);
     metric(to, "max_latency", server->latency_ms_max);
@@ -98,7 +100,8 @@ static void add_server_metrics(struct admin_job *job,
 
 /* Zabbix's template for ZooKeeper reads these metrics from every server, also
  * from a standalone one. */
-static void add_traffic_metrics(const struct inspect_server *server, struct metrics *to)
+static void add_traffic_metrics(const struct inspect_server *server,
+                                struct metrics *to)
 {
     metric(to, "bytes_received_count", server->traffic.bytes_received);
     metric(to, "connection_drop_count", server->traffic.connections_dropped);
@@ -113,7 +116,8 @@ static void add_traffic_metrics(const struct inspect_server *server, struct metr
 }
 
 static void add_resource_metrics(const struct admin_job *job,
-                     const struct inspect_server *server, struct metrics *to)
+                                 const struct inspect_server *server,
+                                 struct metrics *to)
 {
     struct archive_counts archive;
     const struct store_stats *stats = &job->view.store;
@@ -150,7 +154,8 @@ static void add_resource_metrics(const struct admin_job *job,
     metric(to, "archive_lost", archive.lost);
 }
 
-static void add_request_counts(const struct inspect_server *server, struct metrics *to)
+static void add_request_counts(const struct inspect_server *server,
+                               struct metrics *to)
 {
     uint64_t total = 0;
 
@@ -172,7 +177,8 @@ static void add_request_counts(const struct inspect_server *server, struct metri
 }
 
 static void add_latency_metrics(struct admin_job *job,
-                      const struct inspect_server *server, struct metrics *to)
+                                const struct inspect_server *server,
+                                struct metrics *to)
 {
     struct admin_times *times = loop_admin_state(job->loop)->times;
     const struct {
@@ -197,8 +203,8 @@ static void add_latency_metrics(struct admin_job *job,
  * Nagios, Cacti and Ganglia, read only 2,048 bytes. The metrics that they need
  * therefore come before the lists that grow with the ensemble and its
  * quotas. */
-void mntr_write_metrics(struct admin_job *job, const struct inspect_server *server,
-               struct metrics *to)
+void mntr_write_metrics(struct admin_job *job,
+                        const struct inspect_server *server, struct metrics *to)
 {
     struct buf version = {0};
 

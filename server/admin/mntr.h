@@ -6,8 +6,9 @@
 #include "server/admin/admin_internal.h"
 #include "server/admin/metrics.h"
 
-void mntr_write_metrics(struct admin_job *job, const struct inspect_server *server,
-               struct metrics *to);
+void mntr_write_metrics(struct admin_job *job,
+                        const struct inspect_server *server,
+                        struct metrics *to);
 
 void mntr_state(const struct inspect_server *server, struct metrics *to);
 /* Writes the metrics that exist only on a member of an ensemble. */

@@ -37,25 +37,29 @@ void mntr_state(const struct inspect_server *server, struct metrics *to)
 /* Writes a proposal size metric. As in ZooKeeper, it is -1 before the first
  * proposal. */
 static void add_proposal_size(struct metrics *to, const char *name, size_t size,
-                     uint64_t proposals)
+                              uint64_t proposals)
 {
     metric_signed(to, name, proposals > 0 ? (int64_t)size : -1);
 }
 
-static void add_leader_metrics(const struct inspect_server *server, struct metrics *to)
+static void add_leader_metrics(const struct inspect_server *server,
+                               struct metrics *to)
 {
     const struct zab_counts *zab = &server->zab;
 
     metric(to, "leader_uptime", (uint64_t)server->leader_uptime_ms);
-    add_proposal_size(to, "last_proposal_size", zab->proposal_size_last, zab->proposals);
-    add_proposal_size(to, "min_proposal_size", zab->proposal_size_min, zab->proposals);
-    add_proposal_size(to, "max_proposal_size", zab->proposal_size_max, zab->proposals);
+    add_proposal_size(to, "last_proposal_size", zab->proposal_size_last,
+                      zab->proposals);
+    add_proposal_size(to, "min_proposal_size", zab->proposal_size_min,
+                      zab->proposals);
+    add_proposal_size(to, "max_proposal_size", zab->proposal_size_max,
+                      zab->proposals);
 }
 
 /* Returns the number of logged proposals that the learner has not acknowledged,
  * counting only those of the current epoch. */
 static uint64_t learner_lag(const struct inspect_learner *learner,
-                       const struct inspect_server *server)
+                            const struct inspect_server *server)
 {
     zxid_t logged = server->zxid_logged;
 
@@ -69,7 +73,8 @@ static uint64_t learner_lag(const struct inspect_learner *learner,
 
 /* Writes the leader's metrics about one learner. */
 static void add_learner_metrics(const struct inspect_learner *learner,
-                        const struct inspect_server *server, struct metrics *to)
+                                const struct inspect_server *server,
+                                struct metrics *to)
 {
     uint64_t number = server_number(learner->id);
 
@@ -82,7 +87,8 @@ static void add_learner_metrics(const struct inspect_learner *learner,
     }
 }
 
-static void add_link_metrics(const struct net_peer_info *info, struct metrics *to)
+static void add_link_metrics(const struct net_peer_info *info,
+                             struct metrics *to)
 {
     uint64_t number = server_number(info->id);
     uint64_t unsent = 0;
@@ -104,8 +110,8 @@ static void add_link_metrics(const struct net_peer_info *info, struct metrics *t
 }
 
 static void add_peer_metrics(const struct admin_job *job,
-                     const struct inspect_server *server, size_t index,
-                     struct metrics *to)
+                             const struct inspect_server *server, size_t index,
+                             struct metrics *to)
 {
     struct inspect_learner learner;
     struct net_peer_info info;

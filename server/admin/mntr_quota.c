@@ -27,7 +27,8 @@ static int compare_namespaces(const void *a, const void *b)
                          ((const struct quota_sums *)b)->space);
 }
 
-static size_t collect_quotas(const struct admin_job *job, struct quota_sums *sums)
+static size_t collect_quotas(const struct admin_job *job,
+                             struct quota_sums *sums)
 {
     struct inspect_quota quota;
     const void *cursor = NULL;
@@ -38,10 +39,10 @@ static size_t collect_quotas(const struct admin_job *job, struct quota_sums *sum
             continue;
         }
         sums[count++] = (struct quota_sums){.space = path_namespace(quota.path),
-                                      .count_limit = quota.count_limit,
-                                      .bytes_limit = quota.bytes_limit,
-                                      .count = quota.count,
-                                      .bytes = quota.bytes};
+                                            .count_limit = quota.count_limit,
+                                            .bytes_limit = quota.bytes_limit,
+                                            .count = quota.count,
+                                            .bytes = quota.bytes};
     }
     qsort(sums, count, sizeof(*sums), compare_namespaces);
     return count;
@@ -72,8 +73,10 @@ static size_t merge_by_namespace(struct quota_sums *sums, size_t count)
             sums[left++] = sums[i];
             continue;
         }
-        last->count_limit = add_quota_values(last->count_limit, sums[i].count_limit);
-        last->bytes_limit = add_quota_values(last->bytes_limit, sums[i].bytes_limit);
+        last->count_limit =
+            add_quota_values(last->count_limit, sums[i].count_limit);
+        last->bytes_limit =
+            add_quota_values(last->bytes_limit, sums[i].bytes_limit);
         last->count = add_quota_values(last->count, sums[i].count);
         last->bytes = add_quota_values(last->bytes, sums[i].bytes);
     }
@@ -83,8 +86,8 @@ static size_t merge_by_namespace(struct quota_sums *sums, size_t count)
 /* Writes one quota metric. Replaces special characters in the namespace,
  * because a path chosen by a client must not be able to forge another line or
  * value. */
-static void add_quota_metric(const struct quota_sums *sums, const char *name, int64_t value,
-                    struct metrics *to)
+static void add_quota_metric(const struct quota_sums *sums, const char *name,
+                             int64_t value, struct metrics *to)
 {
     struct buf text = {0};
 

@@ -9,7 +9,8 @@
 #include "base/clock.h"
 #include "server/admin/mntr.h"
 
-static void add_process_metrics(const struct inspect_server *server, struct metrics *to)
+static void add_process_metrics(const struct inspect_server *server,
+                                struct metrics *to)
 {
     struct rlimit files = {0, 0};
     struct rusage usage;
@@ -38,7 +39,8 @@ static void add_process_metrics(const struct inspect_server *server, struct metr
                    (double)(clock_wall_ms() - server->uptime_ms) / 1000);
 }
 
-static void add_corral_metrics(const struct inspect_server *server, struct metrics *to)
+static void add_corral_metrics(const struct inspect_server *server,
+                               struct metrics *to)
 {
     char role[32];
 

@@ -36,7 +36,7 @@ bool admin_isro(struct admin_job *job, struct buf *out)
 }
 
 static bool reset_stats(struct admin_job *job, enum replica_input_type type,
-                  const char *text, struct buf *out)
+                        const char *text, struct buf *out)
 {
     struct replica_input input = {.type = type};
 
@@ -49,8 +49,8 @@ static bool reset_stats(struct admin_job *job, enum replica_input_type type,
 
 bool admin_reset_conn_stats(struct admin_job *job, struct buf *out)
 {
-    return reset_stats(job, REPLICA_RESET_CONN_STATS, "Connection stats reset.\n",
-                 out);
+    return reset_stats(job, REPLICA_RESET_CONN_STATS,
+                       "Connection stats reset.\n", out);
 }
 
 bool admin_reset_server_stats(struct admin_job *job, struct buf *out)

@@ -19,7 +19,8 @@ static void print_proposals(const struct zab_counts *zab, struct buf *out)
 }
 
 static void print_server_stats(const struct admin_job *job,
-                          const struct inspect_server *server, struct buf *out)
+                               const struct inspect_server *server,
+                               struct buf *out)
 {
     buf_printf(out, "Latency min/avg/max: %" PRIu64 "/",
                server->latency_ms_min);
@@ -55,7 +56,7 @@ static void print_version(const struct inspect_server *server, struct buf *out)
 /* Adds an object with buffer size statistics in bytes. As in ZooKeeper, -1
  * means that nothing has been measured. */
 static void add_buffer_sizes(struct json *json, const char *key, int64_t last,
-                      int64_t min, int64_t max)
+                             int64_t min, int64_t max)
 {
     json_open(json, key, '{');
     json_int(json, "last_buffer_size", last);
@@ -67,7 +68,7 @@ static void add_buffer_sizes(struct json *json, const char *key, int64_t last,
 /* Adds the server_stats object. Response sizes are not measured, so they are
  * always -1. */
 static void add_server_stats(struct admin_job *job,
-                        const struct inspect_server *server)
+                             const struct inspect_server *server)
 {
     const struct store_stats *store = &job->view.store;
     struct json *json = &job->json;
@@ -85,7 +86,8 @@ static void add_server_stats(struct admin_job *job,
     json_int(json, "last_processed_zxid", (int64_t)server->zxid);
     json_int(json, "outstanding_requests", (int64_t)server->outstanding);
     json_text(json, "server_state", admin_mode(server));
-    json_double(json, "avg_latency", admin_round_decimal(server->latency_ms_avg));
+    json_double(json, "avg_latency",
+                admin_round_decimal(server->latency_ms_avg));
     json_int(json, "max_latency", (int64_t)server->latency_ms_max);
     json_int(json, "min_latency", (int64_t)server->latency_ms_min);
     json_int(json, "num_alive_client_connections", (int64_t)job->view.clients);
@@ -97,7 +99,7 @@ static void add_server_stats(struct admin_job *job,
 }
 
 static void add_server_summary(struct admin_job *job,
-                       const struct inspect_server *server)
+                               const struct inspect_server *server)
 {
     const struct zab_counts *zab = &server->zab;
     struct json *json = &job->json;
@@ -112,9 +114,9 @@ static void add_server_summary(struct admin_job *job,
         bool any = zab->proposals > 0;
 
         add_buffer_sizes(json, "proposal_stats",
-                  any ? (int64_t)zab->proposal_size_last : -1,
-                  any ? (int64_t)zab->proposal_size_min : -1,
-                  any ? (int64_t)zab->proposal_size_max : -1);
+                         any ? (int64_t)zab->proposal_size_last : -1,
+                         any ? (int64_t)zab->proposal_size_min : -1,
+                         any ? (int64_t)zab->proposal_size_max : -1);
     }
     json_int(json, "node_count", (int64_t)server->znodes);
 }

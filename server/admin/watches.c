@@ -56,7 +56,8 @@ static void add_watch(struct admin_job *job, const struct inspect_watch *watch,
             json_close(json, ']'); /* Close the previous group. */
         }
         (void)snprintf(id, sizeof(id), "%" PRId64, (int64_t)watch->session_id);
-        json_open_escaped_key(json, by_path ? watch->path : slice_from_text(id), '[');
+        json_open_escaped_key(json, by_path ? watch->path : slice_from_text(id),
+                              '[');
     }
     if (by_path) {
         json_int(json, NULL, (int64_t)watch->session_id);
@@ -90,10 +91,10 @@ static bool prefault_copy_buffer(struct admin_job *job)
         admin_inspect_server(job, &server);
         job->copy_max = max_size(
             COPY_MAX_LEAST, (size_t)(job->view.client_memory.held_max / 2));
-        (void)buf_extend(
-            &job->copy,
-            min_size(job->copy_max, (server.watches_data + 1) *
-                                        (sizeof(struct copied_watch) + PATH_GUESS)));
+        (void)buf_extend(&job->copy, min_size(job->copy_max,
+                                              (server.watches_data + 1) *
+                                                  (sizeof(struct copied_watch) +
+                                                   PATH_GUESS)));
     }
     for (; job->copy_at < job->copy.len; job->copy_at += PAGE) {
         if (admin_slice_expired(job)) {
@@ -107,15 +108,15 @@ static bool prefault_copy_buffer(struct admin_job *job)
 }
 
 static void copy_watch(struct admin_job *job, const struct inspect_watch *watch,
-                     bool by_path)
+                       bool by_path)
 {
     /* Comparing pointers is enough, because all watches on a path share one
      * string. */
     bool same = by_path && watch->path.ptr == job->group_path.ptr;
     struct copied_watch copied = {.session_id = watch->session_id,
-                            .conn_id = watch->conn_id,
-                            .path_len =
-                                same ? SAME_PATH : (uint32_t)watch->path.len};
+                                  .conn_id = watch->conn_id,
+                                  .path_len = same ? SAME_PATH
+                                                   : (uint32_t)watch->path.len};
     size_t len = same ? 0 : watch->path.len;
     uint8_t *to = buf_extend(&job->copy, sizeof(copied) + len);
 

@@ -1,9 +1,9 @@
 /* Passes HTTP admin requests between the listener thread and the loop thread.
  *
- * The listener thread creates a struct web_request for each request and puts it in the
- * inbox. The loop runs the job and posts its output back in pieces, marking the
- * last one. When a job no longer needs the loop, it is handed over with a
- * piece, and the listener thread prints the remaining output itself. The
+ * The listener thread creates a struct web_request for each request and puts it
+ * in the inbox. The loop runs the job and posts its output back in pieces,
+ * marking the last one. When a job no longer needs the loop, it is handed over
+ * with a piece, and the listener thread prints the remaining output itself. The
  * listener thread sends the output as fast as the client reads it, and then
  * frees the struct web_request. The HTTP request stays valid until then. */
 #include "server/admin/web.h"
@@ -42,7 +42,7 @@ struct admin_web {
 struct web_request {
     struct web_listener *listener;
     struct http_request *request;
-    struct list link; /* in the inbox, the job list or the dump list */
+    struct list link;     /* in the inbox, the job list or the dump list */
     struct list requests; /* in the listener's list of requests */
     struct admin_request wanted; /* points into request */
     const char *type;            /* content type of the response */
@@ -99,7 +99,8 @@ static void send_pending_output(void *arg)
 {
     struct web_request *req = arg;
 
-    if (http_is_disconnected(req->request) || http_method(req->request) == HTTP_HEAD) {
+    if (http_is_disconnected(req->request) ||
+        http_method(req->request) == HTTP_HEAD) {
         discard_output(req);
     }
     /* Produce one slice of output. This function is called again once that has
@@ -167,8 +168,9 @@ static void handle_output_piece(void *arg)
     send_pending_output(req);
 }
 
-static void submit_request(struct web_listener *listener, struct http_request *request,
-                    const struct admin_request *wanted, const char *type)
+static void submit_request(struct web_listener *listener,
+                           struct http_request *request,
+                           const struct admin_request *wanted, const char *type)
 {
     struct web_request *req = MEM_NEW(struct web_request);
 
@@ -228,7 +230,7 @@ static void on_command(void *arg, struct http_request *request)
         return;
     }
     submit_request(arg, request, &(struct admin_request){.name = rest + 1},
-            "application/json");
+                   "application/json");
 }
 
 static void on_page(void *arg, struct http_request *request)
@@ -284,8 +286,8 @@ struct admin_web *admin_web_create(struct event_base *base, struct loop *loop)
     list_init(&web->main.requests);
     list_init(&web->metrics.requests);
     mailbox_init(&web->inbox);
-    web->wake =
-        event_new(base, web->inbox.fd, EV_READ | EV_PERSIST, on_inbox_ready, web);
+    web->wake = event_new(base, web->inbox.fd, EV_READ | EV_PERSIST,
+                          on_inbox_ready, web);
     CHECK(web->wake != NULL && event_add(web->wake, NULL) == 0);
     return web;
 }

@@ -50,7 +50,7 @@ static void refuse_client(struct net_client *net, int listener)
 /* Returns the reason why another connection would exceed a limit, or NULL if
  * the connection is allowed. */
 static const char *check_connection_limits(const struct net_client *net,
-                              const struct net_address *address)
+                                           const struct net_address *address)
 {
     uint32_t address_max = net->config->conns_per_address_max;
 
@@ -118,7 +118,8 @@ static void on_accept(evutil_socket_t fd, short what, void *arg)
                                SOCK_NONBLOCK | SOCK_CLOEXEC);
 
         if (accepted >= 0) {
-            start_connection(accept_client(net, accepted, listener->protocol, &from));
+            start_connection(
+                accept_client(net, accepted, listener->protocol, &from));
         } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS ||
                    errno == ENOMEM) {
             refuse_client(net, fd);
@@ -162,7 +163,8 @@ int net_accept_open(struct net_client *net)
     int err = 0;
 
     net->reserve_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    CHECK(event_assign(&net->pause, net->base, -1, 0, on_accept_pause_expired, net) == 0);
+    CHECK(event_assign(&net->pause, net->base, -1, 0, on_accept_pause_expired,
+                       net) == 0);
     if (config->follows_sources) {
         /* During a migration, ZooKeeper may still be using the port. */
         return 0;

@@ -5,7 +5,7 @@
 #include "server/clients/clients_internal.h"
 
 struct net_address *net_address_acquire(struct net_client *net,
-                                      const uint8_t key[16])
+                                        const uint8_t key[16])
 {
     struct map_link *link =
         map_find_bytes(&net->addresses, slice_make(key, 16));

@@ -30,7 +30,8 @@ static void finish_reload(struct net_certificates *certificates)
     struct tls_context *made, *none;
     struct buf why = {0};
 
-    if (certificates_finish_load(certificates->reading, &made, &none, &why) == 0) {
+    if (certificates_finish_load(certificates->reading, &made, &none, &why) ==
+        0) {
         tls_context_destroy(certificates->context);
         certificates->context = made;
         certificates->daily_ms = 0;
@@ -52,7 +53,8 @@ static void run_daily_check(struct net_certificates *certificates)
     bool is_new = certificates->daily_ms == 0;
 
     if (certificate_check_expiry(certificates->context, "ssl.keyStore.location",
-                           &certificates->daily_ms, clock_monotonic_ms())) {
+                                 &certificates->daily_ms,
+                                 clock_monotonic_ms())) {
         certificates->reload_requested |= !is_new;
     }
 }
@@ -104,13 +106,14 @@ int net_certificates_open(struct net_client *net)
     struct net_certificates *certificates = &net->certificates;
     const struct config *config = net->config;
     struct buf why = {0};
-    int err = config_tls_create_id_rule(&config->client_ids, &certificates->ids, &why);
+    int err = config_tls_create_id_rule(&config->client_ids, &certificates->ids,
+                                        &why);
 
     CHECK(err == 0); /* config_read() has already validated the rule. */
     certificates->used = config_tls_files_hash(&config->client_tls);
     certificates->seen = certificates->used;
-    err = config_tls_create_context(&config->client_tls, true, &certificates->context,
-                             &why);
+    err = config_tls_create_context(&config->client_tls, true,
+                                    &certificates->context, &why);
     if (err != 0) {
         log_certificate_error("start_failed", &why);
     } else {

@@ -200,7 +200,7 @@ void net_client_pause(struct net_client *net, uint64_t conn_id, bool pause)
 /* Appends bytes to the connection's input buffer, and charges the memory to the
  * clients' total. */
 static void buffer_input(struct net_client *net, struct client_conn *conn,
-                       struct slice bytes)
+                         struct slice bytes)
 {
     size_t before = conn->input.capacity;
 
@@ -225,12 +225,13 @@ void client_conn_free_input(struct net_client *net, struct client_conn *conn)
 /* Passes up to TURN_FRAMES complete frames to the replica. Returns the number
  * of bytes consumed. */
 static size_t deliver_frames(struct net_client *net, struct client_conn *conn,
-                   struct slice frames)
+                             struct slice frames)
 {
     size_t used = 0;
 
-    for (int i = 0; i < TURN_FRAMES && used < frames.len && may_deliver_frames(conn) &&
-                    !loop_budget_exhausted(net->loop);
+    for (int i = 0;
+         i < TURN_FRAMES && used < frames.len && may_deliver_frames(conn) &&
+         !loop_budget_exhausted(net->loop);
          i++) {
         uint32_t len = bytes_load32(frames.ptr + used);
         struct replica_input input = {
@@ -270,7 +271,7 @@ size_t client_conns_prefetch(const struct net_client *net,
 }
 
 static void handle_frames(struct net_client *net, struct client_conn *conn,
-                        struct slice frames)
+                          struct slice frames)
 {
     size_t used = 0;
 
@@ -286,10 +287,11 @@ static void handle_frames(struct net_client *net, struct client_conn *conn,
     }
 }
 
-static void deliver_buffered_frames(struct net_client *net, struct client_conn *conn)
+static void deliver_buffered_frames(struct net_client *net,
+                                    struct client_conn *conn)
 {
-    conn->input_at +=
-        deliver_frames(net, conn, slice_after(buf_bytes(&conn->input), conn->input_at));
+    conn->input_at += deliver_frames(
+        net, conn, slice_after(buf_bytes(&conn->input), conn->input_at));
     if (conn->input_at == conn->input.len) {
         client_conn_free_input(net, conn);
     }
@@ -312,7 +314,8 @@ void client_conns_work(struct net_client *net)
     turn.prev->next = &turn;
     list_init(&net->work);
     while (!list_empty(&turn) && !loop_budget_half_used(net->loop)) {
-        deliver_buffered_frames(net, LIST_ENTRY(turn.next, struct client_conn, work));
+        deliver_buffered_frames(
+            net, LIST_ENTRY(turn.next, struct client_conn, work));
     }
     /* Connections that were not served go first in the next round. */
     while (!list_empty(&turn)) {
@@ -325,8 +328,9 @@ void client_conns_work(struct net_client *net)
 
 /* ---- Messages from the socket ---- */
 
-static void notify_replica(struct net_client *net, const struct client_conn *conn,
-                   enum replica_input_type type)
+static void notify_replica(struct net_client *net,
+                           const struct client_conn *conn,
+                           enum replica_input_type type)
 {
     struct replica_input input = {.type = type, .conn_id = conn->id};
 
@@ -336,7 +340,7 @@ static void notify_replica(struct net_client *net, const struct client_conn *con
 }
 
 void client_conns_keep_sessions_alive(struct net_client *net,
-                         const struct io_thread *io_thread)
+                                      const struct io_thread *io_thread)
 {
     for (size_t i = 0; i < net->slots.used; i++) {
         if (net->slots.conns[i] != NULL &&

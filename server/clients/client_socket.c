@@ -66,7 +66,8 @@ static void expire_handshakes(struct client_sockets *sockets, int64_t now_ms)
     }
 }
 
-static void expire_stalled_output(struct client_sockets *sockets, int64_t now_ms)
+static void expire_stalled_output(struct client_sockets *sockets,
+                                  int64_t now_ms)
 {
     int closes = 0;
 
@@ -260,7 +261,8 @@ void client_socket_update_events(struct client_socket *sock)
         sock->writes = writes;
         if (reads || writes) {
             CHECK(event_assign(&sock->event, sock->sockets->base,
-                               sock->stream.fd, what, on_socket_ready, sock) == 0);
+                               sock->stream.fd, what, on_socket_ready,
+                               sock) == 0);
             CHECK(event_add(&sock->event, NULL) == 0);
         }
     }

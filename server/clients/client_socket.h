@@ -255,7 +255,8 @@ const char *client_socket_wrong_protocol(uint32_t first);
 
 static inline bool client_socket_may_read(const struct client_socket *sock)
 {
-    return !sock->held && !sock->got_command && !sock->closing && !sock->output_full;
+    return !sock->held && !sock->got_command && !sock->closing &&
+           !sock->output_full;
 }
 void client_socket_read(struct client_socket *sock);
 /* Resumes reading from the blocked sockets if the loop has caught up. */

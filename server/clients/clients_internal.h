@@ -64,7 +64,7 @@ struct io_thread {
 };
 
 #define NET_LISTENERS_MAX 8 /* maximum addresses per host name */
-#define NET_PORTS_MAX 2    /* clientPort and secureClientPort */
+#define NET_PORTS_MAX 2     /* clientPort and secureClientPort */
 #define NET_THREADS_MAX ((size_t)64)
 
 struct net_listener {
@@ -83,8 +83,9 @@ struct net_certificates {
      * check (seen). */
     uint64_t used, seen;
     struct certificate_load *reading; /* reload in progress, or NULL */
-    bool reload_requested;       /* SIGHUP or the daily check has requested a reload */
-    int64_t daily_ms; /* time of the next daily check */
+    bool
+        reload_requested; /* SIGHUP or the daily check has requested a reload */
+    int64_t daily_ms;     /* time of the next daily check */
 };
 
 /* Table of connections, indexed by the low bits of the connection id. */
@@ -151,7 +152,7 @@ int net_listen_open(const struct net_endpoint *endpoint,
 /* Converts a socket address to a 16-byte key and a port. IPv4 addresses become
  * IPv4-mapped IPv6 addresses. */
 void net_address_to_key(const struct sockaddr_storage *from, uint8_t key[16],
-                    uint16_t *port);
+                        uint16_t *port);
 void net_address_format(const uint8_t key[16], char *text, size_t size);
 
 /* accept.c */
@@ -170,7 +171,7 @@ void net_certificates_close(struct net_client *net);
 /* Increments the connection count of an address and returns its entry, which is
  * created if necessary. */
 struct net_address *net_address_acquire(struct net_client *net,
-                                      const uint8_t key[16]);
+                                        const uint8_t key[16]);
 void net_address_release(struct net_client *net, struct net_address *address);
 
 /* client_conn.c */
@@ -197,7 +198,7 @@ void client_conns_work(struct net_client *net);
 /* Reports REPLICA_CLIENT_UNREAD for every connection of a stalled thread, so
  * that their sessions do not expire. */
 void client_conns_keep_sessions_alive(struct net_client *net,
-                         const struct io_thread *io_thread);
+                                      const struct io_thread *io_thread);
 
 /* io_threads.c */
 /* Creates the io_thread for the loop and starts the client threads. If secure
@@ -222,7 +223,8 @@ void io_threads_flush(struct net_client *net, struct arena **bytes);
 
 /* refusals.c */
 /* Formats an address as "/127.0.0.1:1234". */
-void net_format_remote_address(const struct net_from *from, char *text, size_t size);
+void net_format_remote_address(const struct net_from *from, char *text,
+                               size_t size);
 /* Logs a client_refused event. from is NULL if the client was refused before it
  * was accepted. */
 void net_log_refused(const struct net_from *from, const char *why);

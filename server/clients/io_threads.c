@@ -220,11 +220,13 @@ void io_threads_work(struct net_client *net)
         struct io_thread *io_thread =
             net->io_threads[(first + i) % net->io_threads_count];
 
-        while (may_handle_batch(io_thread) && !loop_budget_exhausted(net->loop)) {
+        while (may_handle_batch(io_thread) &&
+               !loop_budget_exhausted(net->loop)) {
             struct batch *batch = io_thread->arrived;
             size_t expected = batch->taken;
 
-            while (batch->taken < batch->count && !loop_budget_exhausted(net->loop)) {
+            while (batch->taken < batch->count &&
+                   !loop_budget_exhausted(net->loop)) {
                 if (batch->taken == expected) {
                     expected +=
                         client_conns_prefetch(net, &batch->messages[expected],
@@ -249,7 +251,8 @@ static void on_messages(evutil_socket_t fd, short what, void *arg)
     (void)what;
     drain_eventfd((int)fd);
     for (size_t i = 1; i < net->io_threads_count; i++) {
-        enqueue_batches(net->io_threads[i], channel_receive(&net->io_threads[i]->up));
+        enqueue_batches(net->io_threads[i],
+                        channel_receive(&net->io_threads[i]->up));
     }
     io_threads_work(net);
 }

@@ -24,12 +24,14 @@
 
 static const uint8_t mapped[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
 
-static int log_listen_failure(const struct net_endpoint *endpoint, const char *reason)
+static int log_listen_failure(const struct net_endpoint *endpoint,
+                              const char *reason)
 {
     struct log_line line;
 
     log_begin(&line, LOG_ERROR, "listen_failed");
-    log_text(&line, "address", endpoint->address != NULL ? endpoint->address : "*");
+    log_text(&line, "address",
+             endpoint->address != NULL ? endpoint->address : "*");
     log_int(&line, "port", endpoint->port);
     log_text(&line, "reason", reason);
     log_end(&line);
@@ -47,7 +49,7 @@ static int listen_backlog(const struct config *config)
 }
 
 void net_address_to_key(const struct sockaddr_storage *from, uint8_t key[16],
-                    uint16_t *port)
+                        uint16_t *port)
 {
     if (from->ss_family == AF_INET) {
         struct sockaddr_in four;
@@ -65,7 +67,8 @@ void net_address_to_key(const struct sockaddr_storage *from, uint8_t key[16],
     }
 }
 
-static bool is_duplicate_address(const struct addrinfo *all, const struct addrinfo *at)
+static bool is_duplicate_address(const struct addrinfo *all,
+                                 const struct addrinfo *at)
 {
     for (; all != at; all = all->ai_next) {
         if (all->ai_addrlen == at->ai_addrlen &&
@@ -77,8 +80,8 @@ static bool is_duplicate_address(const struct addrinfo *all, const struct addrin
 }
 
 /* Returns a listening socket, or a negative errno value. */
-static int listen_on_address(const struct config *config, const struct addrinfo *at,
-                    uint16_t port)
+static int listen_on_address(const struct config *config,
+                             const struct addrinfo *at, uint16_t port)
 {
     struct sockaddr_storage address = {0};
 
@@ -92,7 +95,8 @@ static int listen_on_address(const struct config *config, const struct addrinfo 
  * machine does not have, because /etc/hosts often lists ::1 even without IPv6.
  * Returns the number of sockets, or a negative errno value. */
 static int listen_on_addresses(const struct net_endpoint *endpoint,
-                     const struct addrinfo *found, int fds[NET_LISTENERS_MAX])
+                               const struct addrinfo *found,
+                               int fds[NET_LISTENERS_MAX])
 {
     uint16_t port = endpoint->port;
     int count = 0, fd = -EADDRNOTAVAIL;
@@ -139,7 +143,7 @@ static int bind_name(const struct net_endpoint *endpoint,
  * to a local address. Kubernetes publishes a pod's name or new address only
  * some time after the pod starts. */
 static int bind_name_with_retry(const struct net_endpoint *endpoint,
-                               int fds[NET_LISTENERS_MAX], const char **why)
+                                int fds[NET_LISTENERS_MAX], const char **why)
 {
     static const struct timespec second = {1, 0};
     int count = bind_name(endpoint, fds, why);
@@ -162,8 +166,8 @@ static int bind_name_with_retry(const struct net_endpoint *endpoint,
 /* Logs a warning if the host name unexpectedly resolves only to loopback
  * addresses. Debian's installer maps the machine's own name to 127.0.1.1 in
  * /etc/hosts. */
-static void warn_if_loopback_only(const struct net_endpoint *endpoint, const int *fds,
-                       int count)
+static void warn_if_loopback_only(const struct net_endpoint *endpoint,
+                                  const int *fds, int count)
 {
     struct log_line line;
 
@@ -195,9 +199,11 @@ int net_listen_open(const struct net_endpoint *endpoint,
     const char *why;
     int count;
 
-    if (endpoint->address == NULL || config_is_wildcard_address(endpoint->address)) {
-        fds[0] = socket_listen_any(endpoint->port, socket_options(endpoint->config),
-                                   listen_backlog(endpoint->config));
+    if (endpoint->address == NULL ||
+        config_is_wildcard_address(endpoint->address)) {
+        fds[0] =
+            socket_listen_any(endpoint->port, socket_options(endpoint->config),
+                              listen_backlog(endpoint->config));
         count = fds[0] >= 0 ? 1 : 0;
         why = fds[0] < 0 ? errno_text(-fds[0]) : NULL;
     } else {

@@ -39,7 +39,8 @@ static uint64_t read_limit(const char *name)
 /* Returns the lowest limit of a cgroup and its ancestors, and overwrites path.
  * In a container, path may be the host's path and not exist. The top directory
  * is then the container's cgroup. */
-static uint64_t cgroup_path_limit(const char *mount, char *path, const char *file)
+static uint64_t cgroup_path_limit(const char *mount, char *path,
+                                  const char *file)
 {
     uint64_t max = UINT64_MAX;
     char name[PATH_SIZE * 2];
@@ -77,7 +78,7 @@ static uint64_t cgroup_line_limit(const char *root, char *line)
     (void)snprintf(mount, sizeof(mount), "%s/sys/fs/cgroup%s", root,
                    unified ? "" : "/memory");
     return cgroup_path_limit(mount, path,
-                    unified ? "memory.max" : "memory.limit_in_bytes");
+                             unified ? "memory.max" : "memory.limit_in_bytes");
 }
 
 uint64_t memory_cgroup_max(const char *root)
@@ -116,7 +117,8 @@ uint64_t memory_usable(void)
 
 uint64_t memory_limit(uint64_t given, uint64_t share, uint64_t reply_max)
 {
-    uint64_t least_max = reply_max + HEADROOM_MIN, max = memory_usable() / share;
+    uint64_t least_max = reply_max + HEADROOM_MIN,
+             max = memory_usable() / share;
 
     if (given != 0) {
         return given;

@@ -29,14 +29,14 @@
 /* Returns the memory held for a client by its socket, its connection and the
  * replica. */
 static size_t connection_memory(const struct net_client *net,
-                      const struct client_conn *conn)
+                                const struct client_conn *conn)
 {
     return atomic_load_explicit(&conn->sock->memory, memory_order_relaxed) +
            conn->input.capacity + loop_client_memory(net->loop, conn->id);
 }
 
 static unsigned size_class(const struct client_conn *conn, size_t held,
-                         int64_t now_ms)
+                           int64_t now_ms)
 {
     int64_t moved_ms =
         atomic_load_explicit(&conn->sock->last_io_ms, memory_order_relaxed);
@@ -56,8 +56,8 @@ void net_memory_init(struct net_client *net)
 {
     struct net_total *total = &net->total;
 
-    total->held_max = memory_limit(net->config->client_memory_max, MEMORY_DIVISOR,
-                                   net->config->reply_size_max);
+    total->held_max = memory_limit(net->config->client_memory_max,
+                                   MEMORY_DIVISOR, net->config->reply_size_max);
     total->unsent_max =
         total->held_max / 2 < UNSENT_MAX ? total->held_max / 2 : UNSENT_MAX;
 }
@@ -83,7 +83,7 @@ static bool can_close_for_memory(const struct client_conn *conn)
 /* Returns the highest size class such that closing it and all higher classes
  * frees at least `wanted` bytes. */
 static unsigned find_cutoff_class(const struct net_client *net, size_t wanted,
-                           int64_t now_ms)
+                                  int64_t now_ms)
 {
     size_t sums[CLASSES] = {0};
     size_t freed = 0;
@@ -105,7 +105,7 @@ static unsigned find_cutoff_class(const struct net_client *net, size_t wanted,
 }
 
 static size_t close_for_memory(struct net_client *net, struct client_conn *conn,
-                           size_t held)
+                               size_t held)
 {
     static const char why[] = "holds most of what clients may hold";
 
@@ -132,7 +132,8 @@ void net_memory_enforce_limit(struct net_client *net)
         return;
     }
     now_ms = clock_monotonic_ms();
-    wanted = held - net->total.held_max + net->total.held_max / HEADROOM_DIVISOR;
+    wanted =
+        held - net->total.held_max + net->total.held_max / HEADROOM_DIVISOR;
     last = find_cutoff_class(net, wanted, now_ms);
     /* The first pass closes all connections above the cutoff class. The second
      * closes as many in that class as necessary. */

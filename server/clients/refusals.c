@@ -6,7 +6,8 @@
 #include "base/log.h"
 #include "server/clients/clients_internal.h"
 
-void net_format_remote_address(const struct net_from *from, char *text, size_t size)
+void net_format_remote_address(const struct net_from *from, char *text,
+                               size_t size)
 {
     char address[64];
     bool six;
@@ -18,7 +19,7 @@ void net_format_remote_address(const struct net_from *from, char *text, size_t s
 }
 
 static void begin_refusal_line(struct log_line *line, const char *event,
-                  const struct net_from *from, const char *why)
+                               const struct net_from *from, const char *why)
 {
     log_begin(line, LOG_WARN, event);
     log_text(line, "reason", why);
@@ -43,7 +44,8 @@ void net_log_tls_refused(const struct net_from *from, const char *reason)
 {
     struct log_line line;
 
-    begin_refusal_line(&line, "client_refused", from, "the TLS handshake failed");
+    begin_refusal_line(&line, "client_refused", from,
+                       "the TLS handshake failed");
     log_text(&line, "tls", reason);
     log_end(&line);
 }

@@ -50,12 +50,13 @@ static uint32_t frame_size_max(const struct client_socket *sock)
     uint32_t size_max = sock->sockets->config->frame_size_max;
 
     return sock->established || size_max < FIRST_FRAME_MAX ? size_max
-                                                     : FIRST_FRAME_MAX;
+                                                           : FIRST_FRAME_MAX;
 }
 
 /* Returns true if an oversized frame can be rejected and skipped without
  * closing the connection. */
-static bool can_skip_oversized_frame(const struct client_socket *sock, uint32_t len)
+static bool can_skip_oversized_frame(const struct client_socket *sock,
+                                     uint32_t len)
 {
     return sock->established && len <= SKIPPED_MAX;
 }
@@ -85,7 +86,8 @@ static void close_for_bad_length(struct client_socket *sock, uint32_t len)
 {
     static const char why[] = "frame length is negative or too big";
     uint32_t max = frame_size_max(sock);
-    const char *who = sock->established ? NULL : client_socket_wrong_protocol(len);
+    const char *who =
+        sock->established ? NULL : client_socket_wrong_protocol(len);
 
     if (who != NULL) {
         client_socket_refuse(sock, who);
@@ -145,8 +147,8 @@ static size_t skip_rejected_bytes(struct client_socket *sock, size_t available)
 
 /* Returns the total length of the complete frames at the start of bytes. Sets
  * *too_big if an oversized frame follows them. */
-static size_t measure_complete_frames(struct client_socket *sock, struct slice bytes,
-                      bool *too_big)
+static size_t measure_complete_frames(struct client_socket *sock,
+                                      struct slice bytes, bool *too_big)
 {
     size_t end = 0;
 
@@ -172,7 +174,7 @@ static size_t measure_complete_frames(struct client_socket *sock, struct slice b
 /* Passes all complete frames to the connection. Returns the remaining bytes,
  * which are the start of an incomplete frame. */
 static struct slice forward_frames(struct client_socket *sock,
-                                  struct slice bytes)
+                                   struct slice bytes)
 {
     bool too_big = true;
 
@@ -229,7 +231,8 @@ static bool fill_input(struct client_socket *sock, size_t size,
 /* Completes the partial frame in sock->input with data from *bytes. Returns
  * true if sock->input now holds the complete frame, or the header of an
  * oversized frame. */
-static bool complete_buffered_frame(struct client_socket *sock, struct slice *bytes)
+static bool complete_buffered_frame(struct client_socket *sock,
+                                    struct slice *bytes)
 {
     uint32_t len;
 
@@ -267,7 +270,8 @@ static void handle_input(struct client_socket *sock, struct slice bytes)
 
 /* Passes a four-letter command to the connection once its argument has arrived
  * (only stmk has one). Until then, the handshake timeout applies. */
-static void handle_four_letter_command(struct client_socket *sock, const char *word)
+static void handle_four_letter_command(struct client_socket *sock,
+                                       const char *word)
 {
     struct slice rest = slice_after(buf_bytes(&sock->input), LENGTH_SIZE);
 
@@ -284,7 +288,8 @@ static void handle_four_letter_command(struct client_socket *sock, const char *w
 /* Determines whether the connection starts with a frame length or a four-letter
  * command. Returns true if the caller must process bytes as frames, or false if
  * bytes has been consumed here. */
-static bool detect_four_letter_command(struct client_socket *sock, struct slice bytes)
+static bool detect_four_letter_command(struct client_socket *sock,
+                                       struct slice bytes)
 {
     const char *word;
 
@@ -321,7 +326,8 @@ static bool postpone_read_if_busy(struct client_socket *sock)
             /* The read event will fire again in the next wake-up. */
             return true;
         }
-    } else if (!channel_full(sockets->up) && !client_memory_exceeded(sockets->total)) {
+    } else if (!channel_full(sockets->up) &&
+               !client_memory_exceeded(sockets->total)) {
         return false;
     }
     list_remove(&sock->blocked);

@@ -80,9 +80,10 @@ static void begin_tls_handshake(struct client_socket *sock)
     uint32_t most = sockets->config->tls_handshakes_max;
 
     if (most != 0 && sockets->unfinished_count / UNFINISHED_FACTOR >= most) {
-        (void)fail_handshake(LIST_ENTRY(sockets->unfinished.next, struct client_socket,
-                                unfinished),
-                     "too many are unfinished, and this was the oldest");
+        (void)fail_handshake(
+            LIST_ENTRY(sockets->unfinished.next, struct client_socket,
+                       unfinished),
+            "too many are unfinished, and this was the oldest");
     }
     list_push_back(&sockets->unfinished, &sock->unfinished);
     sockets->unfinished_count++;
@@ -121,8 +122,8 @@ static int identify_tls_client(struct client_socket *sock, struct buf *id)
     net_address_format(sock->from.key, address, sizeof(address));
     return tls_peer_matches(sock->stream.tls, address)
                ? 0
-               : fail_handshake(sock,
-                        "the certificate is not for the client's address");
+               : fail_handshake(
+                     sock, "the certificate is not for the client's address");
 }
 
 static void continue_handshake(struct client_socket *sock)
@@ -213,7 +214,8 @@ static ssize_t encrypt_frame(struct client_socket *sock, struct slice bytes)
     struct frame_position ahead = sock->encrypting;
     ssize_t taken;
 
-    if (sock->got_command) { /* The reply to a four-letter command has no frames. */
+    if (sock->got_command) { /* The reply to a four-letter command has no
+                                frames. */
         return tls_encrypt(sock->stream.tls, bytes.ptr, bytes.len);
     }
     taken = tls_encrypt(sock->stream.tls, bytes.ptr,

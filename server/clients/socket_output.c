@@ -13,8 +13,8 @@
 #define WRITES_MAX 2000 /* sockets written per wake-up */
 #define IOVS_MAX 64
 #define CLOCK_CHECK_WRITES 32 /* number of writes between clock checks */
-#define FLUSH_US 5000          /* approximate time limit for one flush */
-#define GATHER_MAX 4096        /* smaller frames are joined by copying */
+#define FLUSH_US 5000         /* approximate time limit for one flush */
+#define GATHER_MAX 4096       /* smaller frames are joined by copying */
 /* Larger packets are always written by the socket's own thread. */
 #define SEND_NOW_MAX 4096
 #define CHUNK_MIN 256

@@ -12,7 +12,8 @@
 
 /* Sends net->text to the client, after copying it into the arena that holds the
  * current wake-up's packets. */
-static void send_command_output(struct net_client *net, struct client_conn *conn)
+static void send_command_output(struct net_client *net,
+                                struct client_conn *conn)
 {
     struct slice text =
         arena_copy(loop_output_arena(net->loop), buf_bytes(&net->text));

@@ -87,7 +87,7 @@ static const char *validate_identity(const char *scheme, struct slice id)
 }
 
 bool config_parse_administrators(struct config_parser *parser, char **lines,
-                                const struct config_entry *entry)
+                                 const struct config_entry *entry)
 {
     const char *rest = entry->value;
     const char *typo = config_find_typo(rest);

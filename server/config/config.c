@@ -84,9 +84,8 @@ static void set_defaults(struct config *config)
 
 uint64_t config_max_znode_size(const struct config *config)
 {
-    return (config->reply_size_max < REPLY_SIZE_MIN
-                ? REPLY_SIZE_MIN
-                : config->reply_size_max) -
+    return (config->reply_size_max < REPLY_SIZE_MIN ? REPLY_SIZE_MIN
+                                                    : config->reply_size_max) -
            REPLY_SPARE;
 }
 
@@ -164,7 +163,7 @@ void config_finish(struct config *config)
 }
 
 static void report_unknown_key(struct config_parser *parser,
-                         const struct config_entry *entry)
+                               const struct config_entry *entry)
 {
     const char *typo = config_key_typo(entry->key);
     char shown[CONFIG_SANITIZED_SIZE];
@@ -174,13 +173,13 @@ static void report_unknown_key(struct config_parser *parser,
         config_error(parser, entry->line, "unknown key %s%s", shown, typo);
     } else {
         config_error(parser, entry->line,
-                       "unknown key %s; the nearest known one is %s", shown,
-                       config_key_nearest(entry->key));
+                     "unknown key %s; the nearest known one is %s", shown,
+                     config_key_nearest(entry->key));
     }
 }
 
 static void apply_entry(struct config_parser *parser,
-                       const struct config_entry *entry)
+                        const struct config_entry *entry)
 {
     const struct config_key *key = config_key_find(entry->key);
     bool harmless;
@@ -199,12 +198,12 @@ static void apply_entry(struct config_parser *parser,
                    entry->key);
     } else if (key->class == CONFIG_NOT_YET && !harmless) {
         config_report_key(parser, false, "has no effect yet", entry,
-                        key->instead != NULL ? key->instead : "");
+                          key->instead != NULL ? key->instead : "");
     } else if (key->class == CONFIG_REFUSED && !harmless) {
         config_report_key(parser, true,
-                        key->instead != NULL ? "not supported"
-                                             : "not supported yet",
-                        entry, key->instead != NULL ? key->instead : "");
+                          key->instead != NULL ? "not supported"
+                                               : "not supported yet",
+                          entry, key->instead != NULL ? key->instead : "");
     }
 }
 
@@ -295,16 +294,17 @@ static void check_timeouts(struct config_parser *parser)
     min = min < 0 ? (int64_t)config->tick_ms * 2 : min;
     max = max < 0 ? (int64_t)config->tick_ms * 20 : max;
     if (min > max) {
-        config_error(parser, config_key_line_number(parser, "minSessionTimeout"),
-                       "minSessionTimeout: %" PRId64
-                       " is over maxSessionTimeout, %" PRId64,
-                       min, max);
+        config_error(parser,
+                     config_key_line_number(parser, "minSessionTimeout"),
+                     "minSessionTimeout: %" PRId64
+                     " is over maxSessionTimeout, %" PRId64,
+                     min, max);
     }
     if (config->leader_timeout_ms < config->leader_heartbeat_ms * 2) {
         config_error(parser, config_key_line_number(parser, "leaderTimeoutMs"),
-                       "leaderTimeoutMs: %d is less than two "
-                       "leaderHeartbeatMs, %d",
-                       config->leader_timeout_ms, config->leader_heartbeat_ms);
+                     "leaderTimeoutMs: %d is less than two "
+                     "leaderHeartbeatMs, %d",
+                     config->leader_timeout_ms, config->leader_heartbeat_ms);
     }
 }
 
@@ -338,7 +338,7 @@ static void check_admin_settings(struct config_parser *parser)
     admin->port_given = config_key_line_number(parser, "admin.serverPort") != 0;
     if (admin->url != NULL && admin->url[0] != '/') {
         config_error(parser, config_key_line_number(parser, "admin.commandURL"),
-                       "admin.commandURL: it must begin with /");
+                     "admin.commandURL: it must begin with /");
     }
     if (admin->metrics_class != NULL &&
         strcmp(admin->metrics_class, prometheus) == 0 &&
@@ -354,7 +354,8 @@ static void check_dependent_keys(struct config_parser *parser)
     struct config *config = parser->config;
 
     resolve_client_port(parser);
-    if (config->data_dir == NULL && config_key_line_number(parser, "dataDir") == 0) {
+    if (config->data_dir == NULL &&
+        config_key_line_number(parser, "dataDir") == 0) {
         config_error(parser, 0, "dataDir is not set");
     }
     config_paths_check(parser);
@@ -368,12 +369,12 @@ static void check_dependent_keys(struct config_parser *parser)
     config_sasl_validate(parser);
     if (config->output_max != 0 && config->output_max < config->output_mark) {
         config_error(parser, config_key_line_number(parser, "outputMax"),
-                       "outputMax is less than outputMark");
+                     "outputMax is less than outputMark");
     }
     if (config->client_memory_max != 0 &&
         config->client_memory_max < config->output_mark) {
         config_error(parser, config_key_line_number(parser, "clientMemoryMax"),
-                       "clientMemoryMax is less than outputMark");
+                     "clientMemoryMax is less than outputMark");
     }
     if (!config->force_sync) {
         config_warning(parser, config_key_line_number(parser, "forceSync"),
@@ -439,8 +440,8 @@ static void check_secret_file(struct config_parser *parser, const char *key,
         return;
     }
     if (stat(file, &status) != 0) {
-        config_warning(parser, config_key_line_number(parser, key), "%s: %s", key,
-                       errno_text(errno));
+        config_warning(parser, config_key_line_number(parser, key), "%s: %s",
+                       key, errno_text(errno));
     } else if ((status.st_mode & S_IROTH) != 0) {
         config_warning(parser, config_key_line_number(parser, key),
                        "%s: everybody can read it", key);
@@ -460,8 +461,8 @@ static void check_secret_files(struct config_parser *parser)
     }
     if (config_secrets_read(file, &secrets, &why) != 0) {
         config_error(parser, config_key_line_number(parser, "quorumSecretFile"),
-                       "quorumSecretFile: %.*s", (int)why.len,
-                       (const char *)why.data);
+                     "quorumSecretFile: %.*s", (int)why.len,
+                     (const char *)why.data);
     } else {
         check_secret_file(parser, "quorumSecretFile", file);
     }
@@ -480,9 +481,10 @@ static void check_files(struct config_parser *parser)
         char shown[CONFIG_SANITIZED_SIZE];
 
         if (!is_directory(dirs[i])) {
-            config_error(parser, config_key_line_number(parser, "datadir.autocreate"),
-                           "%s is not a directory, and it may not be made",
-                           config_sanitize(dirs[i], shown));
+            config_error(parser,
+                         config_key_line_number(parser, "datadir.autocreate"),
+                         "%s is not a directory, and it may not be made",
+                         config_sanitize(dirs[i], shown));
             return;
         }
     }

@@ -107,23 +107,25 @@ struct config_parser {
 };
 
 /* Reports an error at the given line. Line 0 refers to the whole file. */
-void config_error(struct config_parser *parser, size_t line,
-                    const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+void config_error(struct config_parser *parser, size_t line, const char *format,
+                  ...) __attribute__((format(printf, 3, 4)));
 void config_warning(struct config_parser *parser, size_t line,
                     const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Reports an error or a warning about a key in the form "WHAT: KEY
  * (FILE:LINE)MORE". */
-void config_report_key(struct config_parser *parser, bool error, const char *what,
-                     const struct config_entry *entry, const char *more);
+void config_report_key(struct config_parser *parser, bool error,
+                       const char *what, const struct config_entry *entry,
+                       const char *more);
 /* Returns the number of the line that sets key, or 0 if the key is not set. */
-size_t config_key_line_number(const struct config_parser *parser, const char *key);
+size_t config_key_line_number(const struct config_parser *parser,
+                              const char *key);
 /* The size of the buffer for config_sanitize(). */
 #define CONFIG_SANITIZED_SIZE 80
 /* Prepares untrusted text for an error message by truncating it and replacing
  * unprintable characters. Returns the buffer `shown`. */
-const char *config_sanitize(const char *text, char shown[CONFIG_SANITIZED_SIZE]);
+const char *config_sanitize(const char *text,
+                            char shown[CONFIG_SANITIZED_SIZE]);
 
 /* Adds a file's settings to parser->entries and marks duplicate keys. Returns
  * false if the file is not valid text. */
@@ -131,7 +133,7 @@ bool config_entries_add(struct config_parser *parser, struct slice bytes);
 /* Decodes the bytes of a file into text. Returns false after reporting an error
  * if they are not valid text. */
 bool config_text_decode(struct config_parser *parser, struct slice bytes,
-                      struct buf *text);
+                        struct buf *text);
 bool config_line_is_comment(struct slice line); /* also true for a blank line */
 /* Returns true if the line ends in an odd number of backslashes, so that the
  * next line continues it. */
@@ -160,16 +162,16 @@ bool config_has_control_char(const char *text);
 void config_paths_check(struct config_parser *parser);
 void config_path_check(struct config_parser *parser, const char *key,
                        const char *path);
-/* config_tls_validate() validates the ssl.* keys. config_tls_check_files() then loads the
- * files that they name, if TLS is enabled. */
+/* config_tls_validate() validates the ssl.* keys. config_tls_check_files() then
+ * loads the files that they name, if TLS is enabled. */
 void config_tls_validate(struct config_parser *parser);
 void config_tls_check_files(struct config_parser *parser);
 
 /* Validates the entry's value and stores it. Returns false after reporting an
  * error. */
 bool config_value_store(struct config_parser *parser,
-                       const struct config_key *key,
-                       const struct config_entry *entry);
+                        const struct config_key *key,
+                        const struct config_entry *entry);
 /* Returns true if a NOT_YET or REFUSED key has no effect with this value. */
 bool config_value_is_harmless(const struct config_key *key, const char *value);
 void config_value_print(const struct config *config,
@@ -180,13 +182,13 @@ bool config_parse_int(const char *text, int64_t *value);
 
 /* Adds a group.N or weight.N entry to config->votes. */
 void config_add_votes_entry(struct config_parser *parser,
-                       const struct config_entry *entry);
+                            const struct config_entry *entry);
 /* Adds a server.N entry to config->servers. */
 void config_add_server(struct config_parser *parser,
-                        const struct config_entry *entry);
+                       const struct config_entry *entry);
 /* Adds a migrateFrom.server.N entry to config->sources. */
 void config_add_migration_source(struct config_parser *parser,
-                        const struct config_entry *entry);
+                                 const struct config_entry *entry);
 /* Parses text as a host name or IP address and returns a copy without brackets,
  * or NULL if it is invalid. The caller must free the result. */
 char *config_parse_host(const char *text);
@@ -195,8 +197,8 @@ void config_server_report(struct config_parser *parser, bool error,
                           size_t index, const char *what);
 /* Returns the server line at the given position when the lines are ordered by
  * N. server.0 comes first, although its internal id is the highest. */
-const struct server_line *config_server_in_print_order(const struct config *config,
-                                              size_t index);
+const struct server_line *
+config_server_in_print_order(const struct config *config, size_t index);
 /* Appends a server line in zoo.cfg format, without a newline. The argument
  * `any` is printed in place of a missing client address. */
 void config_server_print(const struct server_line *line, const char *any,
@@ -209,16 +211,16 @@ bool config_is_sha1(struct slice text);
 /* Parses the list of administrators and replaces *lines with it. Returns false
  * after reporting an error. */
 bool config_parse_administrators(struct config_parser *parser, char **lines,
-                                const struct config_entry *entry);
+                                 const struct config_entry *entry);
 /* Appends the entry's value to *lines as a new line. Returns false after
  * reporting an error. */
 bool config_lines_append(struct config_parser *parser, char **lines,
-                       const struct config_entry *entry);
+                         const struct config_entry *entry);
 void config_lines_print(const char *family, const char *lines, struct buf *out);
 /* Adds the provider named by an authProvider.X entry to the bit mask
  * *providers. Returns false after reporting an error. */
 bool config_add_provider(struct config_parser *parser, uint32_t *providers,
-                          const struct config_entry *entry);
+                         const struct config_entry *entry);
 void config_provider_print(uint32_t providers, struct buf *out);
 
 /* Checks that the keys for SASL and for required authentication schemes are

@@ -41,7 +41,7 @@ static bool is_conflicting_client_port(struct slice line, uint16_t port)
 }
 
 static bool should_drop_line(struct slice line, const struct server_line *own,
-                       bool all)
+                             bool all)
 {
     static const char *const keys[] = {"server.", "group.", "weight.",
                                        "dynamicConfigFile", "peerType"};
@@ -54,7 +54,8 @@ static bool should_drop_line(struct slice line, const struct server_line *own,
     if (all && line_sets_key(line, "quorumListenOnAllIPs")) {
         return true;
     }
-    if (own->client_host != NULL && !config_is_wildcard_address(own->client_host) &&
+    if (own->client_host != NULL &&
+        !config_is_wildcard_address(own->client_host) &&
         line_sets_key(line, "clientPortAddress")) {
         /* clientPortAddress could conflict with the server line. */
         return true;

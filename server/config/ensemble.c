@@ -48,12 +48,12 @@ static void check_dynamic_entries(struct config_parser *parser, size_t from)
         entry->overridden = true;
         if (strcmp(entry->key, "version") == 0) {
             config_error(parser, entry->line,
-                           "the version of a dynamicConfigFile stands at the "
-                           "end of its name, not in it");
+                         "the version of a dynamicConfigFile stands at the "
+                         "end of its name, not in it");
         } else {
             config_error(parser, entry->line,
-                           "%s: only server.N lines belong here",
-                           config_sanitize(entry->key, shown));
+                         "%s: only server.N lines belong here",
+                         config_sanitize(entry->key, shown));
         }
     }
 }
@@ -67,7 +67,7 @@ static void read_dynamic_entries(struct config_parser *parser, const char *path)
     parser->name = path;
     if (text_file_read_raw(path, CONFIG_FILE_MAX, &bytes) != 0) {
         config_error(parser, 0, "%s%s", errno_text(errno),
-                       config_find_typo(path));
+                     config_find_typo(path));
     } else {
         /* Ignore the result, because any error has been reported. */
         (void)config_entries_add(parser, buf_bytes(&bytes));
@@ -77,7 +77,8 @@ static void read_dynamic_entries(struct config_parser *parser, const char *path)
     buf_finish(&bytes);
 }
 
-static const char *find_entry_value(const struct config_parser *parser, const char *key)
+static const char *find_entry_value(const struct config_parser *parser,
+                                    const char *key)
 {
     const char *value = NULL;
 
@@ -146,9 +147,9 @@ void config_read_dynamic_file(struct config_parser *parser)
 
         if (is_member_key(entry->key)) {
             config_error(parser, entry->line,
-                           "%s belongs into the dynamicConfigFile when there "
-                           "is one",
-                           entry->key);
+                         "%s belongs into the dynamicConfigFile when there "
+                         "is one",
+                         entry->key);
             entry->overridden = true;
         }
     }
@@ -169,9 +170,10 @@ static bool members_are_committed(const struct config *config)
 /* Reports a problem with a server line. It is an error in a manually edited
  * list, and only a warning in a committed membership. */
 static void report_server_line(struct config_parser *parser, size_t index,
-                        const char *what)
+                               const char *what)
 {
-    config_server_report(parser, !members_are_committed(parser->config), index, what);
+    config_server_report(parser, !members_are_committed(parser->config), index,
+                         what);
 }
 
 static bool uses_peer_port(const struct server_line *line, uint16_t port)
@@ -181,7 +183,7 @@ static bool uses_peer_port(const struct server_line *line, uint16_t port)
 
 /* Reports two servers on the same host that use the same port. */
 static void check_port_conflict(struct config_parser *parser, size_t first,
-                       size_t second)
+                                size_t second)
 {
     const struct server_line *a = &parser->config->servers[first];
     const struct server_line *b = &parser->config->servers[second];
@@ -218,10 +220,12 @@ static void check_addresses(struct config_parser *parser)
         const struct server_line *line = &config->servers[i];
 
         if (line->quorum_port == line->election_port) {
-            report_server_line(parser, i, "quorum and election port are the same");
+            report_server_line(parser, i,
+                               "quorum and election port are the same");
         }
         if (line->client_port != 0 && uses_peer_port(line, line->client_port)) {
-            report_server_line(parser, i, "the client port is one of the other two");
+            report_server_line(parser, i,
+                               "the client port is one of the other two");
         }
         for (size_t j = 0; j < i; j++) {
             check_port_conflict(parser, j, i);
@@ -246,11 +250,12 @@ static void check_voters(struct config_parser *parser, size_t voters)
     size_t servers = config->servers_count;
 
     if (servers == 0 && !config->standalone_enabled) {
-        config_error(parser, config_key_line_number(parser, "standaloneEnabled"),
-                       "standaloneEnabled: false needs server.N lines");
+        config_error(parser,
+                     config_key_line_number(parser, "standaloneEnabled"),
+                     "standaloneEnabled: false needs server.N lines");
     } else if (servers == 0 && config->observer_wanted) {
         config_error(parser, config_key_line_number(parser, "peerType"),
-                       "peerType: an observer needs server.N lines");
+                     "peerType: an observer needs server.N lines");
     } else if (servers == 1 && voters == 0) {
         config_server_report(parser, true, 0,
                              "the only server cannot be an observer");
@@ -285,7 +290,8 @@ static void check_ensemble_timeouts(struct config_parser *parser)
     }
     least = least < 0 ? (int64_t)config->tick_ms * 2 : least;
     if (config->leader_timeout_ms > least / 2) {
-        config_warning(parser, config_key_line_number(parser, "leaderTimeoutMs"),
+        config_warning(parser,
+                       config_key_line_number(parser, "leaderTimeoutMs"),
                        "leaderTimeoutMs: %d is over half of the shortest "
                        "session time-out, %" PRId64 ": when a leader dies, "
                        "clients give up first",
@@ -299,7 +305,8 @@ void config_format_members(const struct config *config, struct buf *out)
         return;
     }
     for (size_t i = 0; i < config->servers_count; i++) {
-        config_server_print(config_server_in_print_order(config, i), "0.0.0.0:", out);
+        config_server_print(config_server_in_print_order(config, i),
+                            "0.0.0.0:", out);
         buf_append_text(out, "\n");
     }
     if (config->votes != NULL) {
@@ -340,9 +347,10 @@ void config_ensemble_validate(struct config_parser *parser)
     struct config *config = parser->config;
     size_t voters = count_voters(config);
 
-    config->ensemble = config->servers_count > 0 &&
-                       (voters > 1 || !config->standalone_enabled ||
-                        (members_are_committed(config) && config->servers_count > 1));
+    config->ensemble =
+        config->servers_count > 0 &&
+        (voters > 1 || !config->standalone_enabled ||
+         (members_are_committed(config) && config->servers_count > 1));
     if (config->ensemble) {
         config->my_id = 0; /* unknown until dataDir/myid is read */
     }
@@ -392,7 +400,7 @@ void config_members_set(struct config *config, struct server_line *lines,
 /* Parses this server's id from the first non-blank line of myid, or reports an
  * error. parser->name must be the path of myid. */
 static void parse_my_id(struct config_parser *parser, struct slice my_id,
-                       const char *servers_file)
+                        const char *servers_file)
 {
     const struct config *config = parser->config;
     char shown[CONFIG_SANITIZED_SIZE];
@@ -406,13 +414,14 @@ static void parse_my_id(struct config_parser *parser, struct slice my_id,
     text = text_copy(line);
     if (!config_parse_int(text, &id)) {
         config_error(parser, 0, "\"%s\" is not a number",
-                       config_sanitize(text, shown));
+                     config_sanitize(text, shown));
     } else if (id < 0 || id > SERVER_NUMBER_MAX) {
         config_error(parser, 0, "%" PRId64 " is not between 0 and %d", id,
-                       SERVER_NUMBER_MAX);
-    } else if (config_server_find(config, server_id_from_number((uint64_t)id)) == NULL) {
-        config_error(parser, 0, "there is no server.%" PRId64 " in %.256s",
-                       id, servers_file);
+                     SERVER_NUMBER_MAX);
+    } else if (config_server_find(
+                   config, server_id_from_number((uint64_t)id)) == NULL) {
+        config_error(parser, 0, "there is no server.%" PRId64 " in %.256s", id,
+                     servers_file);
     } else {
         parser->config->my_id = server_id_from_number((uint64_t)id);
     }
@@ -437,8 +446,8 @@ static void read_my_id(struct config_parser *parser)
         config_error(parser, 0, "%s", errno_text(errno));
     } else if (config->ensemble) {
         config_error(parser, 0,
-                       "there is no such file: it holds the N of this server's "
-                       "server.N line");
+                     "there is no such file: it holds the N of this server's "
+                     "server.N line");
     }
     parser->name = name;
     mem_free(path);
@@ -448,17 +457,18 @@ static void read_my_id(struct config_parser *parser)
 
 /* Applies the client address and port from this server's line. */
 static void apply_client_address(struct config_parser *parser,
-                                const struct server_line *line)
+                                 const struct server_line *line)
 {
     struct config *config = parser->config;
-    bool named = line->client_host != NULL && !config_is_wildcard_address(line->client_host);
+    bool named = line->client_host != NULL &&
+                 !config_is_wildcard_address(line->client_host);
 
     if (config->client_port_given && config->client_port != line->client_port &&
         !members_are_committed(config)) {
         config_error(parser, config_key_line_number(parser, "clientPort"),
-                       "clientPort: %u is not the %u of server.%" PRIu64,
-                       config->client_port, line->client_port,
-                       server_number(line->id));
+                     "clientPort: %u is not the %u of server.%" PRIu64,
+                     config->client_port, line->client_port,
+                     server_number(line->id));
     }
     config->client_port = line->client_port;
     config->client_port_given = true;
@@ -468,11 +478,12 @@ static void apply_client_address(struct config_parser *parser,
         !members_are_committed(config)) {
         char shown[CONFIG_SANITIZED_SIZE];
 
-        config_error(parser, config_key_line_number(parser, "clientPortAddress"),
-                       "clientPortAddress: %s is not the %.255s of "
-                       "server.%" PRIu64,
-                       config_sanitize(config->client_address, shown),
-                       line->client_host, server_number(line->id));
+        config_error(parser,
+                     config_key_line_number(parser, "clientPortAddress"),
+                     "clientPortAddress: %s is not the %.255s of "
+                     "server.%" PRIu64,
+                     config_sanitize(config->client_address, shown),
+                     line->client_host, server_number(line->id));
     } else if (named) {
         mem_free(config->client_address);
         config->client_address = mem_copy_text(line->client_host);
@@ -505,15 +516,15 @@ void config_identify_own_server(struct config_parser *parser)
     }
     if (!config->client_port_given && config->secure_port == 0 &&
         parser->errors == errors) {
-        config_error(parser, 0,
-                       "clientPort is not set: nobody could connect");
+        config_error(parser, 0, "clientPort is not set: nobody could connect");
     }
 }
 
 bool config_has_other_servers(const struct config *config)
 {
     return config->servers_count > 1 ||
-           (config->servers_count == 1 && config_own_server_line(config) == NULL);
+           (config->servers_count == 1 &&
+            config_own_server_line(config) == NULL);
 }
 
 bool config_uses_observer_master(const struct config *config)

@@ -12,7 +12,7 @@
 
 enum token {
     TOKEN_END,
-    TOKEN_TEXT, /* a bare word or a quoted string */
+    TOKEN_TEXT,        /* a bare word or a quoted string */
     TOKEN_PUNCTUATION, /* one of the characters { } = ; */
     TOKEN_ERROR,
 };
@@ -61,7 +61,8 @@ static void skip_bytes(struct jaas_parser *reader, size_t count)
     reader->rest = slice_after(reader->rest, count);
 }
 
-static bool input_starts_with(const struct jaas_parser *reader, const char *text)
+static bool input_starts_with(const struct jaas_parser *reader,
+                              const char *text)
 {
     return slice_starts_with(reader->rest, slice_from_text(text));
 }
@@ -81,7 +82,8 @@ static bool skip_space_and_comments(struct jaas_parser *reader)
                 skip_bytes(reader, 1);
             }
             if (reader->rest.len == 0) {
-                return set_syntax_error(reader, "a comment without its end, */");
+                return set_syntax_error(reader,
+                                        "a comment without its end, */");
             }
             skip_bytes(reader, 2);
         } else if (*reader->rest.ptr <= ' ') {
@@ -162,13 +164,15 @@ static void reject_unexpected_char(struct jaas_parser *reader)
 {
     switch (*reader->rest.ptr) {
         case '#':
-            (void)set_syntax_error(reader, "a comment begins with //, not with #");
+            (void)set_syntax_error(reader,
+                                   "a comment begins with //, not with #");
             break;
         case '\'':
             (void)set_syntax_error(reader, "single quotes: write double ones");
             break;
         default:
-            (void)set_syntax_error(reader, "a value with such a sign needs double quotes");
+            (void)set_syntax_error(
+                reader, "a value with such a sign needs double quotes");
             break;
     }
 }
@@ -211,7 +215,8 @@ static bool is_punctuation(const struct jaas_parser *reader, char sign)
     return reader->token == TOKEN_PUNCTUATION && reader->sign == sign;
 }
 
-static bool expect_punctuation(struct jaas_parser *reader, char sign, const char *error)
+static bool expect_punctuation(struct jaas_parser *reader, char sign,
+                               const char *error)
 {
     if (!is_punctuation(reader, sign)) {
         return set_syntax_error(reader, error);
@@ -246,15 +251,16 @@ static bool parse_control_flag(struct jaas_parser *reader)
     static const char *const flags[] = {"required", "requisite", "sufficient",
                                         "optional"};
     char *flag = expect_text(reader, "a module without a flag: write required "
-                                   "behind its class");
+                                     "behind its class");
     bool known = false;
 
     for (size_t i = 0; flag != NULL && i < ARRAY_SIZE(flags); i++) {
         known |= strcasecmp(flag, flags[i]) == 0;
     }
     if (flag != NULL && !known) {
-        (void)set_syntax_error(reader, "behind a module's class stands required, "
-                           "requisite, sufficient or optional");
+        (void)set_syntax_error(reader,
+                               "behind a module's class stands required, "
+                               "requisite, sufficient or optional");
     }
     mem_free(flag);
     return known;
@@ -271,13 +277,15 @@ static bool parse_option(struct jaas_parser *reader, struct jaas_module *module)
     *option = (struct jaas_option){NULL, NULL};
     option->name = expect_text(reader, "a module without a ; at its end");
     if (option->name == NULL ||
-        !expect_punctuation(reader, '=',
-                   "an option is name=\"value\"; a module ends with a ;")) {
+        !expect_punctuation(
+            reader, '=',
+            "an option is name=\"value\"; a module ends with a ;")) {
         return false;
     }
     option->value = expect_text(reader, "an option without a value");
     if (option->value != NULL && strstr(option->value, "${") != NULL) {
-        return set_syntax_error(reader, "a Java property, ${...}: write its value");
+        return set_syntax_error(reader,
+                                "a Java property, ${...}: write its value");
     }
     return option->value != NULL;
 }
@@ -337,7 +345,8 @@ static void free_sections(struct jaas_parser *reader)
     struct map_link *link = map_first(&reader->sections);
 
     while (link != NULL) {
-        struct jaas_section *section = MAP_ENTRY(link, struct jaas_section, link);
+        struct jaas_section *section =
+            MAP_ENTRY(link, struct jaas_section, link);
 
         link = map_next(&reader->sections, link);
         mem_free(section->name);

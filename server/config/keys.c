@@ -559,7 +559,8 @@ static bool names_match_loosely(const char *name, const char *letters)
 const char *config_key_find_loosely(const char *letters)
 {
     for (size_t i = 0; i < KEYS_COUNT; i++) {
-        if (!is_key_pattern(keys[i].name) && names_match_loosely(keys[i].name, letters)) {
+        if (!is_key_pattern(keys[i].name) &&
+            names_match_loosely(keys[i].name, letters)) {
             return keys[i].name;
         }
     }

@@ -78,8 +78,9 @@ static const struct rule *find_unsafe_rule(const char *name, const char *value)
 
     for (size_t i = 0; key != NULL && i < ARRAY_SIZE(rules); i++) {
         if (strcmp(rules[i].key, key->name) == 0) {
-            return text_has_word_nocase(rules[i].safe_values, value) ? NULL
-                                                               : &rules[i];
+            return text_has_word_nocase(rules[i].safe_values, value)
+                       ? NULL
+                       : &rules[i];
         }
     }
     return NULL;
@@ -92,7 +93,8 @@ bool config_setting_is_unsafe(const char *key, const char *value)
     return rule != NULL && rule->only_with == NULL;
 }
 
-static bool has_unprefixed_key(const struct config_parser *parser, const char *key)
+static bool has_unprefixed_key(const struct config_parser *parser,
+                               const char *key)
 {
     for (size_t i = 0; i < parser->entries_count; i++) {
         if (!parser->entries[i].prefixed &&
@@ -104,13 +106,13 @@ static bool has_unprefixed_key(const struct config_parser *parser, const char *k
 }
 
 static bool should_ignore_entry(const struct config_parser *parser,
-                       const struct config_entry *entry)
+                                const struct config_entry *entry)
 {
     const struct rule *rule =
         entry->prefixed ? find_unsafe_rule(entry->key, entry->value) : NULL;
 
-    return rule != NULL &&
-           (rule->only_with == NULL || has_unprefixed_key(parser, rule->only_with));
+    return rule != NULL && (rule->only_with == NULL ||
+                            has_unprefixed_key(parser, rule->only_with));
 }
 
 void config_drop_unsafe_prefixed(struct config_parser *parser, size_t from)

@@ -39,8 +39,8 @@ report_at(struct config_parser *parser, bool error, size_t line,
     parser->report(parser->arg, error, text);
 }
 
-void config_error(struct config_parser *parser, size_t line,
-                    const char *format, ...)
+void config_error(struct config_parser *parser, size_t line, const char *format,
+                  ...)
 {
     va_list args;
 
@@ -59,19 +59,21 @@ void config_warning(struct config_parser *parser, size_t line,
     va_end(args);
 }
 
-void config_report_key(struct config_parser *parser, bool error, const char *what,
-                     const struct config_entry *entry, const char *more)
+void config_report_key(struct config_parser *parser, bool error,
+                       const char *what, const struct config_entry *entry,
+                       const char *more)
 {
     char text[1024], shown[CONFIG_SANITIZED_SIZE];
 
     (void)snprintf(text, sizeof(text), "%s: %s (%.256s:%zu)%s", what,
-                   config_sanitize(entry->key, shown), parser->name, entry->line,
-                   more);
+                   config_sanitize(entry->key, shown), parser->name,
+                   entry->line, more);
     parser->errors += error ? 1 : 0;
     parser->report(parser->arg, error, text);
 }
 
-size_t config_key_line_number(const struct config_parser *parser, const char *key)
+size_t config_key_line_number(const struct config_parser *parser,
+                              const char *key)
 {
     for (size_t i = 0; i < parser->entries_count; i++) {
         const struct config_entry *entry = &parser->entries[i];

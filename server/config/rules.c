@@ -99,7 +99,8 @@ static bool parse_replacement(const char **rest, struct name_rule *rule)
     *rest += 2;
     from = consume_until(rest, '/');
     rule->to = from == NULL ? NULL : consume_until(rest, '/');
-    rule->replaces = rule->to != NULL && compile_regex(&rule->from, from, false);
+    rule->replaces =
+        rule->to != NULL && compile_regex(&rule->from, from, false);
     mem_free(from);
     rule->everywhere = **rest == 'g';
     *rest += rule->everywhere ? 1 : 0;
@@ -170,7 +171,7 @@ struct name_rules *name_rules_parse(const char *text, const char **why)
 /* Expands a rule's format, in which $0 is the realm and $1 and $2 are the
  * principal's components. */
 static void expand_format(const char *format, const char *const parts[3],
-                         struct buf *out)
+                          struct buf *out)
 {
     for (const char *c = format; *c != '\0'; c++) {
         if (c[0] == '$' && c[1] >= '0' && c[1] <= '2') {
@@ -203,7 +204,7 @@ static void append_replacement(const char *to, const char *text,
 }
 
 static void apply_substitution(const struct name_rule *rule, const char *text,
-                    struct buf *out)
+                               struct buf *out)
 {
     regmatch_t groups[GROUPS_MAX];
     int flags = 0;
@@ -226,7 +227,7 @@ static void apply_substitution(const struct name_rule *rule, const char *text,
 }
 
 static bool apply_rule(const struct name_rule *rule, const char *const parts[3],
-                  struct buf *name)
+                       struct buf *name)
 {
     struct buf base = {0};
     const char *text;

@@ -43,14 +43,14 @@ void config_sasl_finish(struct config_sasl *sasl)
 /* ---- zoo.cfg keys ---- */
 
 bool config_lines_append(struct config_parser *parser, char **lines,
-                       const struct config_entry *entry)
+                         const struct config_entry *entry)
 {
     size_t len = *lines == NULL ? 0 : strlen(*lines);
     size_t more = strlen(entry->value);
 
     if (config_has_control_char(entry->value)) {
-        config_error(parser, entry->line,
-                       "%s: a value with control characters", entry->key);
+        config_error(parser, entry->line, "%s: a value with control characters",
+                     entry->key);
         return false;
     }
     if (more == 0) {
@@ -95,7 +95,7 @@ static const struct {
 #define PROVIDERS_COUNT ARRAY_SIZE(providers_known)
 
 bool config_add_provider(struct config_parser *parser, uint32_t *providers,
-                          const struct config_entry *entry)
+                         const struct config_entry *entry)
 {
     for (size_t i = 0; i < PROVIDERS_COUNT; i++) {
         if (strcmp(entry->value, providers_known[i].class) == 0) {
@@ -107,12 +107,12 @@ bool config_add_provider(struct config_parser *parser, uint32_t *providers,
         return true;
     }
     config_error(parser, entry->line,
-                   strstr(entry->value, "X509ZNodeGroupAclProvider") != NULL
-                       ? "%s: X509ZNodeGroupAclProvider is not supported: ACLs "
-                         "name certificates, by X509AuthenticationProvider"
-                       : "%s: a Java class; only ZooKeeper's own providers for "
-                         "sasl, x509, digest and ip are known here",
-                   entry->key);
+                 strstr(entry->value, "X509ZNodeGroupAclProvider") != NULL
+                     ? "%s: X509ZNodeGroupAclProvider is not supported: ACLs "
+                       "name certificates, by X509AuthenticationProvider"
+                     : "%s: a Java class; only ZooKeeper's own providers for "
+                       "sasl, x509, digest and ip are known here",
+                 entry->key);
     return false;
 }
 
@@ -144,9 +144,10 @@ static void check_schemes(struct config_parser *parser, const char *schemes)
          name += len + (name[len] != '\0' ? 1 : 0)) {
         len = strcspn(name, ", ");
         if (len > 0 && !is_known_scheme(slice_make(name, len))) {
-            config_error(parser, config_key_line_number(parser, "enforce.auth.schemes"),
-                           "enforce.auth.schemes: the schemes here are digest, "
-                           "ip, sasl and x509, with commas between them");
+            config_error(parser,
+                         config_key_line_number(parser, "enforce.auth.schemes"),
+                         "enforce.auth.schemes: the schemes here are digest, "
+                         "ip, sasl and x509, with commas between them");
             return;
         }
     }
@@ -162,8 +163,9 @@ static void parse_auth_to_local(struct config_parser *parser)
     }
     sasl->rules = name_rules_parse(sasl->rules_text, &why);
     if (sasl->rules == NULL) {
-        config_error(parser, config_key_line_number(parser, "security.auth_to_local"),
-                       "security.auth_to_local: each rule is %s", why);
+        config_error(parser,
+                     config_key_line_number(parser, "security.auth_to_local"),
+                     "security.auth_to_local: each rule is %s", why);
     }
 }
 
@@ -180,20 +182,22 @@ void config_sasl_validate(struct config_parser *parser)
         mem_free(config->schemes_required);
         config->schemes_required = NULL;
     } else if (config->schemes_required == NULL) {
-        config_error(parser, config_key_line_number(parser, "enforce.auth.enabled"),
-                       "enforce.auth.enabled needs enforce.auth.schemes, such "
-                       "as sasl");
+        config_error(parser,
+                     config_key_line_number(parser, "enforce.auth.enabled"),
+                     "enforce.auth.enabled needs enforce.auth.schemes, such "
+                     "as sasl");
     } else {
         check_schemes(parser, config->schemes_required);
         sasl_alone = strcmp(config->schemes_required, "sasl") == 0;
     }
     if (config->sasl.file == NULL && sasl_alone) {
-        config_error(parser,
-                       config_key_line_number(parser, config->sasl_required
+        config_error(
+            parser,
+            config_key_line_number(parser, config->sasl_required
                                                ? "sessionRequireClientSASLAuth"
                                                : "enforce.auth.schemes"),
-                       "only clients with SASL may connect, and nobody can: "
-                       "set " FILE_KEY " to the path of the jaas.conf");
+            "only clients with SASL may connect, and nobody can: "
+            "set " FILE_KEY " to the path of the jaas.conf");
     } else if (config->sasl.file == NULL &&
                (config->providers & CONFIG_SASL_PROVIDER) != 0) {
         config_warning(parser, 0,
@@ -274,7 +278,8 @@ static void merge_duplicate_users(struct config_sasl *sasl)
     sasl->users_count = left;
 }
 
-static const char *module_option(const struct jaas_module *module, const char *name)
+static const char *module_option(const struct jaas_module *module,
+                                 const char *name)
 {
     const char *value = NULL;
 
@@ -287,7 +292,7 @@ static const char *module_option(const struct jaas_module *module, const char *n
 }
 
 static void apply_kerberos_module(struct config_parser *parser,
-                          const struct jaas_module *module)
+                                  const struct jaas_module *module)
 {
     struct config_sasl *sasl = &parser->config->sasl;
     const char *principal = module_option(module, "principal");
@@ -298,16 +303,17 @@ static void apply_kerberos_module(struct config_parser *parser,
 
     if (uses == NULL || strcasecmp(uses, "true") != 0) {
         config_error(parser, module->line,
-                       "Krb5LoginModule: a server needs useKeyTab=true and its "
-                       "keyTab");
+                     "Krb5LoginModule: a server needs useKeyTab=true and its "
+                     "keyTab");
     } else if (slash == NULL || slash == principal) {
-        config_error(parser, module->line,
-                       "Krb5LoginModule: principal is \"%s\", not of the form "
-                       "zookeeper/HOST@REALM",
-                       config_sanitize(principal == NULL ? "" : principal, shown));
+        config_error(
+            parser, module->line,
+            "Krb5LoginModule: principal is \"%s\", not of the form "
+            "zookeeper/HOST@REALM",
+            config_sanitize(principal == NULL ? "" : principal, shown));
     } else if (keytab != NULL && access(strip_file_prefix(keytab), R_OK) != 0) {
         config_error(parser, module->line, "keyTab %s: %s",
-                       config_sanitize(keytab, shown), errno_text(errno));
+                     config_sanitize(keytab, shown), errno_text(errno));
     } else {
         replace_text(&sasl->principal, principal);
         if (keytab != NULL) {
@@ -328,7 +334,7 @@ static const char options_known[] =
 /* Warns about empty passwords and unknown options. Java silently ignores a
  * misspelled option such as "usr_bob" or "keytab". */
 static void check_module_options(struct config_parser *parser,
-                          const struct jaas_module *module)
+                                 const struct jaas_module *module)
 {
     char shown[CONFIG_SANITIZED_SIZE];
 
@@ -341,7 +347,8 @@ static void check_module_options(struct config_parser *parser,
             config_warning(parser, module->line,
                            "%s has an empty password: anybody can be this user",
                            config_sanitize(module_option->name, shown));
-        } else if (!user && !text_has_word(options_known, module_option->name)) {
+        } else if (!user &&
+                   !text_has_word(options_known, module_option->name)) {
             config_warning(parser, module->line, "%s has no effect",
                            config_sanitize(module_option->name, shown));
         }
@@ -351,7 +358,7 @@ static void check_module_options(struct config_parser *parser,
 /* Applies one login module. Like ZooKeeper, accepts users from a module of any
  * class, such as Kafka's PlainLoginModule. */
 static void apply_login_module(struct config_parser *parser,
-                        const struct jaas_module *module)
+                               const struct jaas_module *module)
 {
     struct config_sasl *sasl = &parser->config->sasl;
     size_t users = sasl->users_count;
@@ -374,13 +381,14 @@ static void apply_login_module(struct config_parser *parser,
     } else if (strcmp(module->class, DIGEST_MODULE) != 0 &&
                sasl->users_count == users) {
         config_error(parser, module->line,
-                       "%s: of login modules without users only " DIGEST_MODULE
-                       " and " KERBEROS_MODULE " are known here",
-                       config_sanitize(module->class, shown));
+                     "%s: of login modules without users only " DIGEST_MODULE
+                     " and " KERBEROS_MODULE " are known here",
+                     config_sanitize(module->class, shown));
     }
 }
 
-static void apply_server_section(struct config_parser *parser, const struct jaas *jaas)
+static void apply_server_section(struct config_parser *parser,
+                                 const struct jaas *jaas)
 {
     struct config_sasl *sasl = &parser->config->sasl;
     const char *section = sasl->section != NULL ? sasl->section : "Server";
@@ -396,14 +404,14 @@ static void apply_server_section(struct config_parser *parser, const struct jaas
     merge_duplicate_users(sasl);
     if (line == 0) {
         config_error(parser, 0,
-                       "no section %s with a login module; sasl.serverconfig "
-                       "names another one",
-                       config_sanitize(section, shown));
+                     "no section %s with a login module; sasl.serverconfig "
+                     "names another one",
+                     config_sanitize(section, shown));
     } else if (sasl->users_count == 0 && sasl->principal == NULL &&
                parser->errors == errors) {
         config_error(parser, line,
-                       "nobody can authenticate: DigestLoginModule needs "
-                       "user_NAME=\"PASSWORD\" for each user");
+                     "nobody can authenticate: DigestLoginModule needs "
+                     "user_NAME=\"PASSWORD\" for each user");
     }
 }
 
@@ -437,8 +445,8 @@ void config_sasl_read(struct config_parser *parser)
     path = strip_file_prefix(sasl->file);
     if (text_file_read_raw(path, CONFIG_FILE_MAX, &bytes) != 0) {
         config_error(parser, config_key_line_number(parser, FILE_KEY),
-                       FILE_KEY " %s: %s", config_sanitize(path, shown),
-                       errno_text(errno));
+                     FILE_KEY " %s: %s", config_sanitize(path, shown),
+                     errno_text(errno));
     } else {
         parser->name = path;
         config_sasl_parse_jaas(parser, buf_bytes(&bytes));
@@ -459,7 +467,8 @@ static char *copy_text_or_null(const char *text)
     return text == NULL ? NULL : mem_copy_text(text);
 }
 
-int config_sasl_reload(const struct config_sasl *sasl, struct config_sasl *fresh)
+int config_sasl_reload(const struct config_sasl *sasl,
+                       struct config_sasl *fresh)
 {
     struct config config = {
         .sasl = {.file = copy_text_or_null(sasl->file),

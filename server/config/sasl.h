@@ -36,6 +36,6 @@ void config_sasl_finish(struct config_sasl *sasl);
  * jaas.conf. If the file has errors, logs them, leaves fresh empty and returns
  * ERR_INVALID. Any thread may call this function. */
 int config_sasl_reload(const struct config_sasl *sasl,
-                      struct config_sasl *fresh);
+                       struct config_sasl *fresh);
 
 #endif

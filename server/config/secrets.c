@@ -39,8 +39,8 @@ static const char *add_secret(struct config_secrets *secrets, struct slice line)
 /* Adds the raw bytes of the first line as an extra secret, for compatibility.
  * Releases up to 0.2.0 did not decode the file, so a byte order mark, UTF-16 or
  * a lone \r became part of the secret, and such servers know only that form. */
-static void add_legacy_secret(struct config_secrets *secrets, struct slice bytes,
-                           struct slice first)
+static void add_legacy_secret(struct config_secrets *secrets,
+                              struct slice bytes, struct slice first)
 {
     bytes = slice_trim(parse_until(bytes, '\n'));
     if (first.len > 0 && first.ptr[0] != '#' && !slice_equal(bytes, first) &&
@@ -50,7 +50,7 @@ static void add_legacy_secret(struct config_secrets *secrets, struct slice bytes
 }
 
 static int parse_secret_lines(const char *file, struct slice text,
-                      struct config_secrets *secrets, struct buf *why)
+                              struct config_secrets *secrets, struct buf *why)
 {
     struct slice line;
 
@@ -70,7 +70,7 @@ static int parse_secret_lines(const char *file, struct slice text,
 }
 
 static int parse_secrets_file(const char *file, struct slice bytes,
-                      struct config_secrets *secrets, struct buf *why)
+                              struct config_secrets *secrets, struct buf *why)
 {
     struct buf text = {0};
     struct slice rest, first = {0};

@@ -48,7 +48,8 @@ char *config_parse_host(const char *text)
 /* Reports an error and returns true if another line already uses this id.
  * server.1 and server.01 are different keys with the same id. */
 static bool report_if_duplicate_id(struct config_parser *parser,
-                        const struct config_entry *entry, uint64_t id)
+                                   const struct config_entry *entry,
+                                   uint64_t id)
 {
     const struct server_line *known = config_server_find(parser->config, id);
 
@@ -57,8 +58,9 @@ static bool report_if_duplicate_id(struct config_parser *parser,
             &parser->servers[known - parser->config->servers];
 
         config_error(parser, entry->line,
-                       "%s: id %" PRIu64 " is given in %.256s:%zu too",
-                       entry->key, server_number(id), location->file, location->line);
+                     "%s: id %" PRIu64 " is given in %.256s:%zu too",
+                     entry->key, server_number(id), location->file,
+                     location->line);
     }
     return known != NULL;
 }
@@ -66,7 +68,7 @@ static bool report_if_duplicate_id(struct config_parser *parser,
 /* Inserts the line into an array that is sorted by id, and returns its
  * index. */
 static size_t insert_server_line(struct server_line **lines, size_t *count,
-                          const struct server_line *line)
+                                 const struct server_line *line)
 {
     size_t at = (*count)++;
 
@@ -82,8 +84,8 @@ static size_t insert_server_line(struct server_line **lines, size_t *count,
  * caller must release line on success. Returns false after reporting an
  * error. */
 static bool parse_server_entry(struct config_parser *parser,
-                      const struct config_entry *entry, struct slice value,
-                      struct server_line *line)
+                               const struct config_entry *entry,
+                               struct slice value, struct server_line *line)
 {
     const char *wrong;
     int64_t id;
@@ -91,40 +93,42 @@ static bool parse_server_entry(struct config_parser *parser,
     if (!config_parse_int(strrchr(entry->key, '.') + 1, &id) || id < 0 ||
         id > SERVER_NUMBER_MAX) {
         config_error(parser, entry->line,
-                       "%.64s: the id is not between 0 and %d", entry->key,
-                       SERVER_NUMBER_MAX);
+                     "%.64s: the id is not between 0 and %d", entry->key,
+                     SERVER_NUMBER_MAX);
         return false;
     }
     line->id = server_id_from_number((uint64_t)id);
     wrong = server_line_parse(value, line);
     if (wrong != NULL) {
         config_error(parser, entry->line,
-                       "%s: %s (host:quorum port:election port[:role]"
-                       "[;[host:]client port])%s",
-                       entry->key, wrong, config_find_typo(entry->value));
+                     "%s: %s (host:quorum port:election port[:role]"
+                     "[;[host:]client port])%s",
+                     entry->key, wrong, config_find_typo(entry->value));
         server_line_finish(line);
     }
     return wrong == NULL;
 }
 
 static bool report_if_too_many_servers(struct config_parser *parser,
-                        const struct config_entry *entry, size_t count)
+                                       const struct config_entry *entry,
+                                       size_t count)
 {
     if (count == CONFIG_SERVERS_MAX) {
         config_error(parser, entry->line, "%s: more than %d servers",
-                       entry->key, CONFIG_SERVERS_MAX);
+                     entry->key, CONFIG_SERVERS_MAX);
     }
     return count == CONFIG_SERVERS_MAX;
 }
 
 void config_add_server(struct config_parser *parser,
-                        const struct config_entry *entry)
+                       const struct config_entry *entry)
 {
     struct config *config = parser->config;
     struct server_line line = {0};
 
     if (report_if_too_many_servers(parser, entry, config->servers_count) ||
-        !parse_server_entry(parser, entry, slice_from_text(entry->value), &line)) {
+        !parse_server_entry(parser, entry, slice_from_text(entry->value),
+                            &line)) {
         return;
     }
     if (report_if_duplicate_id(parser, entry, line.id)) {
@@ -143,7 +147,7 @@ void config_add_server(struct config_parser *parser,
 /* Only collects the lines. members_text_parse() validates them once all servers
  * are known. */
 void config_add_votes_entry(struct config_parser *parser,
-                       const struct config_entry *entry)
+                            const struct config_entry *entry)
 {
     struct config *config = parser->config;
     char *before = config->votes;
@@ -165,14 +169,16 @@ static struct slice strip_tls_port(const char *value)
 }
 
 void config_add_migration_source(struct config_parser *parser,
-                        const struct config_entry *entry)
+                                 const struct config_entry *entry)
 {
     struct config *config = parser->config;
     struct server_line line = {0};
 
     if (!report_if_too_many_servers(parser, entry, config->sources_count) &&
-        parse_server_entry(parser, entry, strip_tls_port(entry->value), &line)) {
-        (void)insert_server_line(&config->sources, &config->sources_count, &line);
+        parse_server_entry(parser, entry, strip_tls_port(entry->value),
+                           &line)) {
+        (void)insert_server_line(&config->sources, &config->sources_count,
+                                 &line);
     }
 }
 
@@ -189,8 +195,8 @@ void config_server_report(struct config_parser *parser, bool error,
     parser->name = name;
 }
 
-const struct server_line *config_server_in_print_order(const struct config *config,
-                                              size_t index)
+const struct server_line *
+config_server_in_print_order(const struct config *config, size_t index)
 {
     size_t count = config->servers_count;
     bool zero = config->servers[count - 1].id == SERVER_ID_MAX;

@@ -33,7 +33,8 @@ static struct slice trim_left(struct slice s)
     return s;
 }
 
-static bool read_physical_line(struct properties_reader *reader, struct slice *line)
+static bool read_physical_line(struct properties_reader *reader,
+                               struct slice *line)
 {
     reader->line++;
     return text_next_line(&reader->rest, line);
@@ -58,7 +59,8 @@ bool config_line_continues(struct slice line)
 
 /* Reads the next logical line, skipping blank lines and comments. Returns false
  * at the end of the text. */
-static bool read_logical_line(struct properties_reader *reader, struct logical_line *logical)
+static bool read_logical_line(struct properties_reader *reader,
+                              struct logical_line *logical)
 {
     struct slice line;
 
@@ -192,21 +194,21 @@ static bool is_printable_key(const struct buf *key)
     return true;
 }
 
-static void report_unprintable_key(struct config_parser *parser, size_t line, struct buf *key)
+static void report_unprintable_key(struct config_parser *parser, size_t line,
+                                   struct buf *key)
 {
     char shown[CONFIG_SANITIZED_SIZE];
     const char *text = buf_text(key);
 
-    config_error(
-        parser, line, "a key of odd characters: %s%s",
-        config_sanitize(text, shown),
-        config_has_invisible_char(text)
-            ? ": an invisible one, such as a no-break space, is in it"
-            : "");
+    config_error(parser, line, "a key of odd characters: %s%s",
+                 config_sanitize(text, shown),
+                 config_has_invisible_char(text)
+                     ? ": an invisible one, such as a no-break space, is in it"
+                     : "");
 }
 
 static void parse_entry(struct config_parser *parser,
-                       const struct logical_line *logical)
+                        const struct logical_line *logical)
 {
     struct slice rest = buf_bytes(&logical->text);
     struct buf key = {0}, value = {0};
@@ -217,17 +219,17 @@ static void parse_entry(struct config_parser *parser,
     }
     if (!ok) {
         config_error(parser, logical->line,
-                       "a \\u without four hexadecimal digits");
+                     "a \\u without four hexadecimal digits");
     } else if (key.len == 0) {
         config_error(parser, logical->line, "a value without a key");
     } else if (!is_printable_key(&key)) {
         report_unprintable_key(parser, logical->line, &key);
     } else if (key.len > CONFIG_KEY_MAX) {
         config_error(parser, logical->line, "a key of over %d bytes",
-                       CONFIG_KEY_MAX);
+                     CONFIG_KEY_MAX);
     } else if (value.len > CONFIG_VALUE_MAX) {
         config_error(parser, logical->line, "a value of over %d bytes",
-                       CONFIG_VALUE_MAX);
+                     CONFIG_VALUE_MAX);
     } else {
         add_entry(parser, &key, &value, logical->line);
     }
@@ -236,7 +238,7 @@ static void parse_entry(struct config_parser *parser,
 }
 
 bool config_text_decode(struct config_parser *parser, struct slice bytes,
-                      struct buf *text)
+                        struct buf *text)
 {
     const char *why;
     size_t line = 1;
@@ -263,7 +265,7 @@ void config_text_split(struct config_parser *parser, struct slice text)
     while (read_logical_line(&reader, &logical)) {
         if (parser->entries_count == CONFIG_ENTRIES_MAX) {
             config_error(parser, logical.line, "more than %d settings",
-                           CONFIG_ENTRIES_MAX);
+                         CONFIG_ENTRIES_MAX);
             break;
         }
         parse_entry(parser, &logical);

@@ -32,7 +32,7 @@ static const struct {
 };
 
 static const struct config_store *key_store_at(const struct config_tls *tls,
-                                           size_t i)
+                                               size_t i)
 {
     return (const void *)((const char *)tls + stores[i].offset);
 }
@@ -45,7 +45,7 @@ static const char *null_if_empty(const char *text)
 }
 
 static int format_key_error(const struct config_tls *tls, const char *key,
-                const char *cause, struct buf *why)
+                            const char *cause, struct buf *why)
 {
     buf_printf(why, "%s%s: %s", tls->prefix, key, cause);
     return ERR_INVALID;
@@ -53,12 +53,13 @@ static int format_key_error(const struct config_tls *tls, const char *key,
 
 /* Determines the enabled TLS versions from a list such as "TLSv1.2,TLSv1.3". */
 static int parse_tls_versions(const struct config_tls *tls,
-                         enum tls_versions *versions, struct buf *why)
+                              enum tls_versions *versions, struct buf *why)
 {
     const char *key =
         null_if_empty(tls->protocols) != NULL ? "enabledProtocols" : "protocol";
-    const char *rest = null_if_empty(tls->protocols) != NULL ? null_if_empty(tls->protocols)
-                                                     : null_if_empty(tls->protocol);
+    const char *rest = null_if_empty(tls->protocols) != NULL
+                           ? null_if_empty(tls->protocols)
+                           : null_if_empty(tls->protocol);
     bool old = false, new = false;
 
     *versions = TLS_1_2_AND_1_3;
@@ -76,7 +77,8 @@ static int parse_tls_versions(const struct config_tls *tls,
         rest += len + (rest[len] != '\0' ? 1 : 0);
     }
     if (!old && !new) {
-        return format_key_error(tls, key, "neither TLSv1.2 nor TLSv1.3 is in it", why);
+        return format_key_error(tls, key,
+                                "neither TLSv1.2 nor TLSv1.3 is in it", why);
     }
     *versions = old && new ? TLS_1_2_AND_1_3 : old ? TLS_1_2 : TLS_1_3;
     return 0;
@@ -93,18 +95,20 @@ static int check_tls_settings(const struct config_tls *tls, struct buf *why)
         tls_ciphers_check(tls->ciphers, &cause) != 0) {
         err = format_key_error(tls, "ciphersuites", buf_text(&cause), why);
     }
-    if (err == 0 && tls->check_revoked && null_if_empty(tls->revoked_file) == NULL) {
-        err = format_key_error(tls, "crl",
-                   "revoked certificates are read from a file, not from the "
-                   "network: name it with crlFile",
-                   why);
+    if (err == 0 && tls->check_revoked &&
+        null_if_empty(tls->revoked_file) == NULL) {
+        err = format_key_error(
+            tls, "crl",
+            "revoked certificates are read from a file, not from the "
+            "network: name it with crlFile",
+            why);
     }
     buf_finish(&cause);
     return err;
 }
 
 int config_tls_create_id_rule(const struct config_tls_ids *ids,
-                       struct tls_id_rule **rule, struct buf *why)
+                              struct tls_id_rule **rule, struct buf *why)
 {
     struct tls_id_rule *match;
     int err;
@@ -124,15 +128,15 @@ int config_tls_create_id_rule(const struct config_tls_ids *ids,
     /* Compile the match expression on its own first, so that an error names the
      * correct key. */
     buf_append_text(why, "ssl.x509.clientCertIdSanMatchRegex: ");
-    err = tls_id_rule_create((enum tls_id_type)ids->san_type, null_if_empty(ids->match),
-                             NULL, 0, &match, why);
+    err = tls_id_rule_create((enum tls_id_type)ids->san_type,
+                             null_if_empty(ids->match), NULL, 0, &match, why);
     tls_id_rule_destroy(match);
     if (err == 0) {
         buf_clear(why);
         buf_append_text(why, "ssl.x509.clientCertIdSanExtractRegex: ");
-        err = tls_id_rule_create((enum tls_id_type)ids->san_type,
-                                 null_if_empty(ids->match), null_if_empty(ids->extract),
-                                 ids->group, rule, why);
+        err = tls_id_rule_create(
+            (enum tls_id_type)ids->san_type, null_if_empty(ids->match),
+            null_if_empty(ids->extract), ids->group, rule, why);
     }
     if (err == 0) {
         buf_clear(why);
@@ -153,7 +157,7 @@ struct store_buffers {
  * with the same file, the password includes any byte order mark and carriage
  * return. */
 static int read_password_file(const char *file, struct store_buffers *buffers,
-                         struct tls_store *store, const char **wrong)
+                              struct tls_store *store, const char **wrong)
 {
     struct buf *password = &buffers->password, *saved = &buffers->saved;
 
@@ -194,8 +198,10 @@ char *config_store_password(const struct config_store *store)
     const char *file = null_if_empty(store->password_file), *wrong;
     char *password = NULL;
 
-    if (file != NULL && read_password_file(file, &buffers, &read, &wrong) != 0) {
-        read.password = NULL; /* config_tls_create_context() reports the error */
+    if (file != NULL &&
+        read_password_file(file, &buffers, &read, &wrong) != 0) {
+        read.password =
+            NULL; /* config_tls_create_context() reports the error */
     }
     if (read.password != NULL) {
         password = mem_copy_text(read.password);
@@ -205,8 +211,8 @@ char *config_store_password(const struct config_store *store)
 }
 
 static int prepare_key_store(const struct config_tls *tls, enum store_kind kind,
-                      struct store_buffers *buffers, struct tls_store *store,
-                      struct buf *why)
+                             struct store_buffers *buffers,
+                             struct tls_store *store, struct buf *why)
 {
     const struct config_store *from = key_store_at(tls, kind);
     const char *key = stores[kind].key;
@@ -228,21 +234,24 @@ static int prepare_key_store(const struct config_tls *tls, enum store_kind kind,
 }
 
 static int check_required_stores(const struct config_tls *tls,
-                        const struct tls_settings *settings, struct buf *why)
+                                 const struct tls_settings *settings,
+                                 struct buf *why)
 {
     if (settings->own.file == NULL) {
-        return format_key_error(tls, "keyStore.location",
-                    "is not set: TLS needs a certificate and its key", why);
+        return format_key_error(
+            tls, "keyStore.location",
+            "is not set: TLS needs a certificate and its key", why);
     }
     if (settings->peer != TLS_PEER_ANY && settings->trust.file == NULL) {
-        return format_key_error(tls, "trustStore.location",
-                    "is not set: whose certificates are to be trusted?", why);
+        return format_key_error(
+            tls, "trustStore.location",
+            "is not set: whose certificates are to be trusted?", why);
     }
     return 0;
 }
 
 int config_tls_create_context(const struct config_tls *tls, bool accepts,
-                       struct tls_context **context, struct buf *why)
+                              struct tls_context **context, struct buf *why)
 {
     struct store_buffers own = {.name = ""}, trust = {.name = ""};
     char revoked[64], ciphers[64];
@@ -254,8 +263,10 @@ int config_tls_create_context(const struct config_tls *tls, bool accepts,
         .ciphers_name = ciphers,
         .cheap = tls->cheap,
     };
-    bool shows_other = !accepts && null_if_empty(tls->client_key_store.file) != NULL;
-    bool trusts_other = accepts && null_if_empty(tls->server_trust_store.file) != NULL;
+    bool shows_other =
+        !accepts && null_if_empty(tls->client_key_store.file) != NULL;
+    bool trusts_other =
+        accepts && null_if_empty(tls->server_trust_store.file) != NULL;
     int err = check_tls_settings(tls, why);
 
     *context = NULL;
@@ -266,11 +277,11 @@ int config_tls_create_context(const struct config_tls *tls, bool accepts,
     }
     if (err == 0) {
         err = prepare_key_store(tls, shows_other ? CLIENT_KEYS : KEYS, &own,
-                         &settings.own, why);
+                                &settings.own, why);
     }
     if (err == 0) {
-        err = prepare_key_store(tls, trusts_other ? SERVER_TRUST : TRUST, &trust,
-                         &settings.trust, why);
+        err = prepare_key_store(tls, trusts_other ? SERVER_TRUST : TRUST,
+                                &trust, &settings.trust, why);
     }
     if (err == 0) {
         err = check_required_stores(tls, &settings, why);
@@ -351,7 +362,8 @@ static void check_paths(struct config_parser *parser,
 
 /* Disables hostname verification for clients unless it is enabled for servers,
  * as ZooKeeper does. */
-static void resolve_hostname_checks(struct config_parser *parser, struct config_tls *tls)
+static void resolve_hostname_checks(struct config_parser *parser,
+                                    struct config_tls *tls)
 {
     char key[CONFIG_KEY_MAX];
     size_t line;
@@ -386,7 +398,8 @@ void config_tls_validate(struct config_parser *parser)
             report_tls_error(parser, &why);
         }
     }
-    if (config_tls_create_id_rule(&parser->config->client_ids, &rule, &ids) != 0) {
+    if (config_tls_create_id_rule(&parser->config->client_ids, &rule, &ids) !=
+        0) {
         report_tls_error(parser, &ids);
     }
     tls_id_rule_destroy(rule);
@@ -396,7 +409,7 @@ void config_tls_validate(struct config_parser *parser)
 /* Creates and discards a TLS context to check the configured files. Warns if an
  * unencrypted key is world-readable. */
 static void check_tls_files(struct config_parser *parser,
-                      const struct config_tls *tls, bool accepts)
+                            const struct config_tls *tls, bool accepts)
 {
     enum store_kind kind = accepts ? KEYS : CLIENT_KEYS;
     const struct config_store *store = key_store_at(tls, kind);

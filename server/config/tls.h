@@ -50,14 +50,14 @@ char *config_store_password(const struct config_store *store);
  * the subject is used, and otherwise the caller must destroy it. On failure,
  * returns ERR_INVALID and writes the key and the cause to why. */
 int config_tls_create_id_rule(const struct config_tls_ids *ids,
-                       struct tls_id_rule **rule, struct buf *why);
+                              struct tls_id_rule **rule, struct buf *why);
 /* Creates a TLS context from the current contents of the files, for incoming
  * connections if accepts is true and otherwise for outgoing ones. The caller
  * must destroy the context. On failure, returns ERR_INVALID and writes the key,
  * the file and the cause to why in one line. Any thread may call this
  * function. */
 int config_tls_create_context(const struct config_tls *tls, bool accepts,
-                       struct tls_context **context, struct buf *why);
+                              struct tls_context **context, struct buf *why);
 /* Returns a hash of the files' inode numbers, sizes and modification times, for
  * detecting that a file has changed. */
 uint64_t config_tls_files_hash(const struct config_tls *tls);

@@ -24,8 +24,10 @@ static bool equals_ignoring_case(const char *a, const char *b)
 
 static bool parse_bool(const char *text, bool *value)
 {
-    *value = equals_ignoring_case(text, "true") || equals_ignoring_case(text, "yes");
-    return *value || equals_ignoring_case(text, "false") || equals_ignoring_case(text, "no");
+    *value =
+        equals_ignoring_case(text, "true") || equals_ignoring_case(text, "yes");
+    return *value || equals_ignoring_case(text, "false") ||
+           equals_ignoring_case(text, "no");
 }
 
 bool config_parse_int(const char *text, int64_t *value)
@@ -81,7 +83,8 @@ static bool is_duration(const char *text)
     size_t digits = strspn(number, "0123456789");
 
     for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
-        if (digits > 0 && digits <= 9 && equals_ignoring_case(number + digits, units[i])) {
+        if (digits > 0 && digits <= 9 &&
+            equals_ignoring_case(number + digits, units[i])) {
             return true;
         }
     }
@@ -97,25 +100,26 @@ static bool is_super_digest(const char *text)
 }
 
 /* Returns the address of the key's field in struct config. */
-static void *config_field(struct config_parser *parser, const struct config_key *key)
+static void *config_field(struct config_parser *parser,
+                          const struct config_key *key)
 {
     return (char *)parser->config + key->offset;
 }
 
 static void report_bad_value(struct config_parser *parser,
-                      const struct config_key *key,
-                      const struct config_entry *entry, const char *wanted)
+                             const struct config_key *key,
+                             const struct config_entry *entry,
+                             const char *wanted)
 {
     const char *typo = config_find_typo(entry->value);
     char shown[CONFIG_SANITIZED_SIZE];
 
     if (key->secret) {
-        config_error(parser, entry->line, "%s is not %s%s", entry->key,
-                       wanted, typo);
+        config_error(parser, entry->line, "%s is not %s%s", entry->key, wanted,
+                     typo);
     } else {
-        config_error(parser, entry->line, "%s: \"%s\" is not %s%s",
-                       entry->key, config_sanitize(entry->value, shown), wanted,
-                       typo);
+        config_error(parser, entry->line, "%s: \"%s\" is not %s%s", entry->key,
+                     config_sanitize(entry->value, shown), wanted, typo);
     }
 }
 
@@ -163,22 +167,23 @@ static int64_t load_int(const void *field_ptr, size_t width)
     return port;
 }
 
-static bool set_int_value(struct config_parser *parser, const struct config_key *key,
-                     const struct config_entry *entry)
+static bool set_int_value(struct config_parser *parser,
+                          const struct config_key *key,
+                          const struct config_entry *entry)
 {
     bool size = key->type == CONFIG_SIZE;
     int64_t value;
 
     if (!(size ? parse_size(entry->value, &value)
                : config_parse_int(entry->value, &value))) {
-        report_bad_value(parser, key, entry, size ? "a number of bytes" : "a number");
+        report_bad_value(parser, key, entry,
+                         size ? "a number of bytes" : "a number");
         return false;
     }
     if (value < key->min || value > key->max) {
         config_error(parser, entry->line,
-                       "%s: %" PRId64 " is not between %" PRId64
-                       " and %" PRId64,
-                       entry->key, value, key->min, key->max);
+                     "%s: %" PRId64 " is not between %" PRId64 " and %" PRId64,
+                     entry->key, value, key->min, key->max);
         return false;
     }
     if (key->type == CONFIG_LIMIT && value < 0) {
@@ -193,8 +198,8 @@ static bool set_int_value(struct config_parser *parser, const struct config_key 
 /* Checks a text value for typos such as quotes or a trailing comment. For a
  * secret this is only a warning, because a secret may contain any text. */
 static void check_text_for_typos(struct config_parser *parser,
-                       const struct config_key *key,
-                       const struct config_entry *entry)
+                                 const struct config_key *key,
+                                 const struct config_entry *entry)
 {
     const char *typo = config_find_typo(entry->value);
     char shown[CONFIG_SANITIZED_SIZE];
@@ -203,18 +208,19 @@ static void check_text_for_typos(struct config_parser *parser,
         config_warning(parser, entry->line, "%s%s", entry->key, typo);
     } else if (*typo != '\0') {
         config_error(parser, entry->line, "%s: \"%s\"%s", entry->key,
-                       config_sanitize(entry->value, shown), typo);
+                     config_sanitize(entry->value, shown), typo);
     }
 }
 
 static bool set_text_value(struct config_parser *parser,
-                      const struct config_key *key,
-                      const struct config_entry *entry)
+                           const struct config_key *key,
+                           const struct config_entry *entry)
 {
     if (config_has_control_char(entry->value)) {
-        report_bad_value(parser, key, entry,
-                  "text without control characters; a backslash is written as "
-                  "\\\\");
+        report_bad_value(
+            parser, key, entry,
+            "text without control characters; a backslash is written as "
+            "\\\\");
         return false;
     }
     if (key->stored) {
@@ -235,8 +241,8 @@ static bool set_text_value(struct config_parser *parser,
 }
 
 static bool set_host_value(struct config_parser *parser,
-                      const struct config_key *key,
-                      const struct config_entry *entry)
+                           const struct config_key *key,
+                           const struct config_entry *entry)
 {
     char *host = config_parse_host(entry->value);
 
@@ -252,8 +258,8 @@ static bool set_host_value(struct config_parser *parser,
 /* Stores the list of allowed four-letter commands. An unknown command is only a
  * warning, because it may come from an older ZooKeeper release. */
 static bool set_four_letter_commands(struct config_parser *parser,
-                       const struct config_key *key,
-                       const struct config_entry *entry)
+                                     const struct config_key *key,
+                                     const struct config_entry *entry)
 {
     const char *rest = entry->value;
 
@@ -283,8 +289,8 @@ static bool set_four_letter_commands(struct config_parser *parser,
 }
 
 static bool set_bool_value(struct config_parser *parser,
-                      const struct config_key *key,
-                      const struct config_entry *entry)
+                           const struct config_key *key,
+                           const struct config_entry *entry)
 {
     bool value;
 
@@ -302,8 +308,8 @@ static bool set_bool_value(struct config_parser *parser,
  * the default, so forceSync=false and skipACL=true have no effect there. Such
  * values are rejected here. */
 static bool set_yes_no_value(struct config_parser *parser,
-                        const struct config_key *key,
-                        const struct config_entry *entry)
+                             const struct config_key *key,
+                             const struct config_entry *entry)
 {
     const char *word;
     char shown[CONFIG_SANITIZED_SIZE];
@@ -314,10 +320,10 @@ static bool set_yes_no_value(struct config_parser *parser,
         if (strcmp(word, key->harmless) != 0 &&
             strcmp(word, entry->value) != 0) {
             config_error(parser, entry->line,
-                           "%s: \"%s\" means %s in ZooKeeper, which knows only "
-                           "yes and no here: write %s",
-                           entry->key, config_sanitize(entry->value, shown),
-                           key->harmless, word);
+                         "%s: \"%s\" means %s in ZooKeeper, which knows only "
+                         "yes and no here: write %s",
+                         entry->key, config_sanitize(entry->value, shown),
+                         key->harmless, word);
             return false;
         }
     }
@@ -325,8 +331,8 @@ static bool set_yes_no_value(struct config_parser *parser,
 }
 
 static bool set_choice_value(struct config_parser *parser,
-                        const struct config_key *key,
-                        const struct config_entry *entry)
+                             const struct config_key *key,
+                             const struct config_entry *entry)
 {
     char wanted[128];
     size_t len = 0;
@@ -349,8 +355,8 @@ static bool set_choice_value(struct config_parser *parser,
 }
 
 bool config_value_store(struct config_parser *parser,
-                       const struct config_key *key,
-                       const struct config_entry *entry)
+                        const struct config_key *key,
+                        const struct config_entry *entry)
 {
     switch (key->type) {
         case CONFIG_BOOL:
@@ -370,7 +376,7 @@ bool config_value_store(struct config_parser *parser,
         case CONFIG_DURATION:
             if (!is_duration(entry->value)) {
                 report_bad_value(parser, key, entry,
-                          "hours, or a number with ms, s, m, h or d");
+                                 "hours, or a number with ms, s, m, h or d");
                 return false;
             }
             return true;
@@ -386,17 +392,19 @@ bool config_value_store(struct config_parser *parser,
         case CONFIG_DIGEST:
             if (!is_super_digest(entry->value)) {
                 report_bad_value(parser, key, entry,
-                          "of the form super:<base64 of SHA-1>");
+                                 "of the form super:<base64 of SHA-1>");
                 return false;
             }
             return set_text_value(parser, key, entry);
         case CONFIG_LINES:
-            return config_lines_append(parser, config_field(parser, key), entry);
+            return config_lines_append(parser, config_field(parser, key),
+                                       entry);
         case CONFIG_IDS:
-            return config_parse_administrators(parser, config_field(parser, key),
-                                              entry);
+            return config_parse_administrators(
+                parser, config_field(parser, key), entry);
         case CONFIG_PROVIDER:
-            return config_add_provider(parser, config_field(parser, key), entry);
+            return config_add_provider(parser, config_field(parser, key),
+                                       entry);
         case CONFIG_SERVER:
             config_add_server(parser, entry);
             return true;
@@ -495,7 +503,8 @@ void config_value_print(const struct config *config,
             config_lines_print(key->name, text, out);
             return;
         case CONFIG_PROVIDER:
-            config_provider_print((uint32_t)load_int(field_ptr, key->width), out);
+            config_provider_print((uint32_t)load_int(field_ptr, key->width),
+                                  out);
             return;
         case CONFIG_FLOAT:
         case CONFIG_DURATION:

@@ -64,7 +64,8 @@ bool chapter_follows_without_gap(const struct chapter *chapter)
 
 bool chapter_is_indexed(const struct chapter *chapter, zxid_t now)
 {
-    return chapter->has_base && chapter->indexed >= chapter_last_zxid(chapter, now);
+    return chapter->has_base &&
+           chapter->indexed >= chapter_last_zxid(chapter, now);
 }
 
 void chapter_trim_index(struct chapter *chapter)
@@ -73,8 +74,8 @@ void chapter_trim_index(struct chapter *chapter)
                                    chapter_last_zxid(chapter, LOG_END_UNKNOWN));
 }
 
-static void log_chapter_warning(const struct chapter *chapter, const char *event,
-                 const char *reason)
+static void log_chapter_warning(const struct chapter *chapter,
+                                const char *event, const char *reason)
 {
     struct log_line line;
 
@@ -87,15 +88,17 @@ static void log_chapter_warning(const struct chapter *chapter, const char *event
     log_end(&line);
 }
 
-static int fail_and_delay_retry(struct chapter *chapter, const struct indexing_context *indexing,
-                const char *reason)
+static int fail_and_delay_retry(struct chapter *chapter,
+                                const struct indexing_context *indexing,
+                                const char *reason)
 {
     log_chapter_warning(chapter, "history_failed", reason);
     chapter->retry_ms = indexing->now_ms + RETRY_MS;
     return ERR_IO;
 }
 
-void chapter_end_at_gap(struct chapter *chapter, zxid_t zxid, const char *reason)
+void chapter_end_at_gap(struct chapter *chapter, zxid_t zxid,
+                        const char *reason)
 {
     log_chapter_warning(chapter, "history_gap", reason);
     chapter->log_end = zxid;
@@ -116,7 +119,8 @@ static bool rebuild_would_fail(const struct chapter *chapter, int64_t now_ms)
             now_ms - chapter->dropped_ms < RETRY_MS);
 }
 
-int chapter_check_index(struct chapter *chapter, struct indexing_context *indexing)
+int chapter_check_index(struct chapter *chapter,
+                        struct indexing_context *indexing)
 {
     int err = ERR_BUSY;
 
@@ -128,9 +132,11 @@ int chapter_check_index(struct chapter *chapter, struct indexing_context *indexi
         return 0;
     }
     if (rebuild_would_fail(chapter, indexing->now_ms)) {
-        err = fail_and_delay_retry(chapter, indexing, index_failure(chapter->index));
+        err = fail_and_delay_retry(chapter, indexing,
+                                   index_failure(chapter->index));
     } else {
-        log_chapter_warning(chapter, "history_index_dropped", index_failure(chapter->index));
+        log_chapter_warning(chapter, "history_index_dropped",
+                            index_failure(chapter->index));
     }
     indexing->rebuilds++;
     chapter->dropped_ms = indexing->now_ms;
@@ -138,7 +144,8 @@ int chapter_check_index(struct chapter *chapter, struct indexing_context *indexi
     return err;
 }
 
-static void open_index(struct chapter *chapter, const struct indexing_context *indexing)
+static void open_index(struct chapter *chapter,
+                       const struct indexing_context *indexing)
 {
     const struct chapter_head *head = &chapter->head;
     char path[STORE_PATH_SIZE];
@@ -155,7 +162,8 @@ static void open_index(struct chapter *chapter, const struct indexing_context *i
     }
 }
 
-static int load_base(struct chapter *chapter, const struct indexing_context *indexing)
+static int load_base(struct chapter *chapter,
+                     const struct indexing_context *indexing)
 {
     int err;
 
@@ -165,7 +173,8 @@ static int load_base(struct chapter *chapter, const struct indexing_context *ind
     err = base_loader_run(chapter->loader, chapter->index, SLICE_CHANGES);
     if (err != 0) {
         chapter->base_corrupt = err == ERR_CORRUPT;
-        (void)fail_and_delay_retry(chapter, indexing, base_loader_failure(chapter->loader));
+        (void)fail_and_delay_retry(chapter, indexing,
+                                   base_loader_failure(chapter->loader));
         chapter_remove_index(chapter);
         return chapter->base_corrupt ? ERR_BUSY : ERR_IO;
     }
@@ -177,7 +186,7 @@ static int load_base(struct chapter *chapter, const struct indexing_context *ind
 }
 
 static int index_records(struct chapter *chapter, struct segment_reader *reader,
-                       zxid_t last, const struct indexing_context *indexing)
+                         zxid_t last, const struct indexing_context *indexing)
 {
     struct index *index = chapter->index;
     const struct index_progress *progress = index_progress(index);
@@ -217,13 +226,14 @@ static int index_records(struct chapter *chapter, struct segment_reader *reader,
  * an existing index, first checks that the log still contains the last indexed
  * record. */
 static int index_log_tail(struct chapter *chapter, zxid_t last,
-                    const struct indexing_context *indexing)
+                          const struct indexing_context *indexing)
 {
     const struct index_progress *progress = index_progress(chapter->index);
     struct segment_reader *reader = MEM_NEW(struct segment_reader);
     int err = 0;
 
-    segment_reader_init(reader, indexing->segments, &chapter->head, progress->zxid);
+    segment_reader_init(reader, indexing->segments, &chapter->head,
+                        progress->zxid);
     if (progress->log.segment != 0) {
         err = segment_reader_resume(reader, &progress->log);
     }
@@ -242,7 +252,7 @@ static int index_log_tail(struct chapter *chapter, zxid_t last,
 }
 
 int chapter_update_index(struct chapter *chapter, zxid_t now,
-                  struct indexing_context *indexing)
+                         struct indexing_context *indexing)
 {
     int err = 0;
 
@@ -270,7 +280,8 @@ int chapter_update_index(struct chapter *chapter, zxid_t now,
     }
     if (err == 0 && index_error(chapter->index) == 0 &&
         index_progress(chapter->index)->has_base != 0) {
-        err = index_log_tail(chapter, chapter_last_zxid(chapter, now), indexing);
+        err =
+            index_log_tail(chapter, chapter_last_zxid(chapter, now), indexing);
     }
     if (chapter->index != NULL) {
         chapter_trim_index(chapter);

@@ -66,17 +66,19 @@ bool chapter_is_indexed(const struct chapter *chapter, zxid_t now);
 
 /* Ends the chapter after zxid, and logs the reason why later changes are
  * missing. */
-void chapter_end_at_gap(struct chapter *chapter, zxid_t zxid, const char *reason);
+void chapter_end_at_gap(struct chapter *chapter, zxid_t zxid,
+                        const char *reason);
 
-/* Opens the index and does a bounded amount of indexing toward chapter_last_zxid(),
- * which decreases if a gap is found. Returns 0 if the index is up to date,
- * ERR_BUSY if more calls are needed, or ERR_IO if the caller should retry much
- * later. */
+/* Opens the index and does a bounded amount of indexing toward
+ * chapter_last_zxid(), which decreases if a gap is found. Returns 0 if the
+ * index is up to date, ERR_BUSY if more calls are needed, or ERR_IO if the
+ * caller should retry much later. */
 int chapter_update_index(struct chapter *chapter, zxid_t now,
-                  struct indexing_context *indexing);
+                         struct indexing_context *indexing);
 /* Deletes the index if it has failed, so that it is rebuilt. Returns the same
  * codes as chapter_update_index(). */
-int chapter_check_index(struct chapter *chapter, struct indexing_context *indexing);
+int chapter_check_index(struct chapter *chapter,
+                        struct indexing_context *indexing);
 /* Flushes the index, which must be open, and limits the size of its caches. */
 void chapter_trim_index(struct chapter *chapter);
 void chapter_close_index(struct chapter *chapter);

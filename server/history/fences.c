@@ -11,7 +11,8 @@
 
 /* Returns true if any subtree ACL existed at this position. An ordinary znode
  * that a client has created at FENCES_PATH does not count. */
-static bool any_subtree_acl_existed(struct index *index, struct change_position position)
+static bool any_subtree_acl_existed(struct index *index,
+                                    struct change_position position)
 {
     const struct zk_acl *acl;
     struct historical_node parent;
@@ -26,8 +27,8 @@ static bool any_subtree_acl_existed(struct index *index, struct change_position 
 
 /* Returns true if an enforced subtree ACL on sight.path denies access. Does not
  * check the ancestors of the path. */
-static bool fence_denies_access(struct query_context *query, struct node_ref ref,
-                    enum zk_perm perm)
+static bool fence_denies_access(struct query_context *query,
+                                struct node_ref ref, enum zk_perm perm)
 {
     struct index *index = ref.chapter->index;
     const struct zk_acl *acl;
@@ -40,8 +41,8 @@ static bool fence_denies_access(struct query_context *query, struct node_ref ref
     }
     arena_reset(query->scratch);
     path = fence_node_path(ref.path, FENCE_ENFORCED, query->scratch);
-    /* Call index_latest_node() first, because only that function caches the fact
-     * that a znode has never existed. */
+    /* Call index_latest_node() first, because only that function caches the
+     * fact that a znode has never existed. */
     if (index_latest_node(index, path, &node) == NODE_UNKNOWN ||
         index_node_at(index, path, ref.position, &node) != NODE_EXISTS) {
         return false;
@@ -69,8 +70,9 @@ static size_t common_ancestor_len(struct slice a, struct slice b)
 
 /* Returns the path length of the outermost subtree ACL that denies access to
  * sight.path, or 0 if there is none. */
-static size_t find_outermost_denying_fence(struct query_context *query, struct node_ref ref,
-                                 enum zk_perm perm)
+static size_t find_outermost_denying_fence(struct query_context *query,
+                                           struct node_ref ref,
+                                           enum zk_perm perm)
 {
     struct unfenced_path *known = ref.position.zxid == UINT64_MAX
                                       ? &query->unfenced_now
@@ -102,7 +104,7 @@ static size_t find_outermost_denying_fence(struct query_context *query, struct n
 }
 
 size_t fences_find_denying(struct query_context *query, struct node_ref ref,
-                       enum zk_perm perm)
+                           enum zk_perm perm)
 {
     struct index *index = ref.chapter->index;
     struct slice subject = ref.path;
@@ -110,7 +112,8 @@ size_t fences_find_denying(struct query_context *query, struct node_ref ref,
     size_t len;
 
     ref.position = position_after(ref.position.zxid);
-    if (query->super || index_latest_node(index, FENCES, &parent) == NODE_UNKNOWN ||
+    if (query->super ||
+        index_latest_node(index, FENCES, &parent) == NODE_UNKNOWN ||
         slice_equal_text(subject, "/zookeeper/config")) {
         return 0;
     }

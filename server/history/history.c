@@ -31,11 +31,11 @@ struct history *history_open(const struct history_options *options)
     redactor_init(&sources->redactor, options);
     redactor_load(&sources->redactor, &sources->retention);
     subscribers_init(&history->subscribers, options->hash_seed);
-    sources->indexing =
-        (struct indexing_context){.segments = &sources->retention.segments,
-                          .store = options->store,
-                          .listener = {subscribers_record_change, &history->subscribers},
-                          .hash_seed = options->hash_seed};
+    sources->indexing = (struct indexing_context){
+        .segments = &sources->retention.segments,
+        .store = options->store,
+        .listener = {subscribers_record_change, &history->subscribers},
+        .hash_seed = options->hash_seed};
     sources->skip_acl = options->skip_acl;
     history->has_archive = options->has_archive;
     return history;
@@ -79,21 +79,22 @@ void history_advance(struct history *history, struct history_now now)
         history->counted = now;
         if (history->sources.redactor.disabled_reason != NULL) {
             redactor_load(&history->sources.redactor,
-                           &history->sources.retention);
+                          &history->sources.retention);
         }
     }
 }
 
-void history_apply_redactions(struct history *history, struct redaction_list list,
-                    struct arena *arena)
+void history_apply_redactions(struct history *history,
+                              struct redaction_list list, struct arena *arena)
 {
-    redactor_apply_replicated(&history->sources.redactor, &history->sources.retention,
-                        list, arena);
+    redactor_apply_replicated(&history->sources.redactor,
+                              &history->sources.retention, list, arena);
 }
 
 /* Returns true if the chapter needs background indexing. The current chapter is
  * indexed only when one of its log segments has been finished. */
-static bool chapter_needs_indexing(struct history *history, const struct chapter *chapter)
+static bool chapter_needs_indexing(struct history *history,
+                                   const struct chapter *chapter)
 {
     struct retention *retention = &history->sources.retention;
     zxid_t indexed = chapter->has_base ? chapter->indexed : chapter->head.base;
@@ -104,7 +105,8 @@ static bool chapter_needs_indexing(struct history *history, const struct chapter
     if (chapter != retention_current_chapter(retention)) {
         return true;
     }
-    if (segments_count_after(&retention->segments, &chapter->head, indexed) > 1) {
+    if (segments_count_after(&retention->segments, &chapter->head, indexed) >
+        1) {
         history->due = retention->now.zxid;
     }
     return chapter->loader != NULL || indexed < history->due;
@@ -126,8 +128,10 @@ bool history_do_background_work(struct history *history)
         return false;
     }
     for (struct chapter *c = retention->newest; c != NULL; c = c->older) {
-        if (!history->busy && !c->base_corrupt && chapter_needs_indexing(history, c) &&
-            chapter_update_index(c, retention->now.zxid, &sources->indexing) != ERR_IO) {
+        if (!history->busy && !c->base_corrupt &&
+            chapter_needs_indexing(history, c) &&
+            chapter_update_index(c, retention->now.zxid, &sources->indexing) !=
+                ERR_IO) {
             retention->changed = true;
             return true;
         }
@@ -135,8 +139,8 @@ bool history_do_background_work(struct history *history)
     return false;
 }
 
-static void set_rejection(struct query_context *query, enum zk_history_outcome outcome,
-                   const char *reason)
+static void set_rejection(struct query_context *query,
+                          enum zk_history_outcome outcome, const char *reason)
 {
     query->code = ZK_OK;
     query->response =
@@ -147,7 +151,8 @@ static void set_rejection(struct query_context *query, enum zk_history_outcome o
 
 /* Handles a redaction request. Each call erases the values from one file, and
  * sets asking->err to ERR_BUSY if the request must be repeated. */
-static void handle_redaction_request(struct history *history, struct query_context *query)
+static void handle_redaction_request(struct history *history,
+                                     struct query_context *query)
 {
     struct redactor *redactor = &history->sources.redactor;
     struct retention *retention = &history->sources.retention;
@@ -161,9 +166,9 @@ static void handle_redaction_request(struct history *history, struct query_conte
         return;
     }
     err = redactor_add(redactor, retention,
-                        &(struct redaction){query->request.path,
-                                            query->request.depth != 0,
-                                            response->zxid});
+                       &(struct redaction){query->request.path,
+                                           query->request.depth != 0,
+                                           response->zxid});
     if (err != 0) {
         query->code = ZK_SYSTEM_ERROR;
         return;
@@ -186,7 +191,8 @@ static void add_chapter_list(struct query_context *query)
 {
     struct zk_history_chapter *chapters = ARENA_NEW(
         query->arena, struct zk_history_chapter, HISTORY_CHAPTERS_MAX);
-    size_t count = retention_describe_chapters(&query->sources->retention, chapters);
+    size_t count =
+        retention_describe_chapters(&query->sources->retention, chapters);
 
     for (size_t i = 0; i < count && !query->question->administers; i++) {
         chapters[i].bytes = 0;
@@ -201,9 +207,11 @@ static void dispatch_query(struct history *history, struct query_context *query)
     const struct retention *retention = &history->sources.retention;
 
     if (history->sources.redactor.disabled_reason != NULL) {
-        set_rejection(query, ZK_HISTORY_OFF, history->sources.redactor.disabled_reason);
+        set_rejection(query, ZK_HISTORY_OFF,
+                      history->sources.redactor.disabled_reason);
     } else if (request->question != ZK_HISTORY_FORGET &&
-               retention_current_chapter(retention) == NULL && retention_pause_reason(retention) != NULL) {
+               retention_current_chapter(retention) == NULL &&
+               retention_pause_reason(retention) != NULL) {
         set_rejection(query, ZK_HISTORY_OFF, retention_pause_reason(retention));
     } else if (!slice_is_absent(request->cluster) &&
                !slice_equal(request->cluster, query->response.cluster)) {
@@ -212,7 +220,8 @@ static void dispatch_query(struct history *history, struct query_context *query)
         handle_redaction_request(history, query);
     } else if (request->question == ZK_HISTORY_CHAPTERS) {
         query->response.zxid = query->question->now;
-        query->err = retention_current_chapter(retention) == NULL ? ERR_BUSY : 0;
+        query->err =
+            retention_current_chapter(retention) == NULL ? ERR_BUSY : 0;
     } else if (!query_find_current_chapter(query)) {
         return;
     } else if (request->question == ZK_HISTORY_LOG) {
@@ -220,7 +229,8 @@ static void dispatch_query(struct history *history, struct query_context *query)
     } else if (request->question == ZK_HISTORY_STATE) {
         query_answer_state(query);
     } else {
-        query_answer_changes(query, subscribers_unchanged_until(&history->subscribers, query));
+        query_answer_changes(
+            query, subscribers_unchanged_until(&history->subscribers, query));
     }
 }
 
@@ -248,7 +258,8 @@ static bool should_subscribe(const struct query_context *query)
 }
 
 bool history_answer_query(struct history *history,
-                    const struct history_client_query *question, struct buf *packet)
+                          const struct history_client_query *question,
+                          struct buf *packet)
 {
     size_t len = packet->len;
     struct query_context query;
@@ -256,7 +267,8 @@ bool history_answer_query(struct history *history,
 
     query_context_init(&query, &history->sources, question);
     dispatch_query(history, &query);
-    if (should_subscribe(&query) && subscribers_add(&history->subscribers, &query)) {
+    if (should_subscribe(&query) &&
+        subscribers_add(&history->subscribers, &query)) {
         query.response.notes |= ZK_HISTORY_WATCHING;
     }
     if (query.request.question == ZK_HISTORY_CHAPTERS ||
@@ -271,9 +283,10 @@ bool history_answer_query(struct history *history,
     answered = query.err != ERR_BUSY;
     packet->len = query.err != 0 ? len : packet->len;
     if (query.err == ERR_IO) {
-        set_rejection(&query, ZK_HISTORY_OFF,
-               "the index of the history cannot be built; the server's log has "
-               "the reason");
+        set_rejection(
+            &query, ZK_HISTORY_OFF,
+            "the index of the history cannot be built; the server's log has "
+            "the reason");
         encode_reply(&query, packet);
     }
     query_context_finish(&query);
@@ -281,8 +294,8 @@ bool history_answer_query(struct history *history,
 }
 
 void history_reject_query(const struct history_client_query *question,
-                    enum zk_history_outcome outcome, const char *reason,
-                    struct buf *packet)
+                          enum zk_history_outcome outcome, const char *reason,
+                          struct buf *packet)
 {
     struct query_context query;
 
@@ -292,9 +305,11 @@ void history_reject_query(const struct history_client_query *question,
     query_context_finish(&query);
 }
 
-bool history_notify_subscribers(struct history *history, history_notify_fn *notify, void *arg)
+bool history_notify_subscribers(struct history *history,
+                                history_notify_fn *notify, void *arg)
 {
-    return subscribers_notify(&history->subscribers, &history->sources, notify, arg);
+    return subscribers_notify(&history->subscribers, &history->sources, notify,
+                              arg);
 }
 
 /* Invalidates all indexes instead of relying on checksums. A zeroed page would
@@ -323,8 +338,8 @@ void history_status(const struct history *history,
 
     if (reason == NULL && live == NULL) {
         reason = retention_pause_reason(retention) != NULL
-                      ? retention_pause_reason(retention)
-                      : "a new chapter is about to begin";
+                     ? retention_pause_reason(retention)
+                     : "a new chapter is about to begin";
     }
     *status = (struct history_status){
         .state = reason == NULL ? HISTORY_ON : HISTORY_PAUSED,
@@ -333,5 +348,6 @@ void history_status(const struct history *history,
         .bytes_max = retention->bytes_max,
         .indexed = live != NULL ? live->indexed : 0,
         .rebuilds = history->sources.indexing.rebuilds};
-    status->chapters_count = retention_describe_chapters(retention, status->chapters);
+    status->chapters_count =
+        retention_describe_chapters(retention, status->chapters);
 }

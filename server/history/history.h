@@ -54,8 +54,8 @@ void history_advance(struct history *history, struct history_now now);
 /* Applies the redactions that are stored in the tree, and takes ownership of
  * the arena that holds the list. If the list has changed at or before now.zxid,
  * call this function after history_advance() and before answering queries. */
-void history_apply_redactions(struct history *history, struct redaction_list list,
-                    struct arena *arena);
+void history_apply_redactions(struct history *history,
+                              struct redaction_list list, struct arena *arena);
 /* Does a few tens of milliseconds of background work, such as indexing and
  * erasing redacted values. Returns true if more work remains. */
 bool history_do_background_work(struct history *history);
@@ -64,20 +64,21 @@ bool history_do_background_work(struct history *history);
  * the reply is not ready, for example because an index is not up to date. In
  * that case, the call has made some progress and must be repeated. */
 bool history_answer_query(struct history *history,
-                    const struct history_client_query *question,
-                    struct buf *packet);
+                          const struct history_client_query *question,
+                          struct buf *packet);
 /* Appends a reply that rejects the query with the given outcome and reason. May
  * be called from any thread. */
 void history_reject_query(const struct history_client_query *question,
-                    enum zk_history_outcome outcome, const char *reason,
-                    struct buf *packet);
+                          enum zk_history_outcome outcome, const char *reason,
+                          struct buf *packet);
 
 /* The callback that notifies a subscriber (ZK_HISTORY_WATCH) of new changes. */
 typedef void history_notify_fn(void *arg, uint64_t conn_id, struct slice path);
 /* Invokes the callback for each subscriber that has new changes. If there are
  * many subscribers, several calls may be needed. Returns true if any subscriber
  * is still waiting. */
-bool history_notify_subscribers(struct history *history, history_notify_fn *notify, void *arg);
+bool history_notify_subscribers(struct history *history,
+                                history_notify_fn *notify, void *arg);
 
 /* Handles a SIGBUS in a memory-mapped file, and may be called from a signal
  * handler. If the file is a LevelDB table of an index, marks all open indexes

@@ -45,8 +45,9 @@ static void record_failure(struct index *index, int err, const char *why)
 static void check_leveldb_error(struct index *index, char *error)
 {
     if (error != NULL) {
-        record_failure(index, strstr(error, "Corruption") == error ? ERR_CORRUPT : ERR_IO,
-             error);
+        record_failure(
+            index, strstr(error, "Corruption") == error ? ERR_CORRUPT : ERR_IO,
+            error);
         leveldb_free(error);
     }
 }
@@ -152,7 +153,7 @@ leveldb_iterator_t *index_iterator(struct index *index,
 /* Checks the iterator's status first, because an iterator silently skips
  * corrupt blocks. */
 bool index_read_iterator(struct index *index, leveldb_iterator_t *iterator,
-                struct key_value *pair)
+                         struct key_value *pair)
 {
     char *error = NULL;
 
@@ -169,7 +170,7 @@ bool index_read_iterator(struct index *index, leveldb_iterator_t *iterator,
 }
 
 static bool current_key_has_prefix(struct index *index, size_t prefix_len,
-                       struct key_value *pair)
+                                   struct key_value *pair)
 {
     return index_read_iterator(index, index->seeker, pair) &&
            slice_starts_with(pair->key,
@@ -206,7 +207,8 @@ bool index_seek(struct index *index, size_t prefix_len, struct key_value *pair)
     return current_key_has_prefix(index, prefix_len, pair);
 }
 
-bool index_seek_next(struct index *index, size_t prefix_len, struct key_value *pair)
+bool index_seek_next(struct index *index, size_t prefix_len,
+                     struct key_value *pair)
 {
     leveldb_iter_next(index->seeker);
     return current_key_has_prefix(index, prefix_len, pair);
@@ -382,7 +384,8 @@ static void read_progress(struct index *index, struct slice head)
         return;
     }
     key_begin(index, KEY_HEAD);
-    if (!index_get_required(index) || !slice_equal(buf_bytes(&index->value), head)) {
+    if (!index_get_required(index) ||
+        !slice_equal(buf_bytes(&index->value), head)) {
         index_invalidate(index, "it is of another chapter or release");
     }
     key_begin(index, KEY_BATCH);

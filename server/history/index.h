@@ -28,12 +28,18 @@ static inline struct change_position position_after(zxid_t zxid)
     return (struct change_position){zxid, UINT32_MAX};
 }
 
-static inline bool position_is_before(struct change_position a, struct change_position b)
+static inline bool position_is_before(struct change_position a,
+                                      struct change_position b)
 {
     return a.zxid != b.zxid ? a.zxid < b.zxid : a.part < b.part;
 }
 
-enum location_kind { LOCATION_NULL, LOCATION_SEGMENT, LOCATION_RUN, LOCATION_ERASED };
+enum location_kind {
+    LOCATION_NULL,
+    LOCATION_SEGMENT,
+    LOCATION_RUN,
+    LOCATION_ERASED
+};
 
 /* The location of a znode's data in a log segment or a checkpoint file. This
  * struct and the following ones are stored verbatim in the index, so they must
@@ -179,11 +185,12 @@ void index_set_children(struct index *index, struct slice path,
 /* Looks up the state of a znode after the last indexed change. For a deleted
  * znode, *node receives the last state before the deletion. */
 enum node_state index_latest_node(struct index *index, struct slice path,
-                             struct historical_node *node);
+                                  struct historical_node *node);
 /* Like index_latest_node(), but looks up the state after the change at
  * `position`. */
 enum node_state index_node_at(struct index *index, struct slice path,
-                              struct change_position position, struct historical_node *node);
+                              struct change_position position,
+                              struct historical_node *node);
 /* Looks up the last ACL of the deleted znode with this path and czxid. Returns
  * false if that znode was not deleted in this chapter. */
 bool index_last_acl(struct index *index, struct slice path, zxid_t czxid,
@@ -191,7 +198,8 @@ bool index_last_acl(struct index *index, struct slice path, zxid_t czxid,
 /* Finds the last change to the znode before `position`. Returns false if there
  * is none. A znode of the base checkpoint does not count as a change. */
 bool index_change_before(struct index *index, struct slice path,
-                         struct change_position position, struct found_change *found);
+                         struct change_position position,
+                         struct found_change *found);
 /* Iterates over the children that a znode had at zxid. Replaces `name`, which
  * must be empty in the first call, with the name of the next child. Adds the
  * cost of skipping names that did not exist at zxid to *steps.
@@ -226,13 +234,13 @@ bool index_next_ephemeral(struct index *index, uint64_t session_id,
                           struct buf *path);
 
 void index_add_author(struct index *index, uint64_t session_id, zxid_t zxid,
-                   struct slice who);
+                      struct slice who);
 /* Returns the last author (the client's address and identities) recorded for
  * the session between the zxids `first` and `last`, or a slice with a NULL
  * pointer if there is none. The result is valid until the index is used
  * again. */
-struct slice index_find_author(struct index *index, uint64_t session_id, zxid_t first,
-                       zxid_t last);
+struct slice index_find_author(struct index *index, uint64_t session_id,
+                               zxid_t first, zxid_t last);
 
 /* Records the time of a transaction. Must be called for every transaction,
  * before progress.zxid is advanced to it. */

@@ -72,11 +72,13 @@ struct index_tail {
     size_t next;
 };
 void tail_finish(struct index_tail *tail);
-void tail_add(struct index_tail *tail, struct slice path, struct change_position position,
+void tail_add(struct index_tail *tail, struct slice path,
+              struct change_position position,
               const struct historical_change *change);
 /* Starts a walk after `position`, and sets has_walk if the tail contains all
  * changes from there on. The first call enables the tail. */
-void tail_seek(struct index_tail *tail, struct change_position position, zxid_t indexed);
+void tail_seek(struct index_tail *tail, struct change_position position,
+               zxid_t indexed);
 bool tail_next(struct index_tail *tail, struct found_change *found);
 
 struct index {
@@ -158,7 +160,8 @@ void index_delete(struct index *index);
  * prefix_len bytes match those of index->key. The result is valid until the
  * next call. */
 bool index_seek(struct index *index, size_t prefix_len, struct key_value *pair);
-bool index_seek_next(struct index *index, size_t prefix_len, struct key_value *pair);
+bool index_seek_next(struct index *index, size_t prefix_len,
+                     struct key_value *pair);
 /* Looks up index->key and copies the value to index->value. Returns false if
  * the key does not exist. */
 bool index_find(struct index *index);
@@ -173,6 +176,6 @@ leveldb_iterator_t *index_iterator(struct index *index,
 /* Reads the key and value at the iterator. Returns false if the iterator is at
  * the end or has failed. */
 bool index_read_iterator(struct index *index, leveldb_iterator_t *iterator,
-                struct key_value *pair);
+                         struct key_value *pair);
 
 #endif

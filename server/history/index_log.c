@@ -9,7 +9,8 @@
  * would have to skip the deleted keys of all later sessions. */
 #define END_OF_PATHS SLICE_LITERAL("~")
 
-static bool decode_current_change(struct index *index, struct found_change *found)
+static bool decode_current_change(struct index *index,
+                                  struct found_change *found)
 {
     struct key_value pair;
 
@@ -92,7 +93,7 @@ bool index_walk_back_from(struct index *index, struct change_position position,
 /* Builds the key for an ephemeral znode. Returns the length of the key's prefix
  * before the path. */
 static size_t build_ephemeral_key(struct index *index, uint64_t session_id,
-                            struct slice path)
+                                  struct slice path)
 {
     key_begin(index, KEY_EPHEMERAL);
     key_add_number(index, session_id);
@@ -137,7 +138,7 @@ bool index_next_ephemeral(struct index *index, uint64_t session_id,
 }
 
 void index_add_author(struct index *index, uint64_t session_id, zxid_t zxid,
-                   struct slice author)
+                      struct slice author)
 {
     key_begin(index, KEY_AUTHOR);
     key_add_number(index, session_id);
@@ -145,8 +146,8 @@ void index_add_author(struct index *index, uint64_t session_id, zxid_t zxid,
     index_put(index, author);
 }
 
-struct slice index_find_author(struct index *index, uint64_t session_id, zxid_t first,
-                       zxid_t last)
+struct slice index_find_author(struct index *index, uint64_t session_id,
+                               zxid_t first, zxid_t last)
 {
     struct key_value pair;
 

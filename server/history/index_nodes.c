@@ -137,7 +137,7 @@ static void key_add_name(struct index *index, struct slice name)
  * path, so that siblings are adjacent. Returns the length of the prefix before
  * the position. */
 static size_t build_node_key(struct index *index, struct slice path,
-                       struct change_position position)
+                             struct change_position position)
 {
     key_begin(index, KEY_NODE);
     key_add_name(index, path.len == 1 ? SLICE_LITERAL("") : path_parent(path));
@@ -147,7 +147,7 @@ static size_t build_node_key(struct index *index, struct slice path,
 }
 
 static size_t build_children_key(struct index *index, struct slice path,
-                           struct change_position position)
+                                 struct change_position position)
 {
     key_begin(index, KEY_CHILDREN);
     key_add_name(index, path);
@@ -155,7 +155,8 @@ static size_t build_children_key(struct index *index, struct slice path,
     return index->key.len - POSITION_SIZE;
 }
 
-static void build_deleted_key(struct index *index, struct slice path, zxid_t czxid)
+static void build_deleted_key(struct index *index, struct slice path,
+                              zxid_t czxid)
 {
     key_begin(index, KEY_DELETED);
     key_add_number(index, czxid);
@@ -169,7 +170,8 @@ static enum node_state node_state_after_change(uint32_t kind)
                : NODE_EXISTS;
 }
 
-static struct cached_node *find_cached_node(struct index *index, struct slice path)
+static struct cached_node *find_cached_node(struct index *index,
+                                            struct slice path)
 {
     struct map_link *link = map_find_bytes(&index->nodes, path);
 
@@ -177,7 +179,8 @@ static struct cached_node *find_cached_node(struct index *index, struct slice pa
     return link == NULL ? NULL : MAP_ENTRY(link, struct cached_node, link);
 }
 
-static struct cached_node *add_cached_node(struct index *index, struct slice path)
+static struct cached_node *add_cached_node(struct index *index,
+                                           struct slice path)
 {
     struct cached_node *cached = ARENA_NEW(index->arena, struct cached_node, 1);
 
@@ -189,7 +192,8 @@ static struct cached_node *add_cached_node(struct index *index, struct slice pat
 /* Reads the latest state of a znode from LevelDB. Uses a point lookup, which
  * reads one block thanks to the Bloom filters, whereas a seek would read one
  * block per level. */
-static struct latest_node read_latest_node(struct index *index, struct slice path)
+static struct latest_node read_latest_node(struct index *index,
+                                           struct slice path)
 {
     struct latest_node latest = {.state = NODE_UNKNOWN};
 
@@ -201,7 +205,8 @@ static struct latest_node read_latest_node(struct index *index, struct slice pat
     return latest;
 }
 
-static struct cached_node *get_or_load_cached_node(struct index *index, struct slice path)
+static struct cached_node *get_or_load_cached_node(struct index *index,
+                                                   struct slice path)
 {
     struct cached_node *cached = find_cached_node(index, path);
 
@@ -255,7 +260,8 @@ void index_add_change(struct index *index, struct slice path,
 
 /* Finds the last change to the znode at or before `position`. */
 static bool find_change(struct index *index, struct slice path,
-                        struct change_position position, struct found_change *found)
+                        struct change_position position,
+                        struct found_change *found)
 {
     struct key_value pair;
 
@@ -276,7 +282,8 @@ static bool find_change(struct index *index, struct slice path,
 }
 
 enum node_state index_node_at(struct index *index, struct slice path,
-                              struct change_position position, struct historical_node *node)
+                              struct change_position position,
+                              struct historical_node *node)
 {
     const struct cached_node *cached = find_cached_node(index, path);
     struct latest_node latest =
@@ -293,7 +300,8 @@ enum node_state index_node_at(struct index *index, struct slice path,
     }
     *node = found.change.node;
     if (index_seek(index, build_children_key(index, path, position), &pair) &&
-        position_is_before(found.position, invert_position(key_position(pair.key))) &&
+        position_is_before(found.position,
+                           invert_position(key_position(pair.key))) &&
         pair.value.len == sizeof(node->children)) {
         memcpy(&node->children, pair.value.ptr, sizeof(node->children));
     }
@@ -301,7 +309,7 @@ enum node_state index_node_at(struct index *index, struct slice path,
 }
 
 enum node_state index_latest_node(struct index *index, struct slice path,
-                             struct historical_node *node)
+                                  struct historical_node *node)
 {
     struct latest_node latest;
 
@@ -318,7 +326,8 @@ enum node_state index_latest_node(struct index *index, struct slice path,
 }
 
 void index_set_children(struct index *index, struct slice path,
-                        struct change_position position, struct historical_children children)
+                        struct change_position position,
+                        struct historical_children children)
 {
     struct cached_node *cached = get_or_load_cached_node(index, path);
 
@@ -340,7 +349,8 @@ bool index_last_acl(struct index *index, struct slice path, zxid_t czxid,
 }
 
 bool index_change_before(struct index *index, struct slice path,
-                         struct change_position position, struct found_change *found)
+                         struct change_position position,
+                         struct found_change *found)
 {
     if (position.part == 0 && position.zxid == 0) {
         return false;
@@ -355,7 +365,7 @@ bool index_change_before(struct index *index, struct slice path,
  * and sets *existed to true if that child existed at zxid. Returns false at the
  * end. */
 static bool next_child_name(struct index *index, struct slice path, zxid_t zxid,
-                      struct buf *name, bool *existed)
+                            struct buf *name, bool *existed)
 {
     size_t name_at = 1 + path.len + 1;
     struct key_value pair;

@@ -36,7 +36,8 @@ static void discard_older_half(struct index_tail *tail)
     memmove(tail->paths.data, tail->paths.data + bytes, tail->paths.len);
 }
 
-void tail_add(struct index_tail *tail, struct slice path, struct change_position position,
+void tail_add(struct index_tail *tail, struct slice path,
+              struct change_position position,
               const struct historical_change *change)
 {
     if (!tail->on) {
@@ -52,7 +53,8 @@ void tail_add(struct index_tail *tail, struct slice path, struct change_position
         (struct tail_change){position, tail->paths.len, *change};
 }
 
-void tail_seek(struct index_tail *tail, struct change_position position, zxid_t indexed)
+void tail_seek(struct index_tail *tail, struct change_position position,
+               zxid_t indexed)
 {
     size_t high = tail->count;
 

@@ -26,8 +26,9 @@ struct base_loader {
     struct checkpoint_files part;
     struct run_merge merge;
     struct arena *arena;
-    struct change_position position; /* The position to assign to the next znode. */
-    size_t acl_bytes;         /* The size of the last record's ACL. */
+    struct change_position
+        position;     /* The position to assign to the next znode. */
+    size_t acl_bytes; /* The size of the last record's ACL. */
 };
 
 /* The state of indexing one transaction. */
@@ -46,8 +47,9 @@ struct txn_indexer {
 
 /* Returns the on-disk location of a value within `message`. The argument `in`
  * specifies the file and the offset of `message` in that file. */
-static struct data_location locate_value(struct stored_value value, const uint8_t *message,
-                             struct data_location in)
+static struct data_location locate_value(struct stored_value value,
+                                         const uint8_t *message,
+                                         struct data_location in)
 {
     if (slice_is_absent(value.data)) {
         return (struct data_location){.kind = LOCATION_NULL};
@@ -63,7 +65,8 @@ static struct data_location locate_value(struct stored_value value, const uint8_
  * by.count to the child count, and advances the pzxid and the sequence number.
  * Returns false if the parent does not exist. */
 static bool update_parent(struct index *index, struct slice path,
-                          struct change_position position, struct historical_children by)
+                          struct change_position position,
+                          struct historical_children by)
 {
     struct historical_node parent;
     struct historical_children *children = &parent.children;
@@ -98,7 +101,8 @@ static void add_change(struct index *index, struct slice path,
 /* Adds a znode of the base checkpoint to the index. The record of a built-in
  * znode, such as the root, replaces that znode's initial state. */
 static int add_znode(struct base_loader *loader, struct index *index,
-                     const struct znode_record *record, struct data_location data)
+                     const struct znode_record *record,
+                     struct data_location data)
 {
     struct change_position end = position_after(loader->position.zxid);
     struct historical_change change = {
@@ -125,7 +129,7 @@ static int add_znode(struct base_loader *loader, struct index *index,
                               (struct historical_children){.count = 1}) &&
                index_error(index) == 0) {
         return store_fs_report_corruption(&loader->fs, loader->part.dir, 0,
-                             "a node has no parent");
+                                          "a node has no parent");
     }
     add_change(index, record->path, loader->position, &change);
     loader->position.part++;
@@ -158,9 +162,9 @@ static int add_checkpoint_entry(struct base_loader *loader, struct index *index)
         &loader->merge.cursors[loader->merge.heap[0]];
     struct slice raw = cursor->entry.raw;
     struct data_location block = {.file = cursor->run->number,
-                          .offset = cursor->next - cursor->block.len,
-                          .kind = LOCATION_RUN,
-                          .run_kind = cursor->run->kind};
+                                  .offset = cursor->next - cursor->block.len,
+                                  .kind = LOCATION_RUN,
+                                  .run_kind = cursor->run->kind};
     struct znode_record record;
     struct record_entry entry;
 
@@ -172,13 +176,14 @@ static int add_checkpoint_entry(struct base_loader *loader, struct index *index)
     arena_reset(loader->arena);
     if (record_next(&raw, &entry) != 0 ||
         record_get_znode(&entry, loader->arena, &record) != 0) {
-        return store_fs_report_corruption(&loader->fs, cursor->run->path, block.offset,
-                             "a node does not parse");
+        return store_fs_report_corruption(&loader->fs, cursor->run->path,
+                                          block.offset,
+                                          "a node does not parse");
     }
     loader->acl_bytes = acl_stored_bytes(record.acl, record.acl_count);
     return add_znode(loader, index, &record,
                      locate_value(stored_value_of_znode(entry.value),
-                              cursor->block.data, block));
+                                  cursor->block.data, block));
 }
 
 static int open_base(struct base_loader *loader)
@@ -188,11 +193,11 @@ static int open_base(struct base_loader *loader)
 
     if (err == 0 && part->marker.zxid != loader->position.zxid) {
         err = store_fs_report_corruption(&loader->fs, part->dir, 0,
-                            "a file of the checkpoint is missing");
+                                         "a file of the checkpoint is missing");
     }
     return err != 0 ? err
-                    : run_merge_open(&loader->merge, &loader->fs,
-                                     part->runs, part->count);
+                    : run_merge_open(&loader->merge, &loader->fs, part->runs,
+                                     part->count);
 }
 
 struct base_loader *base_loader_create(const char *dir, zxid_t base)
@@ -257,7 +262,7 @@ static uint64_t add_acl(struct txn_indexer *indexer, const struct zk_acl *acl,
 }
 
 static void record_txn_change(struct txn_indexer *indexer, struct slice path,
-                          struct historical_change *change)
+                              struct historical_change *change)
 {
     bool fences = path_is_within(path, SLICE_LITERAL(FENCES_PATH));
 
@@ -265,8 +270,8 @@ static void record_txn_change(struct txn_indexer *indexer, struct slice path,
     change->session_id = indexer->txn->session_id;
     add_change(indexer->index, path, indexer->position, change);
     indexer->listener.changed(indexer->listener.arg,
-                             fences ? SLICE_LITERAL("") : path,
-                             indexer->position.zxid);
+                              fences ? SLICE_LITERAL("") : path,
+                              indexer->position.zxid);
     indexer->position.part++;
     indexer->path_bytes += path.len;
 }
@@ -274,7 +279,7 @@ static void record_txn_change(struct txn_indexer *indexer, struct slice path,
 /* Indexes the creation of a znode. This function and the following ones return
  * false if the change is inconsistent with the index. */
 static bool add_create_op(struct txn_indexer *indexer, const struct txn *op,
-                   struct data_location data)
+                          struct data_location data)
 {
     zxid_t zxid = indexer->position.zxid;
     struct historical_change change = {
@@ -289,9 +294,9 @@ static bool add_create_op(struct txn_indexer *indexer, const struct txn *op,
                  .children.pzxid = zxid,
                  .data = data}};
 
-    if (!update_parent(
-            indexer->index, op->create.path, indexer->position,
-            (struct historical_children){zxid, op->create.parent_sequence, 1})) {
+    if (!update_parent(indexer->index, op->create.path, indexer->position,
+                       (struct historical_children){
+                           zxid, op->create.parent_sequence, 1})) {
         return false;
     }
     record_txn_change(indexer, op->create.path, &change);
@@ -299,12 +304,13 @@ static bool add_create_op(struct txn_indexer *indexer, const struct txn *op,
 }
 
 static bool add_deletion(struct txn_indexer *indexer, struct slice path,
-                        struct historical_change *change)
+                         struct historical_change *change)
 {
     if (change->node.children.count != 0 ||
-        !update_parent(indexer->index, path, indexer->position,
-                       (struct historical_children){.pzxid = indexer->position.zxid,
-                                              .count = UINT64_MAX})) {
+        !update_parent(
+            indexer->index, path, indexer->position,
+            (struct historical_children){.pzxid = indexer->position.zxid,
+                                         .count = UINT64_MAX})) {
         return false;
     }
     if (zk_owner_kind(change->node.owner) == ZK_NODE_EPHEMERAL) {
@@ -317,11 +323,11 @@ static bool add_deletion(struct txn_indexer *indexer, struct slice path,
 static bool add_op(struct txn_indexer *indexer, const struct txn *op)
 {
     const struct log_walk *walk = &indexer->reader->walk;
-    struct data_location data =
-        locate_value(stored_value_next(&indexer->rest), walk->payload.ptr,
-                 (struct data_location){.file = indexer->reader->segment,
-                                .offset = walk->item + LOG_RECORD_HEADER_SIZE,
-                                .kind = LOCATION_SEGMENT});
+    struct data_location data = locate_value(
+        stored_value_next(&indexer->rest), walk->payload.ptr,
+        (struct data_location){.file = indexer->reader->segment,
+                               .offset = walk->item + LOG_RECORD_HEADER_SIZE,
+                               .kind = LOCATION_SEGMENT});
     struct slice path = txn_path(op);
     struct historical_change change = {0};
     struct historical_node *node = &change.node;
@@ -365,12 +371,13 @@ static bool add_ephemeral_deletions(struct txn_indexer *indexer)
     struct buf path = {0};
     bool consistent = true;
 
-    while (consistent && index_next_ephemeral(indexer->index, session_id, &path)) {
+    while (consistent &&
+           index_next_ephemeral(indexer->index, session_id, &path)) {
         struct historical_change change = {.kind = ZK_HISTORY_EXPIRED};
 
-        consistent = index_latest_node(indexer->index, buf_bytes(&path), &change.node) ==
-                   NODE_EXISTS &&
-               add_deletion(indexer, buf_bytes(&path), &change);
+        consistent = index_latest_node(indexer->index, buf_bytes(&path),
+                                       &change.node) == NODE_EXISTS &&
+                     add_deletion(indexer, buf_bytes(&path), &change);
         index_flush_if_large(indexer->index);
     }
     buf_finish(&path);
@@ -393,23 +400,23 @@ static bool add_txn(struct txn_indexer *indexer)
         consistent = consistent && add_op(indexer, &txn->multi.ops[i]);
     }
     if (!slice_is_absent(txn->who)) {
-        index_add_author(indexer->index, txn->session_id, indexer->position.zxid,
-                      txn->who);
+        index_add_author(indexer->index, txn->session_id,
+                         indexer->position.zxid, txn->who);
     }
     return consistent;
 }
 
 size_t indexer_add_txn(struct index *index, const struct segment_reader *reader,
-                   struct arena *arena, struct change_listener listener)
+                       struct arena *arena, struct change_listener listener)
 {
     const struct log_walk *walk = &reader->walk;
     struct txn txn;
     struct txn_indexer indexer = {.index = index,
-                            .reader = reader,
-                            .txn = &txn,
-                            .listener = listener,
-                            .rest = walk->payload,
-                            .position.zxid = walk->zxid};
+                                  .reader = reader,
+                                  .txn = &txn,
+                                  .listener = listener,
+                                  .rest = walk->payload,
+                                  .position.zxid = walk->zxid};
 
     if (txn_decode(walk->payload, arena, &txn) != 0 || !add_txn(&indexer)) {
         index_invalidate(index, INDEXER_INCONSISTENT);

@@ -34,6 +34,6 @@ const char *base_loader_failure(const struct base_loader *loader);
 /* Indexes the transaction that the reader has just read. Returns an estimate of
  * the work done, in units of about one small change. */
 size_t indexer_add_txn(struct index *index, const struct segment_reader *reader,
-                   struct arena *arena, struct change_listener listener);
+                       struct arena *arena, struct change_listener listener);
 
 #endif

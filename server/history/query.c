@@ -12,11 +12,13 @@
 
 #define ARENA_SIZE ((size_t)16 << 10)
 #define SCRATCH_SIZE 512
-/* Converts the units of base/budget.h to those of index_consume_work_count(). */
+/* Converts the units of base/budget.h to those of index_consume_work_count().
+ */
 #define WORK_PER_BUDGET_UNIT 256
 
-void query_context_init(struct query_context *query, struct query_sources *sources,
-                 const struct history_client_query *question)
+void query_context_init(struct query_context *query,
+                        struct query_sources *sources,
+                        const struct history_client_query *question)
 {
     struct client_request request;
 
@@ -49,7 +51,8 @@ void query_context_finish(struct query_context *query)
     arena_destroy(query->arena);
 }
 
-struct index *query_get_index(struct query_context *query, struct chapter *chapter)
+struct index *query_get_index(struct query_context *query,
+                              struct chapter *chapter)
 {
     struct query_sources *sources = query->sources;
     zxid_t now = sources->retention.now.zxid;
@@ -80,7 +83,8 @@ void query_check_indexes(struct query_context *query)
 {
     struct query_sources *sources = query->sources;
 
-    for (struct chapter *c = sources->retention.oldest; c != NULL; c = c->newer) {
+    for (struct chapter *c = sources->retention.oldest; c != NULL;
+         c = c->newer) {
         int err = chapter_check_index(c, &sources->indexing);
 
         if (err != 0) {
@@ -99,7 +103,8 @@ uint64_t query_total_work(struct query_context *query)
 {
     for (struct chapter *c = query->sources->retention.oldest; c != NULL;
          c = c->newer) {
-        query->work += c->index == NULL ? 0 : index_consume_work_count(c->index);
+        query->work +=
+            c->index == NULL ? 0 : index_consume_work_count(c->index);
     }
     return query->work;
 }
@@ -110,13 +115,13 @@ bool query_exceeds_work_limit(struct query_context *query, unsigned pages)
 }
 
 bool query_acl_allows(struct query_context *query, const struct zk_acl *acl,
-                       size_t count, enum zk_perm perm)
+                      size_t count, enum zk_perm perm)
 {
     const struct history_client_query *question = query->question;
 
     query->work += WORK_PER_BUDGET_UNIT *
-                    acl_allows_cost(count, acl_stored_bytes(acl, count),
-                                    question->auth_count);
+                   acl_allows_cost(count, acl_stored_bytes(acl, count),
+                                   question->auth_count);
     return acl_allows(acl, count, perm, question->auth, question->auth_count);
 }
 

@@ -10,8 +10,9 @@
 /* The work limit of one page, which takes a few tens of milliseconds. */
 #define PAGE_WORK (UINT64_C(24) << 20)
 
-/* An ancestor_check records the progress of an expensive access_allowed_to_ancestors() for
- * one change, so that the connection's next page can resume the check. */
+/* An ancestor_check records the progress of an expensive
+ * access_allowed_to_ancestors() for one change, so that the connection's next
+ * page can resume the check. */
 #define ANCESTOR_CHECKS 64
 struct ancestor_check {
     uint64_t conn_id;
@@ -54,9 +55,9 @@ struct value_window {
     uint64_t offset;
 };
 
-/* Caches the last parent znode that passed access_allowed_to_ancestors(). The client may
- * read this znode and its ancestors both now and at every zxid of the chapter
- * after `since`. */
+/* Caches the last parent znode that passed access_allowed_to_ancestors(). The
+ * client may read this znode and its ancestors both now and at every zxid of
+ * the chapter after `since`. */
 struct readable_parent {
     const struct chapter *chapter;
     struct buf path;
@@ -91,13 +92,14 @@ struct query_context {
     struct value_window window;
     struct readable_parent parent;
     struct unfenced_path unfenced_then, unfenced_now;
-    /* The cache of access_allowed_now(): the last deleted path that was checked, the
-     * path length of its nearest existing ancestor, and whether the client may
-     * read that ancestor. */
+    /* The cache of access_allowed_now(): the last deleted path that was
+     * checked, the path length of its nearest existing ancestor, and whether
+     * the client may read that ancestor. */
     struct buf deleted;
     size_t ancestor_len;
     bool ancestor_readable;
-    /* True if access_allowed_to_ancestors() has reached the page's work limit. */
+    /* True if access_allowed_to_ancestors() has reached the page's work limit.
+     */
     bool interrupted;
     struct arena *scratch; /* Holds temporary paths. */
     /* The work done so far, in the units of index_consume_work_count(). */
@@ -106,12 +108,14 @@ struct query_context {
 
 /* ---- query.c */
 
-void query_context_init(struct query_context *query, struct query_sources *sources,
-                 const struct history_client_query *question);
+void query_context_init(struct query_context *query,
+                        struct query_sources *sources,
+                        const struct history_client_query *question);
 void query_context_finish(struct query_context *query);
 /* Returns the chapter's index if it is up to date. Otherwise does some
  * indexing, sets asking->err and returns NULL. */
-struct index *query_get_index(struct query_context *query, struct chapter *chapter);
+struct index *query_get_index(struct query_context *query,
+                              struct chapter *chapter);
 /* Sets asking->live to the current chapter. Returns false if there is no
  * current chapter, or if its index is not up to date. */
 bool query_find_current_chapter(struct query_context *query);
@@ -127,7 +131,7 @@ uint64_t query_total_work(struct query_context *query);
 bool query_exceeds_work_limit(struct query_context *query, unsigned pages);
 /* Checks an ACL against the client's identities, and charges for the work. */
 bool query_acl_allows(struct query_context *query, const struct zk_acl *acl,
-                       size_t count, enum zk_perm perm);
+                      size_t count, enum zk_perm perm);
 /* Returns true if path is the requested znode, or lies in the requested
  * subtree. */
 bool query_covers_path(const struct query_context *query, struct slice path);
@@ -142,8 +146,8 @@ void query_set_outcome_unknown(struct query_context *query, const char *reason);
  * index is not up to date. */
 bool query_resolve_zxid(struct query_context *query);
 /* Returns the newest chapter that contains the state at zxid, with an
- * up-to-date index. Returns NULL in the same cases in which query_resolve_zxid()
- * fails. */
+ * up-to-date index. Returns NULL in the same cases in which
+ * query_resolve_zxid() fails. */
 struct chapter *query_find_chapter(struct query_context *query, zxid_t zxid);
 
 /* ---- query_access.c: permission checks. The superuser passes all of them. */
@@ -156,24 +160,28 @@ struct node_ref {
 };
 /* Returns true if the chapter's ACL with the given number grants perm to the
  * client. */
-bool access_allowed_by_acl(struct query_context *query, struct chapter *chapter, uint64_t acl,
-                enum zk_perm perm);
+bool access_allowed_by_acl(struct query_context *query, struct chapter *chapter,
+                           uint64_t acl, enum zk_perm perm);
 /* Returns true if no subtree ACL denies perm on the znode at that position. */
 bool access_allowed_by_fences(struct query_context *query, struct node_ref ref,
-                   enum zk_perm perm);
+                              enum zk_perm perm);
 /* Returns true if the current subtree ACLs and the znode's current ACL grant
  * perm. For a deleted znode, uses its last ACL, and also requires READ
  * permission on its nearest existing ancestor. */
-bool access_allowed_now(struct query_context *query, struct slice path, enum zk_perm perm);
+bool access_allowed_now(struct query_context *query, struct slice path,
+                        enum zk_perm perm);
 /* Returns true if the client has perm on the znode both in the given historical
  * state and now. */
-bool access_allowed_then_and_now(struct query_context *query, struct node_ref ref,
-                 const struct historical_node *node, enum zk_perm perm);
+bool access_allowed_then_and_now(struct query_context *query,
+                                 struct node_ref ref,
+                                 const struct historical_node *node,
+                                 enum zk_perm perm);
 /* Returns true if the client has READ permission on every ancestor of
  * sight.path within the requested subtree, both at sight.position and now. If
  * the check alone exceeds the work limit of a page, returns false and sets
  * asking->interrupted. The caller must then end the page before this change. */
-bool access_allowed_to_ancestors(struct query_context *query, struct node_ref ref);
+bool access_allowed_to_ancestors(struct query_context *query,
+                                 struct node_ref ref);
 
 /* ---- fences.c */
 
@@ -181,17 +189,18 @@ bool access_allowed_to_ancestors(struct query_context *query, struct node_ref re
  * sight.path after the transaction at sight.position, or 0 if access is
  * allowed. */
 size_t fences_find_denying(struct query_context *query, struct node_ref ref,
-                       enum zk_perm perm);
+                           enum zk_perm perm);
 
 /* ---- query_page.c */
 
 /* Returns true if the page has space for another entry. An empty page always
  * has space. Pass NULL as node for an entry that contains only a name. */
 bool page_has_space(const struct query_context *query, struct slice path,
-                   const struct historical_node *node);
+                    const struct historical_node *node);
 struct zk_history_entry *page_add_entry(struct query_context *query,
-                                  enum zk_history_kind kind, struct node_ref ref,
-                                  const struct historical_node *node);
+                                        enum zk_history_kind kind,
+                                        struct node_ref ref,
+                                        const struct historical_node *node);
 /* Adds an entry for a change to the page. The entry includes the time and, for
  * administrators, the session and the author. */
 struct zk_history_entry *page_add_change(struct query_context *query,
@@ -201,11 +210,13 @@ struct zk_history_entry *page_add_change(struct query_context *query,
 /* Returns the author of a change, or a slice with a NULL pointer if the author
  * is unknown. The result is valid until the index is used again. */
 struct slice page_find_author(struct query_context *query, struct node_ref ref,
-                      const struct historical_change *change);
+                              const struct historical_change *change);
 /* Sets *position from the request's page cursor (`next`), if it has one. If the
  * cursor is malformed, sets an error code and returns false. */
-bool page_parse_cursor(struct query_context *query, struct change_position *position);
-void page_set_cursor(struct query_context *query, struct change_position position);
+bool page_parse_cursor(struct query_context *query,
+                       struct change_position *position);
+void page_set_cursor(struct query_context *query,
+                     struct change_position position);
 
 /* ---- query_log.c, query_state.c, query_changes.c */
 

@@ -6,13 +6,14 @@
 
 #define CHECK_LIFETIME_MS 10000
 
-bool access_allowed_by_fences(struct query_context *query, struct node_ref ref, enum zk_perm perm)
+bool access_allowed_by_fences(struct query_context *query, struct node_ref ref,
+                              enum zk_perm perm)
 {
     return fences_find_denying(query, ref, perm) == 0;
 }
 
-bool access_allowed_by_acl(struct query_context *query, struct chapter *chapter, uint64_t acl,
-                enum zk_perm perm)
+bool access_allowed_by_acl(struct query_context *query, struct chapter *chapter,
+                           uint64_t acl, enum zk_perm perm)
 {
     const struct zk_acl *list;
     size_t count;
@@ -28,8 +29,8 @@ bool access_allowed_by_acl(struct query_context *query, struct chapter *chapter,
  * by searching the older chapters. If the znode still existed at the end of an
  * older chapter, it was deleted during a gap in the history. Its last ACL is
  * then unknown, so access is denied. */
-static bool older_chapter_acl_allows(struct query_context *query, struct slice path,
-                             enum zk_perm perm)
+static bool older_chapter_acl_allows(struct query_context *query,
+                                     struct slice path, enum zk_perm perm)
 {
     for (struct chapter *c = query->live->older; c != NULL; c = c->older) {
         struct index *index = query_get_index(query, c);
@@ -39,8 +40,8 @@ static bool older_chapter_acl_allows(struct query_context *query, struct slice p
         if (index == NULL) {
             return false;
         }
-        state = index_node_at(index, path, position_after(chapter_last_zxid(c, 0)),
-                              &node);
+        state = index_node_at(index, path,
+                              position_after(chapter_last_zxid(c, 0)), &node);
         if (state != NODE_UNKNOWN) {
             return state == NODE_DELETED &&
                    access_allowed_by_acl(query, c, node.acl, perm);
@@ -51,7 +52,8 @@ static bool older_chapter_acl_allows(struct query_context *query, struct slice p
 
 /* Returns the deepest existing ancestor of a path that does not exist. A binary
  * search works because the ancestors of an existing znode exist too. */
-static struct slice find_existing_ancestor(struct index *index, struct slice path)
+static struct slice find_existing_ancestor(struct index *index,
+                                           struct slice path)
 {
     size_t exists = 1, missing = path.len;
     struct historical_node node;
@@ -111,8 +113,9 @@ static bool acl_allows_now(struct query_context *query, struct slice path,
         return true;
     }
     state = index_latest_node(live->index, path, &node);
-    if (state == NODE_UNKNOWN ? !older_chapter_acl_allows(query, path, perm)
-                              : !access_allowed_by_acl(query, live, node.acl, perm)) {
+    if (state == NODE_UNKNOWN
+            ? !older_chapter_acl_allows(query, path, perm)
+            : !access_allowed_by_acl(query, live, node.acl, perm)) {
         return false;
     }
     return state == NODE_EXISTS || existing_ancestor_is_readable(query, path);
@@ -126,7 +129,8 @@ static bool fences_allow_now(struct query_context *query, struct slice path,
         perm);
 }
 
-bool access_allowed_now(struct query_context *query, struct slice path, enum zk_perm perm)
+bool access_allowed_now(struct query_context *query, struct slice path,
+                        enum zk_perm perm)
 {
     return fences_allow_now(query, path, perm) &&
            acl_allows_now(query, path, perm);
@@ -136,14 +140,16 @@ bool access_allowed_now(struct query_context *query, struct slice path, enum zk_
  * ACL that the znode had when it was deleted. This prevents a client from
  * gaining access to a deleted znode by creating a new znode at the same
  * path. */
-static bool acl_at_deletion_allows(struct query_context *query, struct node_ref ref,
-                                zxid_t czxid, enum zk_perm perm)
+static bool acl_at_deletion_allows(struct query_context *query,
+                                   struct node_ref ref, zxid_t czxid,
+                                   enum zk_perm perm)
 {
     struct historical_node node;
     uint64_t acl;
 
     if (query->super || query->sources->skip_acl ||
-        (index_latest_node(query->live->index, ref.path, &node) != NODE_UNKNOWN &&
+        (index_latest_node(query->live->index, ref.path, &node) !=
+             NODE_UNKNOWN &&
          node.czxid == czxid)) {
         return true;
     }
@@ -157,8 +163,10 @@ static bool acl_at_deletion_allows(struct query_context *query, struct node_ref 
     return false;
 }
 
-bool access_allowed_then_and_now(struct query_context *query, struct node_ref ref,
-                 const struct historical_node *node, enum zk_perm perm)
+bool access_allowed_then_and_now(struct query_context *query,
+                                 struct node_ref ref,
+                                 const struct historical_node *node,
+                                 enum zk_perm perm)
 {
     return access_allowed_by_acl(query, ref.chapter, node->acl, perm) &&
            access_allowed_by_fences(query, ref, perm) &&
@@ -168,7 +176,8 @@ bool access_allowed_then_and_now(struct query_context *query, struct node_ref re
 
 /* Returns the path length from which an interrupted check of this change
  * continues, or the length of the whole path if there is no such check. */
-static size_t restore_ancestor_check(struct query_context *query, struct node_ref ref)
+static size_t restore_ancestor_check(struct query_context *query,
+                                     struct node_ref ref)
 {
     for (size_t i = 0; i < ANCESTOR_CHECKS; i++) {
         struct ancestor_check *check = &query->sources->ancestor_checks[i];
@@ -185,8 +194,8 @@ static size_t restore_ancestor_check(struct query_context *query, struct node_re
 }
 
 /* Saves the progress of a check in the slot that expires first. */
-static void save_ancestor_check(struct query_context *query, struct node_ref ref,
-                       size_t checked_len)
+static void save_ancestor_check(struct query_context *query,
+                                struct node_ref ref, size_t checked_len)
 {
     struct ancestor_check *checks = query->sources->ancestor_checks;
     struct ancestor_check *check = checks;
@@ -201,7 +210,8 @@ static void save_ancestor_check(struct query_context *query, struct node_ref ref
 
 /* Checks subtree ACLs only for the parent, because that check covers all other
  * ancestors. */
-bool access_allowed_to_ancestors(struct query_context *query, struct node_ref ref)
+bool access_allowed_to_ancestors(struct query_context *query,
+                                 struct node_ref ref)
 {
     struct readable_parent *known = &query->parent;
     struct index *index = ref.chapter->index;
@@ -214,8 +224,7 @@ bool access_allowed_to_ancestors(struct query_context *query, struct node_ref re
     zxid_t since;
 
     if (query->super || path.len <= query->request.path.len ||
-        (known->chapter == ref.chapter &&
-         known->since < ref.position.zxid &&
+        (known->chapter == ref.chapter && known->since < ref.position.zxid &&
          slice_equal(buf_bytes(&known->path), path_parent(path)))) {
         return true;
     }
@@ -243,7 +252,8 @@ bool access_allowed_to_ancestors(struct query_context *query, struct node_ref re
         } else {
             return false;
         }
-        if (!access_allowed_by_acl(query, ref.chapter, node.acl, ZK_PERM_READ) ||
+        if (!access_allowed_by_acl(query, ref.chapter, node.acl,
+                                   ZK_PERM_READ) ||
             !acl_allows_now(query, path, ZK_PERM_READ) ||
             !acl_at_deletion_allows(
                 query, (struct node_ref){ref.chapter, ref.position, path},

@@ -17,10 +17,12 @@
  * amount of work. */
 #define TXN_PAGES_MAX 4
 
-/* Adds a change to the page. This function, report_change() and report_fence_change()
- * return false if the page is full. */
-static bool add_change_if_space(struct query_context *query, struct node_ref ref,
-                 const struct historical_change *change, bool name_only)
+/* Adds a change to the page. This function, report_change() and
+ * report_fence_change() return false if the page is full. */
+static bool add_change_if_space(struct query_context *query,
+                                struct node_ref ref,
+                                const struct historical_change *change,
+                                bool name_only)
 {
     if (!page_has_space(query, ref.path, name_only ? NULL : &change->node)) {
         return false;
@@ -45,16 +47,16 @@ static bool may_list_parent(struct query_context *query, struct node_ref ref)
 /* Adds a change to the page if the client may see it. An ACL change that grants
  * or revokes read access is reported as the znode appearing or disappearing. */
 static bool report_change(struct query_context *query, struct node_ref ref,
-                        struct historical_change change)
+                          struct historical_change change)
 {
     bool removes =
         change.kind == ZK_HISTORY_DELETED || change.kind == ZK_HISTORY_EXPIRED;
-    bool reads =
-        access_allowed_by_acl(query, ref.chapter, change.node.acl, ZK_PERM_READ);
+    bool reads = access_allowed_by_acl(query, ref.chapter, change.node.acl,
+                                       ZK_PERM_READ);
     bool read = change.kind != ZK_HISTORY_ACL_SET
                     ? reads
-                    : access_allowed_by_acl(query, ref.chapter, change.acl_before,
-                                 ZK_PERM_READ);
+                    : access_allowed_by_acl(query, ref.chapter,
+                                            change.acl_before, ZK_PERM_READ);
     bool readable;
 
     /* Skip the change if the client could read the znode neither before nor
@@ -68,9 +70,11 @@ static bool report_change(struct query_context *query, struct node_ref ref,
     if (read != reads) {
         change.kind = reads ? ZK_HISTORY_APPEARED : ZK_HISTORY_GONE;
     }
-    readable = access_allowed_then_and_now(query, ref, &change.node, ZK_PERM_READ);
-    if (removes || !reads ? !may_list_parent(query, ref)
-                          : !readable || !access_allowed_to_ancestors(query, ref)) {
+    readable =
+        access_allowed_then_and_now(query, ref, &change.node, ZK_PERM_READ);
+    if (removes || !reads
+            ? !may_list_parent(query, ref)
+            : !readable || !access_allowed_to_ancestors(query, ref)) {
         return true;
     }
     return add_change_if_space(query, ref, &change, !readable);
@@ -80,8 +84,10 @@ static bool report_change(struct query_context *query, struct node_ref ref,
  * transaction can change several subtree ACLs above a path, so the change is
  * reported only for the outermost subtree ACL that denies access. fence_len is
  * the path length of the subtree ACL that has changed. */
-static void report_visibility_change(struct query_context *query, struct node_ref ref,
-                        struct historical_change change, size_t fence_len)
+static void report_visibility_change(struct query_context *query,
+                                     struct node_ref ref,
+                                     struct historical_change change,
+                                     size_t fence_len)
 {
     struct slice top = query->request.path;
     struct node_ref seen;
@@ -102,9 +108,11 @@ static void report_visibility_change(struct query_context *query, struct node_re
     if ((reads ? before != fence_len : before != 0 || after != fence_len) ||
         index_node_at(ref.chapter->index, ref.path, seen.position,
                       &change.node) != NODE_EXISTS ||
-        !access_allowed_by_acl(query, ref.chapter, change.node.acl, ZK_PERM_READ) ||
+        !access_allowed_by_acl(query, ref.chapter, change.node.acl,
+                               ZK_PERM_READ) ||
         !may_list_parent(query, seen) ||
-        (reads && !access_allowed_then_and_now(query, ref, &change.node, ZK_PERM_READ))) {
+        (reads && !access_allowed_then_and_now(query, ref, &change.node,
+                                               ZK_PERM_READ))) {
         return;
     }
     change.kind = reads ? ZK_HISTORY_APPEARED : ZK_HISTORY_GONE;
@@ -122,7 +130,8 @@ static bool is_last_in_txn(struct node_ref ref)
            last.position.part == ref.position.part;
 }
 
-static bool overlaps_request(const struct query_context *query, struct slice path)
+static bool overlaps_request(const struct query_context *query,
+                             struct slice path)
 {
     return path.len == 1 || path_is_within(query->request.path, path) ||
            query_covers_path(query, path);
@@ -131,8 +140,9 @@ static bool overlaps_request(const struct query_context *query, struct slice pat
 /* If the change modifies a subtree ACL, reports its effect on the subtree and
  * on the subtree's quota znodes, which the ACL also covers. The two entries
  * start a new page, because one change cannot be split across pages. */
-static bool report_fence_change(struct query_context *query, struct node_ref ref,
-                       const struct historical_change *change)
+static bool report_fence_change(struct query_context *query,
+                                struct node_ref ref,
+                                const struct historical_change *change)
 {
     struct buf bytes = {0};
     struct slice fenced, quotas;
@@ -151,8 +161,7 @@ static bool report_fence_change(struct query_context *query, struct node_ref ref
     buf_append(&bytes, fenced);
     quotas = buf_bytes(&bytes);
     fenced = slice_after(quotas, QUOTA_ROOT.len);
-    if ((overlaps_request(query, fenced) ||
-         overlaps_request(query, quotas)) &&
+    if ((overlaps_request(query, fenced) || overlaps_request(query, quotas)) &&
         is_last_in_txn(ref)) {
         fits = query->response.entries_count == 0;
         if (fits) {
@@ -182,10 +191,12 @@ static bool page_work_exhausted(struct query_context *query, bool between_txns)
 
 /* Adds the chapter's changes after *told to the page, and advances *told.
  * Returns false if the page ends before the chapter does. */
-static bool report_chapter_changes(struct query_context *query, struct chapter *chapter,
-                         struct change_position *cursor)
+static bool report_chapter_changes(struct query_context *query,
+                                   struct chapter *chapter,
+                                   struct change_position *cursor)
 {
-    zxid_t last = chapter_last_zxid(chapter, query->sources->retention.now.zxid);
+    zxid_t last =
+        chapter_last_zxid(chapter, query->sources->retention.now.zxid);
     struct found_change found;
 
     for (bool more = index_walk_from(chapter->index, *cursor, &found);
@@ -197,7 +208,8 @@ static bool report_chapter_changes(struct query_context *query, struct chapter *
             *cursor = position_after(cursor->zxid);
         }
         if (page_work_exhausted(query, cursor->part == UINT32_MAX) ||
-            query->err != 0 || !report_fence_change(query, ref, &found.change) ||
+            query->err != 0 ||
+            !report_fence_change(query, ref, &found.change) ||
             (query_covers_path(query, found.path) &&
              !report_change(query, ref, found.change)) ||
             query->interrupted) {
@@ -211,7 +223,8 @@ static bool report_chapter_changes(struct query_context *query, struct chapter *
 
 /* Sets ZK_HISTORY_ENDS_TXN on the last entry of each transaction, unless the
  * page ends in the middle of that transaction. */
-static void mark_transaction_ends(struct query_context *query, struct change_position cursor)
+static void mark_transaction_ends(struct query_context *query,
+                                  struct change_position cursor)
 {
     size_t count = query->response.entries_count;
 
@@ -240,7 +253,8 @@ void query_answer_changes(struct query_context *query, zxid_t quiet)
     if (!page_parse_cursor(query, &cursor)) {
         return;
     }
-    chapter = query_find_chapter(query, cursor.zxid - (cursor.part != UINT32_MAX));
+    chapter =
+        query_find_chapter(query, cursor.zxid - (cursor.part != UINT32_MAX));
     if (chapter == NULL) {
         return;
     }
@@ -255,8 +269,9 @@ void query_answer_changes(struct query_context *query, zxid_t quiet)
         if (!chapter_follows_without_gap(chapter) ||
             query_get_index(query, chapter) == NULL) {
             if (response->entries_count == 0 && query->err == 0) {
-                query_set_outcome_unknown(query, "the history of this server has a gap "
-                                       "behind that zxid");
+                query_set_outcome_unknown(
+                    query, "the history of this server has a gap "
+                           "behind that zxid");
                 return;
             }
             all = false;

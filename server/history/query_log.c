@@ -43,13 +43,15 @@ static bool is_still_deleted(struct query_context *query,
 
     return (found->change.kind == ZK_HISTORY_DELETED ||
             found->change.kind == ZK_HISTORY_EXPIRED) &&
-           index_latest_node(query->live->index, found->path, &node) != NODE_EXISTS;
+           index_latest_node(query->live->index, found->path, &node) !=
+               NODE_EXISTS;
 }
 
 /* Returns true if the change matches the request's filters and the client may
  * see it. */
-static bool should_report_change(struct query_context *query, struct node_ref ref,
-                      const struct found_change *found)
+static bool should_report_change(struct query_context *query,
+                                 struct node_ref ref,
+                                 const struct found_change *found)
 {
     const struct zk_history_request *request = &query->request;
 
@@ -59,22 +61,26 @@ static bool should_report_change(struct query_context *query, struct node_ref re
            ((request->options & ZK_HISTORY_ONLY_DELETED) == 0 ||
             is_still_deleted(query, found)) &&
            (slice_is_absent(request->user) ||
-            author_matches(page_find_author(query, ref, &found->change), request->user)) &&
-           access_allowed_then_and_now(query, ref, &found->change.node, ZK_PERM_READ) &&
+            author_matches(page_find_author(query, ref, &found->change),
+                           request->user)) &&
+           access_allowed_then_and_now(query, ref, &found->change.node,
+                                       ZK_PERM_READ) &&
            access_allowed_to_ancestors(query, ref);
 }
 
 /* Adds the chapter's changes that are newer than the zxid `after` to the page,
  * newest first. Returns false if the page ends first. */
-static bool report_changes(struct log_query *log, struct chapter *chapter, zxid_t after)
+static bool report_changes(struct log_query *log, struct chapter *chapter,
+                           zxid_t after)
 {
     struct query_context *query = log->query;
     struct slice path = query->request.path;
     struct index *index = chapter->index;
     bool single_node = query->request.depth == 0;
     struct found_change found;
-    bool more = single_node ? index_change_before(index, path, log->before, &found)
-                      : index_walk_back_from(index, log->before, &found);
+    bool more = single_node
+                    ? index_change_before(index, path, log->before, &found)
+                    : index_walk_back_from(index, log->before, &found);
 
     while (more && found.position.zxid > after) {
         struct node_ref ref = {chapter, found.position, found.path};
@@ -95,8 +101,9 @@ static bool report_changes(struct log_query *log, struct chapter *chapter, zxid_
         log->before = found.position;
         /* Charge extra, because each step for a single znode needs a seek. */
         log->steps += single_node ? 10 : 0;
-        more = single_node ? index_change_before(index, path, log->before, &found)
-                     : index_walk_back(index, &found);
+        more = single_node
+                   ? index_change_before(index, path, log->before, &found)
+                   : index_walk_back(index, &found);
     }
     return true;
 }
@@ -107,8 +114,8 @@ static bool report_gap(struct log_query *log, struct chapter *chapter)
 {
     struct query_context *query = log->query;
     zxid_t base = chapter->head.base;
-    struct change_position gap = {base < log->before.zxid ? base : log->before.zxid,
-                           GAP_PART};
+    struct change_position gap = {
+        base < log->before.zxid ? base : log->before.zxid, GAP_PART};
 
     if (gap.zxid <= query->request.since_zxid ||
         !position_is_before(gap, log->before) ||
@@ -121,7 +128,7 @@ static bool report_gap(struct log_query *log, struct chapter *chapter)
         return false;
     }
     page_add_entry(query, ZK_HISTORY_GAP,
-             (struct node_ref){chapter, gap, query->request.path}, NULL)
+                   (struct node_ref){chapter, gap, query->request.path}, NULL)
         ->time = chapter->head.began_ms;
     log->before = gap;
     return true;
@@ -130,15 +137,16 @@ static bool report_gap(struct log_query *log, struct chapter *chapter)
 /* Sets *after to the zxid after which the chapter's changes are in the
  * requested range. Returns true if the range also extends to before this
  * chapter. */
-static bool find_range_start(struct query_context *query, const struct chapter *chapter,
-                           zxid_t *after)
+static bool find_range_start(struct query_context *query,
+                             const struct chapter *chapter, zxid_t *after)
 {
     const struct zk_history_request *request = &query->request;
     zxid_t base = chapter->head.base;
     zxid_t too_old = base;
 
     if (request->since_time > 0 &&
-        !index_zxid_at_time(chapter->index, request->since_time - 1, &too_old)) {
+        !index_zxid_at_time(chapter->index, request->since_time - 1,
+                            &too_old)) {
         too_old = chapter->indexed;
     }
     *after = request->since_zxid > too_old ? request->since_zxid : too_old;

@@ -28,8 +28,9 @@ static bool request_includes_data(const struct query_context *query)
     return (query->request.options & ZK_HISTORY_VALUES) != 0;
 }
 
-static void open_value_file(struct query_context *query, const struct chapter *chapter,
-                      const struct data_location *location)
+static void open_value_file(struct query_context *query,
+                            const struct chapter *chapter,
+                            const struct data_location *location)
 {
     struct value_window *window = &query->window;
     char path[STORE_PATH_SIZE];
@@ -38,11 +39,12 @@ static void open_value_file(struct query_context *query, const struct chapter *c
         (void)close(window->fd); /* Nothing was written, so ignore errors. */
     }
     if (location->kind == LOCATION_SEGMENT) {
-        window->fd = segments_open(&query->sources->retention.segments,
-                                   chapter->head.generation, location->file, path);
+        window->fd =
+            segments_open(&query->sources->retention.segments,
+                          chapter->head.generation, location->file, path);
     } else {
-        run_path(chapter->dir, (enum run_kind)location->run_kind, location->file,
-                 path);
+        run_path(chapter->dir, (enum run_kind)location->run_kind,
+                 location->file, path);
         window->fd = open(path, O_RDONLY | O_CLOEXEC);
     }
     if (window->fd < 0 && chapters_error_is_transient(errno)) {
@@ -66,14 +68,16 @@ static struct slice read_value(struct query_context *query,
         return SLICE_LITERAL("");
     }
     if (window->chapter != chapter->head.number ||
-        window->last.kind != location->kind || window->last.file != location->file) {
+        window->last.kind != location->kind ||
+        window->last.file != location->file) {
         open_value_file(query, chapter, location);
     } else if (location->offset - window->last.offset < WINDOW_BYTES / 8) {
         size = max_size(size, WINDOW_BYTES);
     }
     window->last = *location;
     if (location->offset < window->offset ||
-        location->offset + location->size > window->offset + window->bytes.len) {
+        location->offset + location->size >
+            window->offset + window->bytes.len) {
         ssize_t len;
 
         buf_clear(&window->bytes);
@@ -88,14 +92,14 @@ static struct slice read_value(struct query_context *query,
     value = slice_make(window->bytes.data + (location->offset - window->offset),
                        location->size);
     return crc32c(0, value) == location->crc ? arena_copy(query->arena, value)
-                                          : (struct slice){0};
+                                             : (struct slice){0};
 }
 
 /* Sets the entry's data, or the flags that explain why it is unavailable. The
  * length of a redacted value is hidden as well. */
 static void set_entry_data(struct query_context *query, struct node_ref ref,
-                     const struct historical_node *node,
-                     struct zk_history_entry *entry)
+                           const struct historical_node *node,
+                           struct zk_history_entry *entry)
 {
     if (quota_flags(ref.path) == ZNODE_USAGE) {
         entry->flags |= ZK_HISTORY_DATA_LOST | ZK_HISTORY_NOT_RECORDED;
@@ -118,8 +122,8 @@ static void set_entry_data(struct query_context *query, struct node_ref ref,
 }
 
 static void set_entry_acl(struct query_context *query, struct node_ref ref,
-                    const struct historical_node *node,
-                    struct zk_history_entry *entry)
+                          const struct historical_node *node,
+                          struct zk_history_entry *entry)
 {
     bool has_hash = false;
 
@@ -130,8 +134,9 @@ static void set_entry_acl(struct query_context *query, struct node_ref ref,
         has_hash = has_hash || slice_equal_text(id->scheme, "digest");
         query->bytes += 3 * sizeof(int32_t) + id->scheme.len + id->id.len;
     }
-    if (has_hash && ((query->request.options & ZK_HISTORY_EXACT_ACLS) == 0 ||
-                     !access_allowed_then_and_now(query, ref, node, ZK_PERM_ADMIN))) {
+    if (has_hash &&
+        ((query->request.options & ZK_HISTORY_EXACT_ACLS) == 0 ||
+         !access_allowed_then_and_now(query, ref, node, ZK_PERM_ADMIN))) {
         entry->acl =
             acl_mask_digests(entry->acl, entry->acl_count, query->arena);
         entry->flags |= ZK_HISTORY_ACL_MASKED;
@@ -161,24 +166,26 @@ static struct zk_stat build_stat(const struct historical_node *node)
 }
 
 bool page_has_space(const struct query_context *query, struct slice path,
-                   const struct historical_node *node)
+                    const struct historical_node *node)
 {
     size_t count = query->response.entries_count;
-    size_t value = node != NULL && request_includes_data(query) ? node->data.size : 0;
+    size_t value =
+        node != NULL && request_includes_data(query) ? node->data.size : 0;
 
     return count == 0 || (count != (size_t)query->request.limit &&
                           query->bytes + path.len + value < PAGE_BYTES);
 }
 
 struct zk_history_entry *page_add_entry(struct query_context *query,
-                                  enum zk_history_kind kind, struct node_ref ref,
-                                  const struct historical_node *node)
+                                        enum zk_history_kind kind,
+                                        struct node_ref ref,
+                                        const struct historical_node *node)
 {
     struct zk_history_response *response = &query->response;
     struct zk_history_entry *entry;
 
     query->entries = mem_grow(query->entries, &query->entries_capacity,
-                               response->entries_count + 1, sizeof(*entry));
+                              response->entries_count + 1, sizeof(*entry));
     response->entries = query->entries;
     entry = &query->entries[response->entries_count++];
     *entry = (struct zk_history_entry){
@@ -199,7 +206,7 @@ struct zk_history_entry *page_add_entry(struct query_context *query,
 /* Searches older chapters too. The log records a session's author only once per
  * window of zxids, and the window may have begun before this chapter. */
 struct slice page_find_author(struct query_context *query, struct node_ref ref,
-                      const struct historical_change *change)
+                              const struct historical_change *change)
 {
     zxid_t last = ref.position.zxid;
     zxid_t first = change->kind == ZK_HISTORY_EXPIRED
@@ -229,19 +236,21 @@ struct zk_history_entry *page_add_change(struct query_context *query,
 {
     struct zk_history_entry *entry =
         page_add_entry(query, (enum zk_history_kind)change->kind, ref,
-                 name_only ? NULL : &change->node);
+                       name_only ? NULL : &change->node);
 
     entry->time = change->time_ms;
     entry->flags |= change->by_server != 0 ? ZK_HISTORY_BY_SERVER : 0;
     if (query->question->administers && change->session_id != 0) {
         entry->session = change->session_id;
-        entry->who = arena_copy(query->arena, page_find_author(query, ref, change));
+        entry->who =
+            arena_copy(query->arena, page_find_author(query, ref, change));
         query->bytes += entry->who.len;
     }
     return entry;
 }
 
-bool page_parse_cursor(struct query_context *query, struct change_position *position)
+bool page_parse_cursor(struct query_context *query,
+                       struct change_position *position)
 {
     struct slice next = query->request.next;
 
@@ -249,14 +258,15 @@ bool page_parse_cursor(struct query_context *query, struct change_position *posi
     if (next.len == NEXT_SIZE && (bytes_load64(next.ptr) != 0 ||
                                   bytes_load32(next.ptr + 8) == UINT32_MAX)) {
         *position = (struct change_position){bytes_load64(next.ptr),
-                                      bytes_load32(next.ptr + 8)};
+                                             bytes_load32(next.ptr + 8)};
     } else if (!slice_is_absent(next)) {
         query->code = ZK_BAD_ARGUMENTS;
     }
     return query->code == ZK_OK;
 }
 
-void page_set_cursor(struct query_context *query, struct change_position position)
+void page_set_cursor(struct query_context *query,
+                     struct change_position position)
 {
     uint8_t *next = arena_alloc(query->arena, NEXT_SIZE, 1);
 

@@ -22,7 +22,8 @@ struct subtree_walk {
     bool readable;
     /* The walk has reached a work limit before it found the next znode. */
     bool interrupted;
-    /* The path length of the last subtree that advance_walk() has finished, or 0. */
+    /* The path length of the last subtree that advance_walk() has finished, or
+     * 0. */
     size_t finished_len;
 };
 
@@ -37,8 +38,8 @@ static bool load_current_node(struct subtree_walk *walk)
                       &walk->node) != NODE_EXISTS) {
         return false;
     }
-    walk->readable =
-        access_allowed_then_and_now(walk->query, *ref, &walk->node, ZK_PERM_READ);
+    walk->readable = access_allowed_then_and_now(walk->query, *ref, &walk->node,
+                                                 ZK_PERM_READ);
     return true;
 }
 
@@ -46,9 +47,9 @@ static bool load_current_node(struct subtree_walk *walk)
  * if there is none, or if the search was interrupted. */
 static bool descend_to_next_child(struct subtree_walk *walk)
 {
-    int err = index_next_child(
-        walk->ref.chapter->index, buf_bytes(&walk->path),
-        walk->ref.position.zxid, &walk->name, &walk->query->steps);
+    int err = index_next_child(walk->ref.chapter->index, buf_bytes(&walk->path),
+                               walk->ref.position.zxid, &walk->name,
+                               &walk->query->steps);
 
     if (err != 0) {
         walk->interrupted = err == ERR_BUSY;
@@ -76,7 +77,8 @@ static bool advance_walk(struct subtree_walk *walk)
 
     buf_clear(&walk->name);
     if (walk->readable && walk->node.children.count > 0 &&
-        walk->depth != walk->query->request.depth && descend_to_next_child(walk)) {
+        walk->depth != walk->query->request.depth &&
+        descend_to_next_child(walk)) {
         return load_current_node(walk);
     }
     while (walk->depth > 0 && !walk->interrupted) {
@@ -157,7 +159,8 @@ static void restore_walk(struct subtree_walk *walk)
             while (walk->path.len < saved->path.len) {
                 append_component(walk, request->next);
             }
-            walk->readable = !saved->finished && load_current_node(walk) && walk->readable;
+            walk->readable =
+                !saved->finished && load_current_node(walk) && walk->readable;
             buf_finish(&saved->path);
             *saved = (struct saved_walk){0};
             return;
@@ -198,12 +201,14 @@ static void report_nodes(struct subtree_walk *walk)
                 resume_walk(walk, query->request.next);
 
     for (; more && query->err == 0; more = advance_walk(walk)) {
-        const struct historical_node *node = walk->readable ? &walk->node : NULL;
+        const struct historical_node *node =
+            walk->readable ? &walk->node : NULL;
         struct zk_history_entry *entry;
 
         if (!page_has_space(query, walk->ref.path, node) ||
             (response->entries_count > 0 &&
-             (query->steps > STEPS_MAX || query_exceeds_work_limit(query, 1)))) {
+             (query->steps > STEPS_MAX ||
+              query_exceeds_work_limit(query, 1)))) {
             break;
         }
         entry = page_add_entry(query, ZK_HISTORY_NODE, walk->ref, node);
@@ -220,7 +225,8 @@ static void report_nodes(struct subtree_walk *walk)
 
 void query_answer_state(struct query_context *query)
 {
-    struct subtree_walk walk = {.query = query, .ref.path = query->request.path};
+    struct subtree_walk walk = {.query = query,
+                                .ref.path = query->request.path};
     bool unfenced;
 
     if (!query_resolve_zxid(query)) {

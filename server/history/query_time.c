@@ -20,8 +20,8 @@ static bool find_oldest_gapless_zxid(struct query_context *query, zxid_t *zxid)
     return query->err == 0;
 }
 
-static bool clock_went_back(struct query_context *query, struct chapter *chapter,
-                          zxid_t zxid)
+static bool clock_went_back(struct query_context *query,
+                            struct chapter *chapter, zxid_t zxid)
 {
     for (; chapter != NULL; chapter = chapter->newer) {
         struct index *index = query_get_index(query, chapter);
@@ -60,8 +60,10 @@ static bool find_zxid_at_time(struct query_context *query, zxid_t *zxid)
         }
     }
     if (*zxid == chapter->head.base && *zxid != 0 &&
-        !chapter_follows_without_gap(chapter) && time_ms < chapter->head.began_ms) {
-        query_set_outcome_unknown(query, chapter->older == NULL ? TOO_OLD : IN_GAP);
+        !chapter_follows_without_gap(chapter) &&
+        time_ms < chapter->head.began_ms) {
+        query_set_outcome_unknown(query,
+                                  chapter->older == NULL ? TOO_OLD : IN_GAP);
         return false;
     }
     if (clock_went_back(query, chapter, *zxid)) {
@@ -70,7 +72,8 @@ static bool find_zxid_at_time(struct query_context *query, zxid_t *zxid)
     return query->err == 0;
 }
 
-static struct chapter *chapter_containing(const struct query_context *query, zxid_t zxid)
+static struct chapter *chapter_containing(const struct query_context *query,
+                                          zxid_t zxid)
 {
     struct chapter *chapter = query->live;
 
@@ -93,7 +96,8 @@ static bool zxid_was_skipped(struct query_context *query, zxid_t zxid)
 bool query_resolve_zxid(struct query_context *query)
 {
     const struct zk_history_request *request = &query->request;
-    zxid_t now = chapter_last_zxid(query->live, query->sources->retention.now.zxid);
+    zxid_t now =
+        chapter_last_zxid(query->live, query->sources->retention.now.zxid);
     zxid_t *zxid = &query->response.zxid;
 
     if ((request->options & ZK_HISTORY_BY_TIME) != 0) {
@@ -116,8 +120,9 @@ bool query_resolve_zxid(struct query_context *query)
     } else if (zxid_counter(*zxid) != 0) {
         /* The subscriber has seen changes that the ensemble has lost. A counter
          * of 0 is exempt, because it denotes the start of an epoch. */
-        query_set_outcome_unknown(query, "no transaction has that zxid; the ensemble may "
-                               "have been recovered from older data");
+        query_set_outcome_unknown(
+            query, "no transaction has that zxid; the ensemble may "
+                   "have been recovered from older data");
         return false;
     }
     return query->err == 0;

@@ -55,8 +55,9 @@ static void mark_files_for_rescan(struct retention *retention, zxid_t from)
     }
 }
 
-static void add_redaction(struct redactor *redactor, struct retention *retention,
-                     const struct redaction *redaction)
+static void add_redaction(struct redactor *redactor,
+                          struct retention *retention,
+                          const struct redaction *redaction)
 {
     zxid_t from;
 
@@ -69,7 +70,8 @@ static void add_redaction(struct redactor *redactor, struct retention *retention
 /* Adds the redactions in the tree to this server's set. If this server has
  * missed a redaction that is no longer in the tree, any older value may have
  * been redacted, so the older chapters are deleted. */
-static void apply_replicated_redactions(struct redactor *redactor, struct retention *retention)
+static void apply_replicated_redactions(struct redactor *redactor,
+                                        struct retention *retention)
 {
     const struct redaction_list *list = &redactor->replicated;
 
@@ -86,8 +88,9 @@ static void apply_replicated_redactions(struct redactor *redactor, struct retent
     redactor->set.next_sequence = list->next;
 }
 
-void redactor_apply_replicated(struct redactor *redactor, struct retention *retention,
-                         struct redaction_list list, struct arena *arena)
+void redactor_apply_replicated(struct redactor *redactor,
+                               struct retention *retention,
+                               struct redaction_list list, struct arena *arena)
 {
     arena_destroy(redactor->arena);
     redactor->arena = arena;
@@ -96,17 +99,18 @@ void redactor_apply_replicated(struct redactor *redactor, struct retention *rete
 }
 
 void redactor_init(struct redactor *redactor,
-                    const struct history_options *options)
+                   const struct history_options *options)
 {
     *redactor = (struct redactor){.sync = options->sync,
-                                    .prune_count = PRUNE_COUNT_MIN};
+                                  .prune_count = PRUNE_COUNT_MIN};
     redactions_init(&redactor->set, options->hash_seed);
 }
 
 /* Loads the redactions from the file at path. Returns NULL on success or if the
  * file does not exist, and otherwise an error message. */
 static const char *read_redactions_file(struct redactor *redactor,
-                               const struct retention *retention, const char *path)
+                                        const struct retention *retention,
+                                        const char *path)
 {
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     struct buf bytes = {0};
@@ -139,7 +143,8 @@ void redactor_load(struct redactor *redactor, struct retention *retention)
 
     store_fs_join_path(path, retention->store->data_dir, REDACTIONS_NAME);
     redactor->disabled_reason = read_redactions_file(redactor, retention, path);
-    if (redactor->disabled_reason != NULL && redactor->disabled_reason != before) {
+    if (redactor->disabled_reason != NULL &&
+        redactor->disabled_reason != before) {
         log_single_field(LOG_WARN, "history_orders_damaged", "file", path);
     }
     apply_replicated_redactions(redactor, retention);
@@ -154,8 +159,8 @@ void redactor_finish(struct redactor *redactor)
 /* ---- Rewriting files */
 
 static struct eraser *eraser_create(const struct redactor *redactor,
-                                      struct retention *retention,
-                                      const struct chapter_head *head)
+                                    struct retention *retention,
+                                    const struct chapter_head *head)
 {
     struct eraser *eraser = MEM_NEW(struct eraser);
 
@@ -172,8 +177,8 @@ static int eraser_destroy(struct eraser *eraser, int err)
 {
     if (err != 0) {
         log_single_field(LOG_WARN, "history_forget_failed", "reason",
-                err == ERR_BUSY ? "the disk is full"
-                                : eraser->reader.fs.failure);
+                         err == ERR_BUSY ? "the disk is full"
+                                         : eraser->reader.fs.failure);
     }
     segment_reader_finish(&eraser->reader);
     arena_destroy(eraser->arena);
@@ -185,7 +190,7 @@ static int eraser_destroy(struct eraser *eraser, int err)
 /* Syncs and closes the temporary file in dir, and renames it to `name`. Deletes
  * the file instead if an earlier write failed. */
 static int install_temporary_file(struct store_fs *fs, int fd, const char *dir,
-                        const char *name)
+                                  const char *name)
 {
     char from[STORE_PATH_SIZE], to[STORE_PATH_SIZE];
     int err;
@@ -201,7 +206,8 @@ static int install_temporary_file(struct store_fs *fs, int fd, const char *dir,
     return err != 0 ? err : file_sync_dir(fs, dir);
 }
 
-static int write_redactions_file(const struct redactor *redactor, struct retention *retention)
+static int write_redactions_file(const struct redactor *redactor,
+                                 struct retention *retention)
 {
     struct eraser *eraser = eraser_create(redactor, retention, NULL);
     struct store_fs *fs = &eraser->reader.fs;
@@ -214,14 +220,17 @@ static int write_redactions_file(const struct redactor *redactor, struct retenti
     err = file_make_dir(fs, retention->store->data_dir);
     err = err != 0 ? err : file_create(fs, path, O_WRONLY | O_TRUNC, &fd);
     if (err == 0) {
-        /* A write error is recorded, and install_temporary_file() returns it. */
+        /* A write error is recorded, and install_temporary_file() returns it.
+         */
         (void)file_write(fs, fd, path, buf_bytes(bytes), 0);
-        err = install_temporary_file(fs, fd, retention->store->data_dir, REDACTIONS_NAME);
+        err = install_temporary_file(fs, fd, retention->store->data_dir,
+                                     REDACTIONS_NAME);
     }
     return eraser_destroy(eraser, err);
 }
 
-static int save_if_changed(struct redactor *redactor, struct retention *retention)
+static int save_if_changed(struct redactor *redactor,
+                           struct retention *retention)
 {
     redactor->unsaved =
         redactor->unsaved && write_redactions_file(redactor, retention) != 0;
@@ -229,15 +238,14 @@ static int save_if_changed(struct redactor *redactor, struct retention *retentio
 }
 
 int redactor_add(struct redactor *redactor, struct retention *retention,
-                  const struct redaction *redaction)
+                 const struct redaction *redaction)
 {
     add_redaction(redactor, retention, redaction);
     redactor->retry_ms = 0;
     return save_if_changed(redactor, retention);
 }
 
-static bool is_redacted(struct eraser *eraser, struct slice path,
-                        zxid_t mzxid)
+static bool is_redacted(struct eraser *eraser, struct slice path, zxid_t mzxid)
 {
     if (eraser->marks != NULL) {
         redactions_mark(eraser->marks, path, mzxid);
@@ -341,9 +349,8 @@ static int rewrite_segment(struct eraser *eraser, zxid_t first)
     int fd, err = segment_reader_open(reader, first);
 
     store_fs_join_path(path, dir, CHAPTERS_TEMPORARY);
-    err = err != 0
-              ? err
-              : file_create(&reader->fs, path, O_WRONLY | O_TRUNC, &fd);
+    err = err != 0 ? err
+                   : file_create(&reader->fs, path, O_WRONLY | O_TRUNC, &fd);
     if (err != 0) {
         return err;
     }
@@ -353,15 +360,16 @@ static int rewrite_segment(struct eraser *eraser, zxid_t first)
             chain = copy_item(eraser, item, chain);
         }
         if (item == LOG_END || eraser->copy.len >= PIECE_BYTES) {
-            /* A write error is recorded, and install_temporary_file() returns it. */
-            (void)file_write(&reader->fs, fd, path,
-                             buf_bytes(&eraser->copy), written);
+            /* A write error is recorded, and install_temporary_file() returns
+             * it. */
+            (void)file_write(&reader->fs, fd, path, buf_bytes(&eraser->copy),
+                             written);
             written += eraser->copy.len;
             buf_clear(&eraser->copy);
         }
     }
     return install_temporary_file(&reader->fs, fd, dir,
-                        strrchr(reader->path, '/') + 1);
+                                  strrchr(reader->path, '/') + 1);
 }
 
 /* Copies a checkpoint entry to erasing->copy, and erases its value there if it
@@ -399,15 +407,16 @@ static int copy_run(struct eraser *eraser, struct run *run,
 
     while (err == 0 && cursor.entry.key.len > 0) {
         erase_value_in_entry(eraser, cursor.entry.raw);
-        err = writer == NULL ? 0 : run_write_entry(writer, buf_bytes(&eraser->copy));
+        err = writer == NULL
+                  ? 0
+                  : run_write_entry(writer, buf_bytes(&eraser->copy));
         err = err != 0 ? err : run_cursor_next(&cursor);
     }
     run_cursor_close(&cursor);
     return err;
 }
 
-static int rewrite_run(struct eraser *eraser, const char *dir,
-                       struct run *run)
+static int rewrite_run(struct eraser *eraser, const char *dir, struct run *run)
 {
     struct run_writer writer;
     struct run *written = NULL;
@@ -423,7 +432,8 @@ static int rewrite_run(struct eraser *eraser, const char *dir,
 
 /* Searches the checkpoint files in dir for redacted values. If `rewrites` is
  * true, also rewrites the files that contain any. */
-static int erase_values_in_runs(struct eraser *eraser, const char *dir, bool rewrites)
+static int erase_values_in_runs(struct eraser *eraser, const char *dir,
+                                bool rewrites)
 {
     struct checkpoint_files *part = MEM_NEW(struct checkpoint_files);
     bool found = false;
@@ -447,8 +457,9 @@ static int erase_values_in_runs(struct eraser *eraser, const char *dir, bool rew
 
 /* Erases redacted values from a chapter's base checkpoint. If there are any,
  * also deletes the index, because it contains their checksums and sizes. */
-static int erase_values_in_base(const struct redactor *redactor, struct retention *retention,
-                      struct chapter *chapter)
+static int erase_values_in_base(const struct redactor *redactor,
+                                struct retention *retention,
+                                struct chapter *chapter)
 {
     struct eraser *eraser = eraser_create(redactor, retention, &chapter->head);
     int err = erase_values_in_runs(eraser, chapter->dir, true);
@@ -461,8 +472,9 @@ static int erase_values_in_base(const struct redactor *redactor, struct retentio
     return eraser_destroy(eraser, chapter->base_corrupt ? 0 : err);
 }
 
-static int erase_values_in_segment(const struct redactor *redactor, struct retention *retention,
-                         struct known_segment *segment)
+static int erase_values_in_segment(const struct redactor *redactor,
+                                   struct retention *retention,
+                                   struct known_segment *segment)
 {
     struct eraser *eraser = NULL;
     int err = 0;
@@ -497,11 +509,13 @@ static int erase_values_in_segment(const struct redactor *redactor, struct reten
     return eraser_destroy(eraser, err);
 }
 
-static int erase_next_file(const struct redactor *redactor, struct retention *retention)
+static int erase_next_file(const struct redactor *redactor,
+                           struct retention *retention)
 {
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         if (!c->erased) {
-            return erase_values_in_base(redactor, retention, c) != 0 ? ERR_IO : ERR_BUSY;
+            return erase_values_in_base(redactor, retention, c) != 0 ? ERR_IO
+                                                                     : ERR_BUSY;
         }
     }
     for (size_t i = 0; i < retention->segments.count; i++) {
@@ -509,14 +523,16 @@ static int erase_next_file(const struct redactor *redactor, struct retention *re
 
         if (segment->retained && segment->erased == 0 &&
             segment->first <= redactor->set.zxid_max) {
-            return erase_values_in_segment(redactor, retention, segment) != 0 ? ERR_IO
-                                                                 : ERR_BUSY;
+            return erase_values_in_segment(redactor, retention, segment) != 0
+                       ? ERR_IO
+                       : ERR_BUSY;
         }
     }
     return 0;
 }
 
-int redactor_erase_next_file(struct redactor *redactor, struct retention *retention)
+int redactor_erase_next_file(struct redactor *redactor,
+                             struct retention *retention)
 {
     int err;
 
@@ -540,8 +556,9 @@ int redactor_erase_next_file(struct redactor *redactor, struct retention *retent
 
 /* Searches the store's current checkpoint and log for redacted values. Returns
  * true if a value was found or the search could not be completed. */
-static bool search_store_for_redacted_values(const struct redactor *redactor, struct retention *retention,
-                         struct redactions *marks)
+static bool search_store_for_redacted_values(const struct redactor *redactor,
+                                             struct retention *retention,
+                                             struct redactions *marks)
 {
     const struct chapter *live = retention_current_chapter(retention);
     char dir[STORE_PATH_SIZE];
@@ -558,14 +575,16 @@ static bool search_store_for_redacted_values(const struct redactor *redactor, st
     for (size_t i = 0; i < retention->segments.count && !has; i++) {
         const struct known_segment *segment = &retention->segments.items[i];
 
-        has = !segment->retained && segment->generation == live->head.generation &&
+        has = !segment->retained &&
+              segment->generation == live->head.generation &&
               (search_segment(eraser, segment->first) != 0 || eraser->found);
     }
     (void)eraser_destroy(eraser, 0);
     return has;
 }
 
-bool redactor_store_has_values(const struct redactor *redactor, struct retention *retention)
+bool redactor_store_has_values(const struct redactor *redactor,
+                               struct retention *retention)
 {
     return search_store_for_redacted_values(redactor, retention, NULL);
 }
@@ -589,9 +608,10 @@ void redactor_prune(struct redactor *redactor, struct retention *retention)
     for (size_t i = 0; i < list->count; i++) {
         redactions_mark(set, list->items[i].path, list->items[i].zxid);
     }
-    complete = retention->segments.count > 0 &&
-               !search_store_for_redacted_values(redactor, retention, set) &&
-               atomic_load(&retention->store->additions) == retention->additions;
+    complete =
+        retention->segments.count > 0 &&
+        !search_store_for_redacted_values(redactor, retention, set) &&
+        atomic_load(&retention->store->additions) == retention->additions;
     redactions_sweep(set, complete);
     redactor->prune_ms = retention->now.monotonic_ms + RETRY_MS;
     if (complete) {

@@ -28,24 +28,27 @@ struct redactor {
 };
 
 void redactor_init(struct redactor *redactor,
-                    const struct history_options *options);
+                   const struct history_options *options);
 /* Loads the saved redactions from their file. May be called again after a
  * failure. */
 void redactor_load(struct redactor *redactor, struct retention *retention);
 void redactor_finish(struct redactor *redactor);
 /* Stores the redaction durably. Returns 0 or ERR_IO. */
 int redactor_add(struct redactor *redactor, struct retention *retention,
-                  const struct redaction *redaction);
+                 const struct redaction *redaction);
 /* Implements history_apply_redactions(). */
-void redactor_apply_replicated(struct redactor *redactor, struct retention *retention,
-                         struct redaction_list list, struct arena *arena);
+void redactor_apply_replicated(struct redactor *redactor,
+                               struct retention *retention,
+                               struct redaction_list list, struct arena *arena);
 /* Erases the redacted values from one log segment or base checkpoint. Returns 0
  * if no file remains to be processed, ERR_BUSY if it must be called again, or
  * ERR_IO. */
-int redactor_erase_next_file(struct redactor *redactor, struct retention *retention);
+int redactor_erase_next_file(struct redactor *redactor,
+                             struct retention *retention);
 /* Returns true if the server's active log or checkpoint still contains a
  * redacted value, or if that cannot be determined. */
-bool redactor_store_has_values(const struct redactor *redactor, struct retention *retention);
+bool redactor_store_has_values(const struct redactor *redactor,
+                               struct retention *retention);
 /* Removes the redactions whose values are no longer in any file. Does nothing
  * until the set has grown large. Call this function only after
  * redactor_erase_next_file() has returned 0. */

@@ -86,8 +86,9 @@ bool redactions_add(struct redactions *set, const struct redaction *redaction,
 
 /* Returns the next redaction that covers the value, or NULL. *at holds the
  * length of the next path prefix to try, and must be 0 for the first call. */
-static struct redaction_entry *next_covering_redaction(const struct redactions *set, struct slice path,
-                                zxid_t mzxid, size_t *at)
+static struct redaction_entry *
+next_covering_redaction(const struct redactions *set, struct slice path,
+                        zxid_t mzxid, size_t *at)
 {
     while (*at <= min_size(path.len, set->subtree_len_max)) {
         size_t len = (*at)++;
@@ -111,7 +112,8 @@ bool redactions_cover(const struct redactions *set, struct slice path,
 {
     size_t at = 0;
 
-    return mzxid <= set->zxid_max && next_covering_redaction(set, path, mzxid, &at) != NULL;
+    return mzxid <= set->zxid_max &&
+           next_covering_redaction(set, path, mzxid, &at) != NULL;
 }
 
 void redactions_mark(struct redactions *set, struct slice path, zxid_t mzxid)
@@ -124,7 +126,8 @@ void redactions_mark(struct redactions *set, struct slice path, zxid_t mzxid)
     }
 }
 
-static void encode_redaction(struct buf *out, struct slice path, bool subtree, zxid_t zxid)
+static void encode_redaction(struct buf *out, struct slice path, bool subtree,
+                             zxid_t zxid)
 {
     struct jute_writer writer = {
         buf_extend(out, jute_size_bytes(path) + 1 + sizeof(zxid))};
@@ -142,7 +145,8 @@ void redactions_encode(const struct redactions *set, struct buf *out)
     for (size_t i = 0; i < 2; i++) {
         for (struct map_link *link = map_first(&set->by_path[i]); link != NULL;
              link = map_next(&set->by_path[i], link)) {
-            encode_redaction(out, link->key.bytes, i == 1, entry_of(link)->zxid);
+            encode_redaction(out, link->key.bytes, i == 1,
+                             entry_of(link)->zxid);
         }
     }
     encode_redaction(out, SEQUENCE_PATH, false, set->next_sequence);

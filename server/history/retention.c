@@ -36,26 +36,29 @@
 
 #define TOO_LARGE "the tree needs more than half of historyBytes"
 
-void retention_init(struct retention *retention, const struct history_options *options)
+void retention_init(struct retention *retention,
+                    const struct history_options *options)
 {
     struct store_fs *fs = MEM_NEW(struct store_fs);
     char path[STORE_PATH_SIZE];
 
     (void)snprintf(fs->data_dir, STORE_PATH_SIZE, "%s", options->data_dir);
     (void)snprintf(fs->log_dir, STORE_PATH_SIZE, "%s", options->log_dir);
-    *retention =
-        (struct retention){.store = options->store,
-                       .fs = fs,
-                       .additions = UINT64_MAX,
-                       .generation = atomic_load(&options->store->generation),
-                       .bytes_max = options->bytes_max,
-                       .age_ms_max = options->days_max * DAY_MS};
+    *retention = (struct retention){
+        .store = options->store,
+        .fs = fs,
+        .additions = UINT64_MAX,
+        .generation = atomic_load(&options->store->generation),
+        .bytes_max = options->bytes_max,
+        .age_ms_max = options->days_max * DAY_MS};
     memcpy(retention->segments.live_dir, fs->log_dir, STORE_PATH_SIZE);
-    memcpy(retention->segments.retained_dir, retention->store->log_dir, STORE_PATH_SIZE);
+    memcpy(retention->segments.retained_dir, retention->store->log_dir,
+           STORE_PATH_SIZE);
     if (retention->bytes_max == HISTORY_BYTES_DEFAULT) {
         retention->bytes_max = reserve_limit_to_disk_share(
             fs->log_dir,
-            reserve_limit_to_disk_share(fs->data_dir, BYTES_DEFAULT, DISK_SHARE),
+            reserve_limit_to_disk_share(fs->data_dir, BYTES_DEFAULT,
+                                        DISK_SHARE),
             DISK_SHARE);
     }
     retention->tree_bytes_max = retention->bytes_max / 2;
@@ -65,7 +68,8 @@ void retention_init(struct retention *retention, const struct history_options *o
     (void)unlink(path);
 }
 
-static void remove_chapter_from_list(struct retention *retention, struct chapter *chapter)
+static void remove_chapter_from_list(struct retention *retention,
+                                     struct chapter *chapter)
 {
     *(chapter->older != NULL ? &chapter->older->newer : &retention->oldest) =
         chapter->newer;
@@ -85,12 +89,12 @@ void retention_finish(struct retention *retention)
 }
 
 /* Deletes a chapter, and logs the reason unless reason is NULL. The next call
- * to measure_disk_usage() deletes the chapter's log segments. If the preceding chapter
- * belongs to the same log generation, it now extends over the deleted chapter's
- * range, so its log is capped at the point where the deleted chapter's log
- * ended. */
+ * to measure_disk_usage() deletes the chapter's log segments. If the preceding
+ * chapter belongs to the same log generation, it now extends over the deleted
+ * chapter's range, so its log is capped at the point where the deleted
+ * chapter's log ended. */
 static void delete_chapter(struct retention *retention, struct chapter *chapter,
-                 enum log_level level, const char *reason)
+                           enum log_level level, const char *reason)
 {
     struct chapter *older = chapter->older;
     zxid_t base = chapter->head.base;
@@ -102,7 +106,8 @@ static void delete_chapter(struct retention *retention, struct chapter *chapter,
     }
     if (reason != NULL) {
         chapter_log_deletion(level, chapter->dir, base,
-                         chapter_last_zxid(chapter, retention->now.zxid), reason);
+                             chapter_last_zxid(chapter, retention->now.zxid),
+                             reason);
     }
     chapter_close_index(chapter);
     chapter_remove(chapter->dir);
@@ -113,23 +118,26 @@ static void delete_chapter(struct retention *retention, struct chapter *chapter,
 /* Appends a chapter to the list. First deletes any chapters whose base is at or
  * after the new base, which can happen because a snapshot may be older than the
  * data it replaced. Deletes the oldest chapter if there are too many. */
-static void append_chapter(struct retention *retention, const struct chapter_head *head)
+static void append_chapter(struct retention *retention,
+                           const struct chapter_head *head)
 {
     struct chapter *chapter = chapter_create(retention->store->data_dir, head);
 
-    while (retention->newest != NULL && retention->newest->head.base >= head->base) {
+    while (retention->newest != NULL &&
+           retention->newest->head.base >= head->base) {
         delete_chapter(retention, retention->newest, LOG_INFO,
-             "a new chapter begins at the same or an earlier zxid");
+                       "a new chapter begins at the same or an earlier zxid");
     }
     chapter->older = retention->newest;
-    *(retention->newest != NULL ? &retention->newest->newer : &retention->oldest) = chapter;
+    *(retention->newest != NULL ? &retention->newest->newer
+                                : &retention->oldest) = chapter;
     retention->newest = chapter;
     retention->count++;
     retention->last_number = head->number;
     retention->last_base = head->base;
     if (retention->count > HISTORY_CHAPTERS_MAX) {
         delete_chapter(retention, retention->oldest, LOG_INFO,
-             "the history has the maximum number of chapters");
+                       "the history has the maximum number of chapters");
     }
 }
 
@@ -137,7 +145,8 @@ static void append_chapter(struct retention *retention, const struct chapter_hea
  * to be committed, because the tail of a replaced log may never have been
  * committed. A zxid is known to be committed if it was applied while that
  * generation was current, or if a batch header says so. */
-static void end_replaced_chapters(struct retention *retention, uint32_t generation)
+static void end_replaced_chapters(struct retention *retention,
+                                  uint32_t generation)
 {
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         struct segment_reader *reader;
@@ -173,7 +182,8 @@ void retention_refresh(struct retention *retention, struct history_now now)
         if (chapters_list(retention->store->data_dir, &heads, &count) == 0) {
             retention->additions = additions;
         }
-        for (size_t i = 0; i < count && retention->additions == additions; i++) {
+        for (size_t i = 0; i < count && retention->additions == additions;
+             i++) {
             if (heads[i].number > retention->last_number) {
                 append_chapter(retention, &heads[i]);
             }
@@ -202,20 +212,21 @@ struct chapter *retention_current_chapter(const struct retention *retention)
 {
     struct chapter *newest = retention->newest;
 
-    return newest != NULL && newest->log_end == LOG_END_UNKNOWN && !newest->base_corrupt &&
-                   retention->pause_reason == NULL
+    return newest != NULL && newest->log_end == LOG_END_UNKNOWN &&
+                   !newest->base_corrupt && retention->pause_reason == NULL
                ? newest
                : NULL;
 }
 
 const char *retention_pause_reason(const struct retention *retention)
 {
-    return retention->pause_reason != NULL ? retention->pause_reason
-                                : atomic_load(&retention->store->failure);
+    return retention->pause_reason != NULL
+               ? retention->pause_reason
+               : atomic_load(&retention->store->failure);
 }
 
 size_t retention_describe_chapters(const struct retention *retention,
-                      struct zk_history_chapter *chapters)
+                                   struct zk_history_chapter *chapters)
 {
     size_t count = 0;
 
@@ -228,7 +239,8 @@ size_t retention_describe_chapters(const struct retention *retention,
             .last = chapter_last_zxid(c, retention->now.zxid),
             .began = c->head.began_ms,
             .cause =
-                (int32_t)(chapter_follows_without_gap(c) ? ZK_HISTORY_CONTINUED : cause),
+                (int32_t)(chapter_follows_without_gap(c) ? ZK_HISTORY_CONTINUED
+                                                         : cause),
             .bytes = (int64_t)c->bytes};
     }
     return count;
@@ -259,7 +271,8 @@ static uint64_t trim_segment(const char *path)
 
 /* Returns the oldest chapter that needs the segment at index `at`, or NULL if
  * no chapter needs it. */
-static struct chapter *oldest_chapter_using_segment(const struct retention *retention, size_t at)
+static struct chapter *
+oldest_chapter_using_segment(const struct retention *retention, size_t at)
 {
     const struct known_segment *segment = &retention->segments.items[at];
     const struct known_segment *next = segment + 1;
@@ -296,8 +309,9 @@ static void measure_disk_usage(struct retention *retention)
     for (size_t i = 0; i < segments->count; i++) {
         struct chapter *user = oldest_chapter_using_segment(retention, i);
 
-        log_segment_path_in_dir(segments->retained_dir, segments->items[i].generation,
-                    segments->items[i].first, path);
+        log_segment_path_in_dir(segments->retained_dir,
+                                segments->items[i].generation,
+                                segments->items[i].first, path);
         if (segments->items[i].retained && user != NULL) {
             user->log_bytes += trim_segment(path);
         } else if (segments->items[i].retained) {
@@ -326,11 +340,14 @@ static void end_at_lost_segments(struct retention *retention)
     if (first == 0) {
         return;
     }
-    retention_refresh(retention, retention->now); /* A new chapter may be affected too. */
+    retention_refresh(retention,
+                      retention->now); /* A new chapter may be affected too. */
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
-        if (c->head.base < last && chapter_last_zxid(c, LOG_END_UNKNOWN) >= first) {
+        if (c->head.base < last &&
+            chapter_last_zxid(c, LOG_END_UNKNOWN) >= first) {
             chapter_end_at_gap(c, first - 1,
-                        reason != NULL ? reason : "the history was paused");
+                               reason != NULL ? reason
+                                              : "the history was paused");
         }
     }
 }
@@ -339,7 +356,7 @@ static void end_at_lost_segments(struct retention *retention)
  * NULL. A chapter that ended without any transaction is deleted because its
  * base may never have been committed. */
 static const char *chapter_deletion_reason(const struct retention *retention,
-                                const struct chapter *chapter)
+                                           const struct chapter *chapter)
 {
     if (chapter->base_corrupt) {
         return "the chapter's checkpoint is corrupted";
@@ -413,9 +430,10 @@ static void prune_deleted_chapters(struct retention *retention)
         newer = c->newer;
         if (!chapter_has_head(c->dir)) {
             delete_chapter(retention, c, LOG_WARN,
-                 retention_list_is_stale(retention) || removals % 2 != 0
-                     ? NULL /* The store has logged the deletion. */
-                     : "the chapter's files have been deleted");
+                           retention_list_is_stale(retention) ||
+                                   removals % 2 != 0
+                               ? NULL /* The store has logged the deletion. */
+                               : "the chapter's files have been deleted");
         }
     }
     retention->removals = removals;
@@ -424,7 +442,8 @@ static void prune_deleted_chapters(struct retention *retention)
 
 /* Returns the free space that the history must leave on a disk: 1.5 times the
  * store's minimum. A paused history requires 25% more before it resumes. */
-static uint64_t required_free_space(const struct retention *retention, uint64_t store_min)
+static uint64_t required_free_space(const struct retention *retention,
+                                    uint64_t store_min)
 {
     uint64_t least = store_min / 2 * 3;
 
@@ -487,9 +506,10 @@ static void enforce_size_limits(struct retention *retention)
     while (retention->oldest != NULL) {
         if (exceeds_size_limit(retention)) {
             delete_chapter(retention, retention->oldest, LOG_INFO,
-                 "the history exceeds historyBytes");
+                           "the history exceeds historyBytes");
         } else if (disk_space_left_for_history(retention) < 0) {
-            delete_chapter(retention, retention->oldest, LOG_WARN, CHAPTERS_NO_SPACE);
+            delete_chapter(retention, retention->oldest, LOG_WARN,
+                           CHAPTERS_NO_SPACE);
         } else {
             break;
         }
@@ -503,9 +523,10 @@ static void enforce_size_limits(struct retention *retention)
         retention->tree_bytes_max = tree_bytes / 4 * 3;
     }
     retention->pause_reason = tree_bytes > retention->tree_bytes_max ? TOO_LARGE
-                   : retention->oldest == NULL && disk_space_left_for_history(retention) < 0
-                       ? CHAPTERS_NO_SPACE
-                       : NULL;
+                              : retention->oldest == NULL &&
+                                      disk_space_left_for_history(retention) < 0
+                                  ? CHAPTERS_NO_SPACE
+                                  : NULL;
     atomic_store(&retention->store->on, retention->pause_reason == NULL);
 }
 
@@ -516,7 +537,8 @@ static uint64_t target_chapter_size(const struct retention *retention)
     int64_t spare = disk_space_left_for_history(retention);
     uint64_t capacity = retention->bytes + (spare > 0 ? (uint64_t)spare : 0);
     uint64_t share =
-        (capacity < retention->bytes_max ? capacity : retention->bytes_max) / LOG_SHARE;
+        (capacity < retention->bytes_max ? capacity : retention->bytes_max) /
+        LOG_SHARE;
     uint64_t bytes = atomic_load(&retention->store->tree_bytes);
     uint64_t least = retention->store->segment_size / SEGMENT_CHAPTERS;
 
@@ -526,12 +548,14 @@ static uint64_t target_chapter_size(const struct retention *retention)
 
 /* Returns true if the current chapter is large or old enough to begin a new
  * one. */
-static bool chapter_is_full(const struct retention *retention, const struct chapter *live)
+static bool chapter_is_full(const struct retention *retention,
+                            const struct chapter *live)
 {
     return live->bytes > retention->bytes_max ||
            live->log_bytes >= atomic_load(&retention->store->chapter_bytes) ||
-           (retention->age_ms_max > 0 && retention->now.wall_ms - live->head.began_ms >
-                                         retention->age_ms_max / AGE_SHARE);
+           (retention->age_ms_max > 0 &&
+            retention->now.wall_ms - live->head.began_ms >
+                retention->age_ms_max / AGE_SHARE);
 }
 
 /* Returns the lowest acceptable base zxid for a new chapter. After a gap, any
@@ -555,17 +579,20 @@ static void request_chapter_if_due(struct retention *retention)
     const struct chapter *live = retention_current_chapter(retention);
     uint64_t none = 0;
 
-    if (retention->pause_reason != NULL || atomic_load(&retention->store->wanted) != 0 ||
+    if (retention->pause_reason != NULL ||
+        atomic_load(&retention->store->wanted) != 0 ||
         atomic_load(&retention->store->additions) != retention->additions ||
-        (live != NULL &&
-         (retention->now.zxid <= live->head.base || !chapter_is_full(retention, live))) ||
+        (live != NULL && (retention->now.zxid <= live->head.base ||
+                          !chapter_is_full(retention, live))) ||
         (atomic_load(&retention->store->failure) != NULL &&
-         retention->now.monotonic_ms - retention->requested_ms < REQUEST_RETRY_MS)) {
+         retention->now.monotonic_ms - retention->requested_ms <
+             REQUEST_RETRY_MS)) {
         return;
     }
     retention->requested_ms = retention->now.monotonic_ms;
-    (void)atomic_compare_exchange_strong(&retention->store->wanted, &none,
-                                         1 + min_base_for_new_chapter(retention));
+    (void)atomic_compare_exchange_strong(
+        &retention->store->wanted, &none,
+        1 + min_base_for_new_chapter(retention));
 }
 
 void retention_enforce(struct retention *retention)
@@ -578,7 +605,8 @@ void retention_enforce(struct retention *retention)
     }
     end_at_lost_segments(retention);
     delete_outdated_chapters(retention);
-    if (retention->checked_ms != 0 && now_ms - retention->checked_ms < CHECK_MS) {
+    if (retention->checked_ms != 0 &&
+        now_ms - retention->checked_ms < CHECK_MS) {
         if (retention_current_chapter(retention) == NULL) {
             request_chapter_if_due(retention);
         }
@@ -592,7 +620,8 @@ void retention_enforce(struct retention *retention)
     if (retention->changed) {
         measure_disk_usage(retention);
     }
-    atomic_store(&retention->store->chapter_bytes, target_chapter_size(retention));
+    atomic_store(&retention->store->chapter_bytes,
+                 target_chapter_size(retention));
     request_chapter_if_due(retention);
     log_pause_or_resume(retention);
     retention->checked_ms = now_ms;

@@ -33,12 +33,14 @@ struct retention {
     /* The reason why the history is paused, or NULL if it is not. */
     const char *pause_reason;
     const char *logged; /* The reason in the last history_paused event. */
-    /* Chapters with an earlier base are deleted. See retention_delete_before(). */
+    /* Chapters with an earlier base are deleted. See retention_delete_before().
+     */
     zxid_t base_min;
     uint64_t removals; /* The last seen value of store->removals. */
 };
 
-void retention_init(struct retention *retention, const struct history_options *options);
+void retention_init(struct retention *retention,
+                    const struct history_options *options);
 void retention_finish(struct retention *retention);
 /* Updates the current zxid and time, and adds any chapters that the store has
  * created. */
@@ -62,6 +64,6 @@ const char *retention_pause_reason(const struct retention *retention);
 /* Describes each chapter in `chapters`, which must have space for
  * HISTORY_CHAPTERS_MAX elements. Returns the number of chapters. */
 size_t retention_describe_chapters(const struct retention *retention,
-                      struct zk_history_chapter *chapters);
+                                   struct zk_history_chapter *chapters);
 
 #endif

@@ -29,7 +29,8 @@ static int compare_segments(const void *a, const void *b)
 
 static bool list_segments_in_dir(struct segments *segments, bool retained)
 {
-    DIR *listing = opendir(retained ? segments->retained_dir : segments->live_dir);
+    DIR *listing =
+        opendir(retained ? segments->retained_dir : segments->live_dir);
     bool listed = listing != NULL || errno == ENOENT;
     struct known_segment found = {.retained = retained};
     const char *name;
@@ -51,14 +52,16 @@ static int list_all_segments(struct segments *segments)
 {
     size_t count = 1;
 
-    if (!list_segments_in_dir(segments, false) || !list_segments_in_dir(segments, true)) {
+    if (!list_segments_in_dir(segments, false) ||
+        !list_segments_in_dir(segments, true)) {
         segments->count = 0;
         return ERR_IO;
     }
     if (segments->count == 0) {
         return 0;
     }
-    qsort(segments->items, segments->count, sizeof(*segments->items), compare_segments);
+    qsort(segments->items, segments->count, sizeof(*segments->items),
+          compare_segments);
     for (size_t i = 1; i < segments->count; i++) {
         const struct known_segment *last = &segments->items[count - 1];
 
@@ -82,7 +85,8 @@ int segments_list(struct segments *segments)
     err = list_all_segments(segments);
     for (size_t i = 0; i < segments->count && old_count > 0; i++) {
         const struct known_segment *same =
-            bsearch(&segments->items[i], old, old_count, sizeof(*old), compare_segments);
+            bsearch(&segments->items[i], old, old_count, sizeof(*old),
+                    compare_segments);
 
         segments->items[i].erased = same != NULL ? same->erased : 0;
     }
@@ -96,7 +100,7 @@ void segments_finish(struct segments *segments)
 }
 
 size_t segments_count_after(const struct segments *segments,
-                      const struct chapter_head *head, zxid_t zxid)
+                            const struct chapter_head *head, zxid_t zxid)
 {
     size_t count = 0;
 
@@ -130,8 +134,9 @@ int segments_open(const struct segments *segments, uint32_t generation,
     return fd;
 }
 
-void segment_reader_init(struct segment_reader *reader, struct segments *segments,
-                 const struct chapter_head *head, zxid_t zxid)
+void segment_reader_init(struct segment_reader *reader,
+                         struct segments *segments,
+                         const struct chapter_head *head, zxid_t zxid)
 {
     *reader = (struct segment_reader){
         .segments = segments, .head = head, .walk.fd = -1, .last = zxid};
@@ -158,11 +163,13 @@ int segment_reader_open(struct segment_reader *reader, zxid_t first)
         return file_size(walk->fs, walk->fd, walk->path, &walk->end);
     }
     return errno == ENOENT
-               ? store_fs_report_corruption(walk->fs, walk->path, 0, "it is missing")
+               ? store_fs_report_corruption(walk->fs, walk->path, 0,
+                                            "it is missing")
                : store_fs_report_errno(walk->fs, "open", walk->path);
 }
 
-int segment_reader_resume(struct segment_reader *reader, const struct log_resume_point *location)
+int segment_reader_resume(struct segment_reader *reader,
+                          const struct log_resume_point *location)
 {
     struct log_walk *walk = &reader->walk;
     uint8_t crc[4] = {0};
@@ -173,8 +180,8 @@ int segment_reader_resume(struct segment_reader *reader, const struct log_resume
         err = file_read(walk->fs, walk->fd, walk->path, crc, sizeof(crc),
                         location->record_offset, &len);
     }
-    if (err == 0 &&
-        (location->offset > walk->end || bytes_load32(crc) != location->chain)) {
+    if (err == 0 && (location->offset > walk->end ||
+                     bytes_load32(crc) != location->chain)) {
         err = ERR_CORRUPT;
     }
     walk->offset = location->offset;
@@ -204,9 +211,10 @@ static int open_next_segment(struct segment_reader *reader)
             best = segment->first;
         }
     }
-    return best != 0 ? segment_reader_open(reader, best)
-                     : store_fs_report_corruption(&reader->fs, segments->retained_dir, 0,
-                                     "the end of the log is missing");
+    return best != 0
+               ? segment_reader_open(reader, best)
+               : store_fs_report_corruption(&reader->fs, segments->retained_dir,
+                                            0, "the end of the log is missing");
 }
 
 int segment_reader_next(struct segment_reader *reader)
@@ -221,8 +229,9 @@ int segment_reader_next(struct segment_reader *reader)
 
         if (item == LOG_RECORD && walk->zxid > reader->last) {
             if (before != reader->last) {
-                return store_fs_report_corruption(walk->fs, walk->path, walk->item,
-                                     "records before this one are missing");
+                return store_fs_report_corruption(
+                    walk->fs, walk->path, walk->item,
+                    "records before this one are missing");
             }
             reader->last = walk->zxid;
             return 0;
@@ -241,13 +250,14 @@ int segment_reader_next(struct segment_reader *reader)
     return err;
 }
 
-struct log_resume_point segment_reader_position(const struct segment_reader *reader)
+struct log_resume_point
+segment_reader_position(const struct segment_reader *reader)
 {
     return (struct log_resume_point){.segment = reader->segment,
-                              .record_offset = reader->walk.item,
-                              .offset = reader->walk.offset,
-                              .batch = reader->walk.number,
-                              .chain = reader->walk.chain};
+                                     .record_offset = reader->walk.item,
+                                     .offset = reader->walk.offset,
+                                     .batch = reader->walk.number,
+                                     .chain = reader->walk.chain};
 }
 
 zxid_t segment_reader_last_committed(struct segment_reader *reader)

@@ -32,7 +32,7 @@ void segments_finish(struct segments *segments);
 /* Returns the number of segments in the chapter's log generation that may
  * contain records after zxid. */
 size_t segments_count_after(const struct segments *segments,
-                      const struct chapter_head *head, zxid_t zxid);
+                            const struct chapter_head *head, zxid_t zxid);
 /* Opens a segment in either the history's or the active log's directory, and
  * writes its path to `path`. Returns the file descriptor, or -1 with errno
  * set. */
@@ -43,7 +43,7 @@ int segments_open(const struct segments *segments, uint32_t generation,
 struct segment_reader {
     struct segments *segments;
     const struct chapter_head *head;
-    struct store_fs fs; /* Holds the error message after a failure. */
+    struct store_fs fs;   /* Holds the error message after a failure. */
     struct log_walk walk; /* Holds the current record. */
     char path[STORE_PATH_SIZE];
     /* The zxid in the open segment's name, or 0 if none is open. */
@@ -52,17 +52,20 @@ struct segment_reader {
 };
 
 /* Initializes a reader that starts with the first record after zxid. */
-void segment_reader_init(struct segment_reader *reader, struct segments *segments,
-                 const struct chapter_head *head, zxid_t zxid);
+void segment_reader_init(struct segment_reader *reader,
+                         struct segments *segments,
+                         const struct chapter_head *head, zxid_t zxid);
 void segment_reader_finish(struct segment_reader *reader);
-/* Moves the reader directly to a position saved by segment_reader_position(), which avoids
- * searching for the next record. Returns ERR_CORRUPT if the preceding record is
- * no longer at that position, or ERR_IO. */
-int segment_reader_resume(struct segment_reader *reader, const struct log_resume_point *location);
+/* Moves the reader directly to a position saved by segment_reader_position(),
+ * which avoids searching for the next record. Returns ERR_CORRUPT if the
+ * preceding record is no longer at that position, or ERR_IO. */
+int segment_reader_resume(struct segment_reader *reader,
+                          const struct log_resume_point *location);
 /* Reads the next record, which the caller must know to be durable. Returns
  * ERR_CORRUPT if the record is missing or corrupt, or ERR_IO. */
 int segment_reader_next(struct segment_reader *reader);
-struct log_resume_point segment_reader_position(const struct segment_reader *reader);
+struct log_resume_point
+segment_reader_position(const struct segment_reader *reader);
 /* Returns the highest zxid that the log's batch headers record as committed.
  * Used for a log that a snapshot has replaced. */
 zxid_t segment_reader_last_committed(struct segment_reader *reader);

@@ -57,7 +57,8 @@ static size_t subscriber_memory_size(const struct subscriber *subscriber)
            subscriber->path->link.key.bytes.len;
 }
 
-static void remove_subscriber(struct subscribers *subscribers, struct subscriber *subscriber)
+static void remove_subscriber(struct subscribers *subscribers,
+                              struct subscriber *subscriber)
 {
     subscribers->bytes -= subscriber_memory_size(subscriber);
     if (--subscriber->path->subscribers == 0) {
@@ -71,15 +72,16 @@ static void remove_subscriber(struct subscribers *subscribers, struct subscriber
 void subscribers_finish(struct subscribers *subscribers)
 {
     while (map_count(&subscribers->by_key) > 0) {
-        remove_subscriber(subscribers, subscriber_from_link(map_first(&subscribers->by_key)));
+        remove_subscriber(
+            subscribers, subscriber_from_link(map_first(&subscribers->by_key)));
     }
     map_finish(&subscribers->by_key);
     map_finish(&subscribers->paths);
     buf_finish(&subscribers->key);
 }
 
-static struct subscribed_path *find_subscribed_path(const struct subscribers *subscribers,
-                                       struct slice path)
+static struct subscribed_path *
+find_subscribed_path(const struct subscribers *subscribers, struct slice path)
 {
     struct map_link *link = map_find_bytes(&subscribers->paths, path);
 
@@ -97,7 +99,8 @@ void subscribers_record_change(void *arg, struct slice path, zxid_t zxid)
         subscribers->all_changed = zxid;
     }
     while (path.len > 0 && map_count(&subscribers->paths) > 0) {
-        struct subscribed_path *subscribed = find_subscribed_path(subscribers, path);
+        struct subscribed_path *subscribed =
+            find_subscribed_path(subscribers, path);
 
         if (subscribed != NULL && zxid > subscribed->changed) {
             subscribed->changed = zxid;
@@ -109,7 +112,7 @@ void subscribers_record_change(void *arg, struct slice path, zxid_t zxid)
 /* Returns the subscriber with the query's connection, depth and path, or NULL.
  * Leaves the lookup key in the `key` buffer for reuse. */
 static struct subscriber *find_subscriber(struct subscribers *subscribers,
-                             const struct query_context *query)
+                                          const struct query_context *query)
 {
     uint8_t *prefix;
 
@@ -124,19 +127,21 @@ static struct subscriber *find_subscriber(struct subscribers *subscribers,
 
 /* Detects a change of credentials by comparing the number of identities, which
  * is sufficient because a connection can only gain identities. */
-zxid_t subscribers_unchanged_until(struct subscribers *subscribers, const struct query_context *query)
+zxid_t subscribers_unchanged_until(struct subscribers *subscribers,
+                                   const struct query_context *query)
 {
     const struct subscriber *subscriber = find_subscriber(subscribers, query);
 
     return subscriber != NULL && subscriber->from == query->request.zxid &&
                    (query->request.options & ZK_HISTORY_BY_TIME) == 0 &&
-                   subscriber->question.auth_count == query->question->auth_count
+                   subscriber->question.auth_count ==
+                       query->question->auth_count
                ? subscriber->quiet
                : 0;
 }
 
 static void build_probe_query(struct subscriber *subscriber,
-                          const struct query_context *query)
+                              const struct query_context *query)
 {
     struct client_request request = {.op = ZK_OP_HISTORY,
                                      .history = {.question = ZK_HISTORY_CHANGES,
@@ -151,13 +156,15 @@ static void build_probe_query(struct subscriber *subscriber,
     question.frame = slice_after(buf_bytes(&frame), sizeof(int32_t));
     /* The authors of changes are not needed here. */
     question.administers = false;
-    subscriber->question = history_client_query_copy(&question, subscriber->arena);
+    subscriber->question =
+        history_client_query_copy(&question, subscriber->arena);
     buf_finish(&frame);
 }
 
 /* Merges two subscriptions that have the same connection and path but different
  * zxids. The client is then notified of changes after the earlier zxid. */
-bool subscribers_add(struct subscribers *subscribers, const struct query_context *query)
+bool subscribers_add(struct subscribers *subscribers,
+                     const struct query_context *query)
 {
     struct subscriber *subscriber = find_subscriber(subscribers, query);
     struct slice path = query->request.path;
@@ -186,13 +193,13 @@ bool subscribers_add(struct subscribers *subscribers, const struct query_context
     subscribed->subscribers++;
     arena = arena_create(ARENA_SIZE);
     subscriber = ARENA_NEW(arena, struct subscriber, 1);
-    *subscriber = (struct subscriber){.arena = arena,
-                                  .path = subscribed,
-                                  .from = from,
-                                  .quiet = from,
-                                  .expires_ms =
-                                      query->sources->retention.now.monotonic_ms +
-                                      ZK_HISTORY_WATCH_MS};
+    *subscriber = (struct subscriber){
+        .arena = arena,
+        .path = subscribed,
+        .from = from,
+        .quiet = from,
+        .expires_ms =
+            query->sources->retention.now.monotonic_ms + ZK_HISTORY_WATCH_MS};
     build_probe_query(subscriber, query);
     map_add_bytes(&subscribers->by_key, &subscriber->link,
                   arena_copy(arena, buf_bytes(&subscribers->key)));
@@ -203,8 +210,9 @@ bool subscribers_add(struct subscribers *subscribers, const struct query_context
 /* Returns true if the subscriber may have unread changes. Errors also return
  * true, so that the client's next query reports them. */
 static bool has_unread_changes(const struct subscribers *subscribers,
-                     struct subscriber *subscriber, struct query_sources *sources,
-                     const struct chapter *live, size_t *steps)
+                               struct subscriber *subscriber,
+                               struct query_sources *sources,
+                               const struct chapter *live, size_t *steps)
 {
     struct query_context query;
     bool has_changes;
@@ -222,12 +230,13 @@ static bool has_unread_changes(const struct subscribers *subscribers,
         query_answer_changes(&query, subscriber->quiet);
     }
     query_check_indexes(&query);
-    has_changes = query.err != 0 || query.response.entries_count > 0 ||
-           query.response.outcome != ZK_HISTORY_ANSWERED ||
-           /* Notify the client if the page stopped in the middle of a
-            * transaction, because only the client can resume from there. */
-           (!slice_is_absent(query.response.next) &&
-            query.response.zxid <= subscriber->quiet);
+    has_changes =
+        query.err != 0 || query.response.entries_count > 0 ||
+        query.response.outcome != ZK_HISTORY_ANSWERED ||
+        /* Notify the client if the page stopped in the middle of a
+         * transaction, because only the client can resume from there. */
+        (!slice_is_absent(query.response.next) &&
+         query.response.zxid <= subscriber->quiet);
     subscriber->quiet = has_changes ? subscriber->quiet : query.response.zxid;
     *steps += STEPS_PER_FEED +
               max_size(query.steps, (size_t)(query.work / WORK_PER_STEP));
@@ -235,8 +244,9 @@ static bool has_unread_changes(const struct subscribers *subscribers,
     return has_changes;
 }
 
-bool subscribers_notify(struct subscribers *subscribers, struct query_sources *sources,
-                    history_notify_fn *notify, void *arg)
+bool subscribers_notify(struct subscribers *subscribers,
+                        struct query_sources *sources,
+                        history_notify_fn *notify, void *arg)
 {
     struct retention *retention = &sources->retention;
     struct map_link *link = map_first(&subscribers->by_key);
@@ -262,15 +272,17 @@ bool subscribers_notify(struct subscribers *subscribers, struct query_sources *s
             retention->changed = true;
         }
         if (live != NULL) {
-            int err = chapter_update_index(live, retention->now.zxid, &sources->indexing);
+            int err = chapter_update_index(live, retention->now.zxid,
+                                           &sources->indexing);
 
             live = err == 0 ? retention_current_chapter(retention) : NULL;
         }
-        subscriber->notified = live == NULL ||
-                         has_unread_changes(subscribers, subscriber, sources, live, &steps);
+        subscriber->notified =
+            live == NULL ||
+            has_unread_changes(subscribers, subscriber, sources, live, &steps);
         if (subscriber->notified) {
             notify(arg, subscriber->question.conn_id,
-                 subscriber->path->link.key.bytes);
+                   subscriber->path->link.key.bytes);
         }
         waits = waits || !subscriber->notified;
     }

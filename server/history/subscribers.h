@@ -31,12 +31,14 @@ void subscribers_record_change(void *arg, struct slice path, zxid_t zxid);
 /* If the query repeats the query of a waiting subscriber, returns the zxid up
  * to which there is known to be nothing to report. Otherwise returns 0. */
 zxid_t subscribers_unchanged_until(struct subscribers *subscribers,
-                       const struct query_context *query);
+                                   const struct query_context *query);
 /* Subscribes the client of a query that has reached the last page of the feed.
  * Returns false if there are too many subscribers. */
-bool subscribers_add(struct subscribers *subscribers, const struct query_context *query);
+bool subscribers_add(struct subscribers *subscribers,
+                     const struct query_context *query);
 /* Implements history_notify_subscribers(). */
-bool subscribers_notify(struct subscribers *subscribers, struct query_sources *sources,
-                    history_notify_fn *notify, void *arg);
+bool subscribers_notify(struct subscribers *subscribers,
+                        struct query_sources *sources,
+                        history_notify_fn *notify, void *arg);
 
 #endif

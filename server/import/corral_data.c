@@ -23,7 +23,8 @@ struct store_reader {
     char *text;
 };
 
-static int report_corruption(const struct store_reader *reader, const char *what)
+static int report_corruption(const struct store_reader *reader,
+                             const char *what)
 {
     const char *why = store_failure(reader->store);
 
@@ -32,7 +33,8 @@ static int report_corruption(const struct store_reader *reader, const char *what
     return ERR_CORRUPT;
 }
 
-static int load_entry(struct store_reader *reader, const struct record_entry *entry)
+static int load_entry(struct store_reader *reader,
+                      const struct record_entry *entry)
 {
     struct session_record session;
     struct znode_record znode;
@@ -69,7 +71,8 @@ static int load_records(struct store_reader *reader, struct slice list)
                   tree_count(reader->loaded->tree), "znodes");
     return err == ERR_NOT_FOUND
                ? 0
-               : report_corruption(reader, "the checkpoint has a damaged record");
+               : report_corruption(reader,
+                                   "the checkpoint has a damaged record");
 }
 
 static int read_checkpoint(struct store_reader *reader)
@@ -96,12 +99,14 @@ static int read_checkpoint(struct store_reader *reader)
     if (err == 0 && loaded->zxid != 0 &&
         (reader->marker.tree_digest != tree_digest(loaded->tree) ||
          reader->marker.session_digest != session_digest(loaded->sessions))) {
-        err = report_corruption(reader, "the checkpoint is damaged: its digests differ");
+        err = report_corruption(
+            reader, "the checkpoint is damaged: its digests differ");
     }
     return err;
 }
 
-static int apply_txn(struct store_reader *reader, zxid_t zxid, struct slice payload)
+static int apply_txn(struct store_reader *reader, zxid_t zxid,
+                     struct slice payload)
 {
     struct loaded_data *loaded = reader->loaded;
     struct apply_result result;
@@ -142,8 +147,9 @@ static int apply_records(struct store_reader *reader, struct slice list)
             break;
         }
     }
-    return err == ERR_NOT_FOUND ? 0
-                                : report_corruption(reader, "the log has a damaged record");
+    return err == ERR_NOT_FOUND
+               ? 0
+               : report_corruption(reader, "the log has a damaged record");
 }
 
 static int read_log(struct store_reader *reader)
@@ -186,8 +192,8 @@ static int load_store(struct store_reader *reader)
     return err;
 }
 
-int load_corral_data(const struct import_location *location, struct loaded_data *loaded,
-                     char text[APACHE_TEXT_SIZE])
+int load_corral_data(const struct import_location *location,
+                     struct loaded_data *loaded, char text[APACHE_TEXT_SIZE])
 {
     const struct store_options options = {
         .data_dir = location->data_dir,

@@ -11,8 +11,8 @@ struct store;
  * ERR_NOT_FOUND if there is no data, ERR_BUSY if a server is using it, or
  * another error from store_open(), and writes the reason to text. The caller
  * must release loaded with load_finish(). */
-int load_corral_data(const struct import_location *location, struct loaded_data *loaded,
-                     char text[APACHE_TEXT_SIZE]);
+int load_corral_data(const struct import_location *location,
+                     struct loaded_data *loaded, char text[APACHE_TEXT_SIZE]);
 /* Returns true if the open store contains any user-created znode. A store that
  * is unreadable or larger than 1 MB is assumed to contain one. No other
  * operation may run on the store during the call. */

@@ -172,7 +172,7 @@ static bool has_other_myid(const char *path, uint32_t server)
 }
 
 static int write_myid(struct export_state *state, const char *dir,
-                    uint32_t server)
+                      uint32_t server)
 {
     char *path;
     FILE *file;
@@ -229,7 +229,7 @@ static int sync_dir(struct export_state *state, const char *dir)
  * Creates version-2 only after the snapshot is complete, so that a killed
  * export can be repeated. */
 static int write_zookeeper_data_dir(struct export_state *state, const char *dir,
-                       uint32_t server, char **snapshot)
+                                    uint32_t server, char **snapshot)
 {
     char *unfinished = text_printf("%s/snapshot.unfinished", dir);
     char *below = text_printf("%s/version-2", dir);
@@ -237,8 +237,7 @@ static int write_zookeeper_data_dir(struct export_state *state, const char *dir,
     char *path;
     int err = 0;
 
-    (void)snprintf(name, sizeof(name), "snapshot.%" PRIx64,
-                   state->loaded.zxid);
+    (void)snprintf(name, sizeof(name), "snapshot.%" PRIx64, state->loaded.zxid);
     path = text_printf("%s/%s", below, name);
     if (access(below, F_OK) == 0) {
         (void)snprintf(state->text, sizeof(state->text),
@@ -293,7 +292,8 @@ static int write_all_data_dirs(struct export_state *state)
         dir = text_printf("%s/%s", options->to, number);
         err = make_dir(state, dir);
         if (err == 0) {
-            err = write_zookeeper_data_dir(state, dir, options->voters[i], &snapshot);
+            err = write_zookeeper_data_dir(state, dir, options->voters[i],
+                                           &snapshot);
         }
         mem_free(dir);
     }

@@ -37,7 +37,7 @@ void import_print_fences(const struct tree *tree, const char *server)
 }
 
 void import_print_stored_fences(const struct import_location *location,
-                            const char *server)
+                                const char *server)
 {
     char why[APACHE_TEXT_SIZE];
     struct loaded_data loaded = {0};

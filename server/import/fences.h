@@ -14,6 +14,6 @@ void import_print_fences(const struct tree *tree, const char *server);
 /* Works like import_print_fences() on the data of a stopped server. Prints
  * nothing if the data cannot be read. */
 void import_print_stored_fences(const struct import_location *location,
-                            const char *server);
+                                const char *server);
 
 #endif

@@ -53,8 +53,8 @@ static bool same_file(const char *left, const char *right)
  * Corral often reuses ZooKeeper's zoo.cfg. Fails if both directories contain
  * different logs. */
 static int find_logs_in_log_dir(const struct import_options *options,
-                             struct apache_directory *directory,
-                             char text[APACHE_TEXT_SIZE])
+                                struct apache_directory *directory,
+                                char text[APACHE_TEXT_SIZE])
 {
     struct apache_directory other;
     int err =
@@ -84,8 +84,8 @@ static int find_logs_in_log_dir(const struct import_options *options,
 /* Lists ZooKeeper's snapshots and logs. The caller must release directory only
  * if this function succeeds. */
 static int list_zookeeper_files(const struct import_options *options,
-                          struct apache_directory *directory,
-                          char text[APACHE_TEXT_SIZE])
+                                struct apache_directory *directory,
+                                char text[APACHE_TEXT_SIZE])
 {
     bool none =
         options->from_log != NULL && strcmp(options->from_log, "none") == 0;
@@ -119,7 +119,8 @@ static int list_zookeeper_files(const struct import_options *options,
 /* Fails if any znode is larger than data_max, because no client could read it
  * or back it up. */
 static int check_znode_sizes(const struct import_options *options,
-                       const struct loaded_data *loaded, char text[APACHE_TEXT_SIZE])
+                             const struct loaded_data *loaded,
+                             char text[APACHE_TEXT_SIZE])
 {
     const struct znode *root = tree_find(loaded->tree, SLICE_LITERAL("/"));
 
@@ -156,7 +157,8 @@ void import_print_time(const char *before, int64_t time_ms)
     }
 }
 
-static struct znode_counts count_special_znodes(const struct loaded_data *loaded)
+static struct znode_counts
+count_special_znodes(const struct loaded_data *loaded)
 {
     const struct znode *root = tree_find(loaded->tree, SLICE_LITERAL("/"));
     struct znode_counts counts = {0};
@@ -210,7 +212,7 @@ static void print_import_summary(const struct loaded_data *loaded)
  * to the same counter in epoch 1. The znodes keep their zxids. */
 static struct save_options
 make_save_options(const struct import_options *options,
-                const struct apache_directory *directory, zxid_t zxid)
+                  const struct apache_directory *directory, zxid_t zxid)
 {
     struct save_options how = {
         .data_dir = options->to.data_dir,
@@ -231,8 +233,9 @@ make_save_options(const struct import_options *options,
 }
 
 static int load_and_save(const struct import_options *options,
-                      const struct apache_directory *directory,
-                      struct loaded_data *loaded, char text[APACHE_TEXT_SIZE])
+                         const struct apache_directory *directory,
+                         struct loaded_data *loaded,
+                         char text[APACHE_TEXT_SIZE])
 {
     struct save_options how;
     int err = load_zookeeper_data(directory, loaded, text);
@@ -269,11 +272,13 @@ int import_run(const struct import_options *options)
     int err;
 
     if (!options->check && !import_was_interrupted(to->data_dir) &&
-        (store_exists_in_dir(to->data_dir) || store_exists_in_dir(to->log_dir))) {
+        (store_exists_in_dir(to->data_dir) ||
+         store_exists_in_dir(to->log_dir))) {
         (void)snprintf(text, sizeof(text),
                        "%s has data of Corral's, which an import never "
                        "replaces: give another dataDir, or move them away",
-                       store_exists_in_dir(to->data_dir) ? to->data_dir : to->log_dir);
+                       store_exists_in_dir(to->data_dir) ? to->data_dir
+                                                         : to->log_dir);
         return report_failure(text);
     }
     if (list_zookeeper_files(options, &directory, text) != 0) {

@@ -30,7 +30,8 @@ static void reset_for_load(struct loaded_data *loaded)
     session_load_begin(loaded->sessions);
 }
 
-static int load_snapshot_item(struct load_state *state, const struct apache_item *item)
+static int load_snapshot_item(struct load_state *state,
+                              const struct apache_item *item)
 {
     struct loaded_data *loaded = state->loaded;
 
@@ -104,8 +105,8 @@ static int load_snapshot(struct load_state *state,
 /* Loads the newest valid snapshot. The very newest is often incomplete, because
  * ZooKeeper was still writing it when it stopped. */
 static int load_newest_snapshot(struct load_state *state,
-                       const struct apache_directory *directory,
-                       char text[APACHE_TEXT_SIZE])
+                                const struct apache_directory *directory,
+                                char text[APACHE_TEXT_SIZE])
 {
     struct loaded_data *loaded = state->loaded;
 
@@ -198,8 +199,8 @@ static int replay_logs(struct load_state *state,
  * snapshot was skipped as corrupt. The exception is a new leader's snapshot,
  * which can be named after an epoch that has no transactions yet. */
 static int check_logs_complete(const struct loaded_data *loaded,
-                     const struct apache_directory *directory,
-                     char text[APACHE_TEXT_SIZE])
+                               const struct apache_directory *directory,
+                               char text[APACHE_TEXT_SIZE])
 {
     zxid_t newest =
         directory->snapshots_count > 0 ? directory->snapshots[0].zxid : 0;
@@ -252,7 +253,8 @@ static int check_tree(struct load_state *state, char text[APACHE_TEXT_SIZE])
 
         tree_record(loaded->tree, node, &path, &record);
         sum += apache_znode_digest(&record);
-        if (has_missing_acl(&record) || is_modified_after(&record, loaded->zxid)) {
+        if (has_missing_acl(&record) ||
+            is_modified_after(&record, loaded->zxid)) {
             (void)snprintf(text, APACHE_TEXT_SIZE,
                            "%s has changes behind 0x%" PRIx64
                            ", where the logs end: a log is missing",
@@ -290,7 +292,7 @@ static void close_dead_sessions(struct load_state *state)
 }
 
 int load_zookeeper_data(const struct apache_directory *directory,
-                   struct loaded_data *loaded, char text[APACHE_TEXT_SIZE])
+                        struct loaded_data *loaded, char text[APACHE_TEXT_SIZE])
 {
     struct load_state state = {.loaded = loaded};
     int err;

@@ -26,7 +26,8 @@ struct loaded_data {
  * failure, returns ERR_IO or ERR_MALFORMED and writes the reason to text. The
  * caller must always release loaded with load_finish(). */
 int load_zookeeper_data(const struct apache_directory *directory,
-                   struct loaded_data *loaded, char text[APACHE_TEXT_SIZE]);
+                        struct loaded_data *loaded,
+                        char text[APACHE_TEXT_SIZE]);
 void load_finish(struct loaded_data *loaded); /* accepts a zeroed structure */
 
 #endif

@@ -270,8 +270,9 @@ static int check_no_foreign_files(struct save_state *state)
         (void)snprintf(path, sizeof(path), "%s", state->dir);
         found = !store_owns_directory(state->dir);
     } else {
-        found = store_find_foreign_file(options->data_dir, path, sizeof(path)) ||
-                store_find_foreign_file(options->log_dir, path, sizeof(path));
+        found =
+            store_find_foreign_file(options->data_dir, path, sizeof(path)) ||
+            store_find_foreign_file(options->log_dir, path, sizeof(path));
     }
     if (found) {
         (void)snprintf(state->text, APACHE_TEXT_SIZE,
@@ -282,11 +283,13 @@ static int check_no_foreign_files(struct save_state *state)
 
 /* The parameter `text` cannot be const, because errors are written to it
  * through the saving state. */
-int save_data_dir(const struct loaded_data *loaded, const struct save_options *options,
-         /* NOLINTNEXTLINE(readability-non-const-parameter) */
-         char text[APACHE_TEXT_SIZE])
+int save_data_dir(const struct loaded_data *loaded,
+                  const struct save_options *options,
+                  /* NOLINTNEXTLINE(readability-non-const-parameter) */
+                  char text[APACHE_TEXT_SIZE])
 {
-    struct save_state state = {.loaded = loaded, .options = options, .text = text};
+    struct save_state state = {
+        .loaded = loaded, .options = options, .text = text};
     int err;
 
     if (mkdir(options->data_dir, 0777) != 0 && errno != EEXIST) {

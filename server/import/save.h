@@ -17,7 +17,8 @@ struct save_options {
 /* Writes the data directory, after removing any files left by an interrupted
  * import. On failure, leaves no new files, writes the reason to text, and
  * returns ERR_IO, or ERR_BUSY if another import is running. */
-int save_data_dir(const struct loaded_data *loaded, const struct save_options *options,
-         char text[APACHE_TEXT_SIZE]);
+int save_data_dir(const struct loaded_data *loaded,
+                  const struct save_options *options,
+                  char text[APACHE_TEXT_SIZE]);
 
 #endif

@@ -23,7 +23,7 @@ void audit_write_record(struct slice fields);
  * "serverStart". Does nothing if auditing is disabled. */
 void audit_write_server_event(const char *operation, const char *result);
 void audit_reopen(void);
-void audit_flush(void);    /* call before the process exits */
+void audit_flush(void);          /* call before the process exits */
 uint64_t audit_lost_count(void); /* counts the lines missing from the file */
 
 #endif

@@ -10,9 +10,9 @@
 static void on_libevent_message(int severity, const char *text)
 {
     log_single_field(severity == EVENT_LOG_ERR    ? LOG_ERROR
-            : severity == EVENT_LOG_WARN ? LOG_WARN
-                                         : LOG_DEBUG,
-            "libevent", "text", text);
+                     : severity == EVENT_LOG_WARN ? LOG_WARN
+                                                  : LOG_DEBUG,
+                     "libevent", "text", text);
 }
 
 /* Aborts on a fatal libevent error. By default libevent would call exit(),

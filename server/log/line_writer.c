@@ -19,8 +19,10 @@
 #include "store/owner.h"
 
 #define QUEUE_SIZE ((size_t)1 << 20)
-#define POLL_INTERVAL_MS 1000 /* polling interval for reporting dropped lines */
-#define FLUSH_TIMEOUT_MS 2000 /* a flush fails after this long without progress */
+#define POLL_INTERVAL_MS 1000 /* polling interval for reporting dropped lines \
+                               */
+#define FLUSH_TIMEOUT_MS \
+    2000 /* a flush fails after this long without progress */
 #define FILE_MODE 0640
 
 /* Opens or reopens the file. The open is non-blocking, so that a named pipe
@@ -284,7 +286,8 @@ void line_writer_flush(struct line_writer *writer, const char *text, size_t len)
     }
     round = atomic_fetch_add(&writer->flush_requested, 1) + 1;
     (void)sem_post(&writer->wake); /* cannot fail */
-    while (atomic_load(&writer->flush_completed) < round && now_ms() < until_ms) {
+    while (atomic_load(&writer->flush_completed) < round &&
+           now_ms() < until_ms) {
         (void)nanosleep(&some, NULL); /* a shorter sleep is harmless */
         if (atomic_load(&writer->progress) != progress) {
             progress = atomic_load(&writer->progress);

@@ -42,7 +42,8 @@ struct line_writer {
     atomic_bool started;
     atomic_int tid;
     atomic_bool reopen;
-    atomic_uint_fast64_t flush_requested, flush_completed; /* sequence numbers of flush requests */
+    atomic_uint_fast64_t flush_requested,
+        flush_completed; /* sequence numbers of flush requests */
     atomic_uint_fast64_t progress, lost;
     /* the thread that sets this flag owns last and last_len */
     atomic_flag has_last;
@@ -61,7 +62,8 @@ void line_writer_reopen(struct line_writer *writer);
 /* Waits until all queued lines and then text have been written, giving up after
  * two seconds without progress. Any thread or signal handler may call this
  * function. */
-void line_writer_flush(struct line_writer *writer, const char *text, size_t len);
+void line_writer_flush(struct line_writer *writer, const char *text,
+                       size_t len);
 /* Returns the number of lines lost since the start. Any thread may call this
  * function. */
 uint64_t line_writer_lost_count(const struct line_writer *writer);

@@ -23,7 +23,8 @@
 #define CPU_BASE_WORK_US 1000
 #define CPU_BASE_MAX_US 100000
 
-void slow_steps_begin_section(struct step_timer *steps, const char *what, int64_t now_us)
+void slow_steps_begin_section(struct step_timer *steps, const char *what,
+                              int64_t now_us)
 {
     steps->what = what;
     steps->began_us = now_us;

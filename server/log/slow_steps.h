@@ -21,7 +21,8 @@ struct step_timer {
     int64_t since_us;
 };
 
-void slow_steps_begin_section(struct step_timer *steps, const char *what, int64_t now_us);
+void slow_steps_begin_section(struct step_timer *steps, const char *what,
+                              int64_t now_us);
 /* Ends the current section, logs it if it was slow, and starts the next one.
  * Returns the current monotonic time in microseconds. */
 int64_t slow_steps_next_section(struct step_timer *steps);

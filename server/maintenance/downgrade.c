@@ -33,9 +33,9 @@ int downgrade_run(const struct config *config)
         /* Print the warning about subtree ACLs first, because reading the data
          * after the downgrade would upgrade it again. */
         import_print_stored_fences(&(struct import_location){config->data_dir,
-                                                      config->log_dir,
-                                                      options.server_id},
-                               "the older corrald");
+                                                             config->log_dir,
+                                                             options.server_id},
+                                   "the older corrald");
         err = store_open(&options, &store, error, sizeof(error));
     }
     if (err == 0) {

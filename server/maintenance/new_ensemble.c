@@ -88,9 +88,10 @@ static int open_data(struct recovery_run *recovery)
     }
     recovery->durable = store_durable_state(recovery->store);
     recovery->last = recovery->durable->zxid_last != 0
-                       ? recovery->durable->zxid_last
-                       : recovery->durable->zxid_checkpoint;
-    return recovery->durable->recovering || recovery->durable->epoch_current == 0
+                         ? recovery->durable->zxid_last
+                         : recovery->durable->zxid_checkpoint;
+    return recovery->durable->recovering ||
+                   recovery->durable->epoch_current == 0
                ? report_failure("this server has no whole copy of the data")
                : 0;
 }
@@ -123,7 +124,7 @@ static int read_configured_members(struct recovery_run *recovery,
 
     config_format_members(recovery->config, &text);
     wrong = members_text_parse(arena_copy(recovery->arena, buf_bytes(&text)),
-                              recovery->arena, members);
+                               recovery->arena, members);
     buf_finish(&text);
     return wrong == NULL ? 0 : report_failure(wrong);
 }
@@ -144,14 +145,17 @@ static int add_removed_self(struct recovery_run *recovery)
         self = members_find(&configured, recovery->config->my_id);
     }
     if (self == NULL) {
-        return report_failure("this server was removed from the ensemble and its address "
-                    "is unknown; add the server.N lines to its configuration");
+        return report_failure(
+            "this server was removed from the ensemble and its address "
+            "is unknown; add the server.N lines to its configuration");
     }
     if (recovery->members.count >= MEMBERS_RECORD_MAX) {
-        return report_failure("this server was removed, and the ensemble already has the "
-                    "maximum number of members; use another server's data");
+        return report_failure(
+            "this server was removed, and the ensemble already has the "
+            "maximum number of members; use another server's data");
     }
-    recovery->members = members_copy_with(&recovery->members, self, recovery->arena);
+    recovery->members =
+        members_copy_with(&recovery->members, self, recovery->arena);
     return 0;
 }
 
@@ -177,8 +181,8 @@ static int find_members(struct recovery_run *recovery)
     recovery->members = found.now;
     for (size_t i = 0; i < found.old.count; i++) {
         if (members_find(&found.now, found.old.items[i].id) == NULL) {
-            recovery->members = members_copy_with(&recovery->members,
-                                           &found.old.items[i], recovery->arena);
+            recovery->members = members_copy_with(
+                &recovery->members, &found.old.items[i], recovery->arena);
         }
     }
     return members_find(&recovery->members, recovery->config->my_id) != NULL
@@ -226,13 +230,15 @@ static bool is_server_running(const struct server_line *line)
         return false;
     }
     for (struct addrinfo *at = found; at != NULL && !does; at = at->ai_next) {
-        does = blocking_probe(at->ai_addr, at->ai_addrlen, CONNECT_TIMEOUT_MS) == 0;
+        does = blocking_probe(at->ai_addr, at->ai_addrlen,
+                              CONNECT_TIMEOUT_MS) == 0;
     }
     freeaddrinfo(found);
     return does;
 }
 
-static void print_member(struct recovery_run *recovery, const struct member *member)
+static void print_member(struct recovery_run *recovery,
+                         const struct member *member)
 {
     struct server_line line = {0};
     bool known = server_line_parse(member->address, &line) == NULL;
@@ -281,7 +287,8 @@ static void print_plan(struct recovery_run *recovery)
     }
 }
 
-static void print_promote_commands(const struct recovery_run *recovery, const char *head)
+static void print_promote_commands(const struct recovery_run *recovery,
+                                   const char *head)
 {
     bool any = false;
 
@@ -307,21 +314,24 @@ static int confirm_recovery(const struct recovery_run *recovery)
     if (recovery->options->assume_yes) {
         return recovery->running_count == 0
                    ? 0
-                   : report_failure("a server is on that must be off. If another "
-                          "program has its port, go on without --yes");
+                   : report_failure(
+                         "a server is on that must be off. If another "
+                         "program has its port, go on without --yes");
     }
     (void)printf("Type yes to go on: ");
     (void)fflush(stdout);
     if (fgets(answer, sizeof(answer), stdin) == NULL ||
         strcmp(answer, "yes\n") != 0) {
-        return report_failure("not confirmed (type yes, or use --yes in a script)");
+        return report_failure(
+            "not confirmed (type yes, or use --yes in a script)");
     }
     return 0;
 }
 
 /* ---- writing the changes ---- */
 
-static int run_store_op(struct recovery_run *recovery, const struct store_op *op)
+static int run_store_op(struct recovery_run *recovery,
+                        const struct store_op *op)
 {
     struct store_result result = {0};
 
@@ -421,7 +431,9 @@ static int write_all_changes(struct recovery_run *recovery)
     if (err == 0 && should_close_sessions(recovery)) {
         err = close_sessions(recovery);
     }
-    return err != 0 || !needs_members_record(recovery) ? err : write_members(recovery);
+    return err != 0 || !needs_members_record(recovery)
+               ? err
+               : write_members(recovery);
 }
 
 int new_ensemble_run(const struct config *config,
@@ -446,8 +458,9 @@ int new_ensemble_run(const struct config *config,
     as_owner_end();
     if (err == 0) {
         (void)printf("Done. Start corrald as ever.\n");
-        print_promote_commands(&recovery, "When it serves and the others run, too, "
-                                  "give them their votes:\n");
+        print_promote_commands(&recovery,
+                               "When it serves and the others run, too, "
+                               "give them their votes:\n");
     }
     arena_destroy(recovery.arena);
     return err == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

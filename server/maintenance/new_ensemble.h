@@ -11,7 +11,7 @@
 struct config;
 
 struct new_ensemble_options {
-    bool assume_yes;          /* do not ask for confirmation */
+    bool assume_yes;    /* do not ask for confirmation */
     bool keep_sessions; /* the operator knows that no write was lost */
     zxid_t min_zxid;    /* new zxids must be greater than this; 0: unknown */
 };

@@ -14,8 +14,9 @@
 #include "server/maintenance/zookeeper_data.h"
 #include "store/store.h"
 
-int own_data_discard_if_empty(const struct store_options *options, struct store **store,
-                   char *error, size_t error_size)
+int own_data_discard_if_empty(const struct store_options *options,
+                              struct store **store, char *error,
+                              size_t error_size)
 {
     int err;
 
@@ -57,9 +58,11 @@ int own_data_quarantine(const struct config *config)
     int err;
 
     if (!config_has_other_servers(config)) {
-        return report_failure("the zoo.cfg names no other servers to take a copy from");
+        return report_failure(
+            "the zoo.cfg names no other servers to take a copy from");
     }
-    if (!store_exists_in_dir(config->data_dir) && !store_exists_in_dir(config->log_dir)) {
+    if (!store_exists_in_dir(config->data_dir) &&
+        !store_exists_in_dir(config->log_dir)) {
         return report_failure("there are no data");
     }
     as_owner_begin(config->data_dir);

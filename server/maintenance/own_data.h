@@ -14,8 +14,9 @@ struct store_options;
  * user-created znodes, and reopens the empty store. Call this function after a
  * server in an ensemble has opened its store. On failure, returns an ERR_*
  * value and writes the reason to error, which must hold at least 512 bytes. */
-int own_data_discard_if_empty(const struct store_options *options, struct store **store,
-                   char *error, size_t error_size);
+int own_data_discard_if_empty(const struct store_options *options,
+                              struct store **store, char *error,
+                              size_t error_size);
 /* Implements corrald --set-aside, which quarantines a stopped server's data so
  * that the server resynchronizes from a snapshot at its next start. Returns the
  * process's exit status. */

@@ -117,7 +117,8 @@ static bool find_in_directory(const char *directory, struct file_filter search,
     return found;
 }
 
-static bool find_zookeeper_file(const char *directory, struct file_filter search, struct buf *path)
+static bool find_zookeeper_file(const char *directory,
+                                struct file_filter search, struct buf *path)
 {
     char *below = text_printf("%s/version-2", directory);
     bool found = find_in_directory(directory, search, path) ||
@@ -130,7 +131,8 @@ static bool find_zookeeper_file(const char *directory, struct file_filter search
 bool zookeeper_data_find(const char *data_dir, const char *log_dir,
                          struct buf *what)
 {
-    const struct file_filter search = {.newer_than = obsolete_marker_time(data_dir)};
+    const struct file_filter search = {.newer_than =
+                                           obsolete_marker_time(data_dir)};
     struct buf path = {0};
     bool found = false;
 
@@ -141,7 +143,8 @@ bool zookeeper_data_find(const char *data_dir, const char *log_dir,
                    " to begin with an empty tree",
                    data_dir, data_dir);
         found = true;
-    } else if (!store_exists_in_dir(data_dir) && !store_exists_in_dir(log_dir) &&
+    } else if (!store_exists_in_dir(data_dir) &&
+               !store_exists_in_dir(log_dir) &&
                (find_zookeeper_file(data_dir, search, &path) ||
                 find_zookeeper_file(log_dir, search, &path))) {
         buf_printf(what,
@@ -199,8 +202,8 @@ static time_t last_corral_write_time(const char *data_dir, const char *log_dir)
     while (dir != NULL && (entry = readdir(dir)) != NULL) {
         path = text_printf("%s/%s", log_dir, entry->d_name);
         if (has_prefix(entry->d_name, "log.") &&
-            !is_zookeeper_file(path, entry->d_name) && is_modified_after(path, last) &&
-            stat(path, &status) == 0) {
+            !is_zookeeper_file(path, entry->d_name) &&
+            is_modified_after(path, last) && stat(path, &status) == 0) {
             last = status.st_mtime;
         }
         mem_free(path);
@@ -214,11 +217,12 @@ static time_t last_corral_write_time(const char *data_dir, const char *log_dir)
 bool zookeeper_data_is_newer(const char *data_dir, const char *log_dir,
                              struct buf *what)
 {
-    const struct file_filter search = {.newer_than =
-                                      last_corral_write_time(data_dir, log_dir)};
+    const struct file_filter search = {
+        .newer_than = last_corral_write_time(data_dir, log_dir)};
     struct buf path = {0};
-    bool newer = search.newer_than != 0 && (find_zookeeper_file(data_dir, search, &path) ||
-                                            find_zookeeper_file(log_dir, search, &path));
+    bool newer = search.newer_than != 0 &&
+                 (find_zookeeper_file(data_dir, search, &path) ||
+                  find_zookeeper_file(log_dir, search, &path));
 
     if (newer) {
         buf_printf(
@@ -237,7 +241,8 @@ bool zookeeper_data_is_used(const char *data_dir, const char *log_dir)
 {
     const struct file_filter search = {.used = true};
     struct buf path = {0};
-    bool used = find_zookeeper_file(data_dir, search, &path) || find_zookeeper_file(log_dir, search, &path);
+    bool used = find_zookeeper_file(data_dir, search, &path) ||
+                find_zookeeper_file(log_dir, search, &path);
 
     buf_finish(&path);
     return used;

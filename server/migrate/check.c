@@ -26,7 +26,8 @@ void digest_check_finish(struct digest_check *check)
     buf_finish(&check->path);
 }
 
-void digest_check_record(struct digest_check *check, zxid_t zxid, uint64_t digest)
+void digest_check_record(struct digest_check *check, zxid_t zxid,
+                         uint64_t digest)
 {
     if (check->known.count == KNOWN_MAX) {
         ring_pop(&check->known);
@@ -45,7 +46,8 @@ static struct replica *get_replica(const struct migrate *migrate)
 
 /* Looks up ZooKeeper's digest for zxid, and discards all earlier digests.
  * Returns false if it is not known. */
-static bool find_digest(struct digest_check *check, zxid_t zxid, uint64_t *digest)
+static bool find_digest(struct digest_check *check, zxid_t zxid,
+                        uint64_t *digest)
 {
     const struct known_digest *first = NULL;
 
@@ -72,8 +74,8 @@ void digest_check_tick(struct migrate *migrate)
 
     inspect_point(replica, &point);
     if (check->walking || migrate->stage != MIGRATE_FOLLOWING || !point.whole ||
-        !find_digest(check, point.zxid, &check->expected) || now_ms < check->due_ms ||
-        point.zxid == check->zxid) {
+        !find_digest(check, point.zxid, &check->expected) ||
+        now_ms < check->due_ms || point.zxid == check->zxid) {
         return;
     }
     /* Freeze the tree until the traversal is complete. */

@@ -53,12 +53,14 @@ bool cluster_has_joined(const uint8_t id[PEER_CLUSTER_ID_SIZE])
 
 uint32_t cluster_attempt(const uint8_t id[PEER_CLUSTER_ID_SIZE])
 {
-    return is_following_after_abort(id) || memcmp(id, joined, sizeof(joined)) == 0
+    return is_following_after_abort(id) ||
+                   memcmp(id, joined, sizeof(joined)) == 0
                ? bytes_load32(id + ATTEMPT_AT)
                : 0;
 }
 
-void cluster_make_following_id(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE])
+void cluster_make_following_id(uint32_t attempt,
+                               uint8_t id[PEER_CLUSTER_ID_SIZE])
 {
     memcpy(id, follows_first, sizeof(follows_first));
     if (attempt != 0) {

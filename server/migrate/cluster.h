@@ -30,7 +30,8 @@ uint32_t cluster_attempt(const uint8_t id[PEER_CLUSTER_ID_SIZE]);
 
 /* Writes the cluster id of a server that follows ZooKeeper in the given
  * attempt. */
-void cluster_make_following_id(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE]);
+void cluster_make_following_id(uint32_t attempt,
+                               uint8_t id[PEER_CLUSTER_ID_SIZE]);
 /* Turns a random id into the id of a joined ensemble of the given attempt,
  * unless it already is a joined id. */
 void cluster_make_joined_id(uint32_t attempt, uint8_t id[PEER_CLUSTER_ID_SIZE]);

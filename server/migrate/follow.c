@@ -33,7 +33,8 @@ struct follow {
     struct ring held; /* struct source_events held back until UP_TO_DATE */
     bool up_to_date;
     zxid_t copy_zxid;
-    struct snapshot_builder *copy; /* snapshot not yet passed to the loop, or NULL */
+    struct snapshot_builder
+        *copy; /* snapshot not yet passed to the loop, or NULL */
     struct arena *arena;
     struct buf bytes;
 };
@@ -108,12 +109,14 @@ int follow_register_observer(struct follow *follow, uint32_t *epoch)
     }
     /* A server that is still electing a leader also closes the connection. */
     if (err == ERR_IO) {
-        return protocol_error(follow, "it closed the connection unanswered (with "
-                            "quorum.auth.serverRequireSasl it wants "
-                            "migrateFrom.passwordFile)");
+        return protocol_error(follow,
+                              "it closed the connection unanswered (with "
+                              "quorum.auth.serverRequireSasl it wants "
+                              "migrateFrom.passwordFile)");
     }
     if (err != 0) {
-        return err == ERR_BUSY ? protocol_error(follow, "it does not lead") : err;
+        return err == ERR_BUSY ? protocol_error(follow, "it does not lead")
+                               : err;
     }
     if (packet.type != QUORUM_LEADER_INFO || zxid_epoch(packet.zxid) == 0) {
         return protocol_error(follow, "it does not answer as a leader");
@@ -127,7 +130,8 @@ int follow_register_observer(struct follow *follow, uint32_t *epoch)
 
 /* Sends an event to the loop. The event is held back until the leader has a
  * quorum and any snapshot has been delivered. */
-static void post_or_hold_event(struct follow *follow, const struct source_event *event)
+static void post_or_hold_event(struct follow *follow,
+                               const struct source_event *event)
 {
     if (follow->up_to_date && follow->copy == NULL) {
         source_post(follow->source, event);
@@ -158,7 +162,8 @@ static int handle_committed_txn(struct follow *follow, struct slice bytes)
         return 0; /* The snapshot already includes this transaction. */
     }
     if (!translate_is_next_zxid(follow->last, txn.zxid)) {
-        return protocol_error(follow, "transactions are missing in what it sends");
+        return protocol_error(follow,
+                              "transactions are missing in what it sends");
     }
     follow->last = txn.zxid;
     if (follow->copy != NULL && !follow->up_to_date) {
@@ -232,7 +237,8 @@ static int handle_up_to_date(struct follow *follow)
     return send_reply(follow, QUORUM_ACK, follow->epoch_zxid);
 }
 
-static int handle_packet(struct follow *follow, const struct quorum_packet *packet)
+static int handle_packet(struct follow *follow,
+                         const struct quorum_packet *packet)
 {
     switch (packet->type) {
         case QUORUM_PROPOSAL:
@@ -257,7 +263,8 @@ static int handle_packet(struct follow *follow, const struct quorum_packet *pack
         case QUORUM_UP_TO_DATE:
             return handle_up_to_date(follow);
         default:
-            return protocol_error(follow, "it sends a packet that no observer gets");
+            return protocol_error(follow,
+                                  "it sends a packet that no observer gets");
     }
 }
 
@@ -265,7 +272,8 @@ static int handle_packet(struct follow *follow, const struct quorum_packet *pack
 
 /* Adds the sessions and znodes received so far to the snapshot copy. Returns
  * ERR_NOT_FOUND if more input is needed. */
-static int load_snapshot_items(struct follow *follow, struct apache_snapshot *snapshot)
+static int load_snapshot_items(struct follow *follow,
+                               struct apache_snapshot *snapshot)
 {
     struct apache_item item;
     struct apache_error error;
@@ -282,7 +290,8 @@ static int load_snapshot_items(struct follow *follow, struct apache_snapshot *sn
             err = snapshot_builder_add_znode(follow->copy, &item.node);
         }
         if (err != 0) {
-            return protocol_error(follow, "its snapshot has a record that does not fit");
+            return protocol_error(
+                follow, "its snapshot has a record that does not fit");
         }
     }
     return err == ERR_NOT_FOUND ? err : protocol_error(follow, error.text);
@@ -366,7 +375,8 @@ static void send_snapshot_chunk(struct follow *follow)
         return;
     }
     buf_clear(&follow->bytes);
-    event.last = snapshot_builder_next_chunk(follow->copy, follow->copy_zxid, &follow->bytes);
+    event.last = snapshot_builder_next_chunk(follow->copy, follow->copy_zxid,
+                                             &follow->bytes);
     event.payload = blob_copy(buf_bytes(&follow->bytes));
     source_post(follow->source, &event);
     if (event.last) {

@@ -31,7 +31,8 @@ static int set_link_error(struct link *link, const char *why)
 }
 
 /* Returns a wait limit that combines the timeout with the link's stop_fd. */
-static struct wait_limit make_wait_limit(const struct link *link, int timeout_ms)
+static struct wait_limit make_wait_limit(const struct link *link,
+                                         int timeout_ms)
 {
     return (struct wait_limit){.timeout_ms = timeout_ms,
                                .stop_fd = link->stop_fd};
@@ -44,8 +45,9 @@ static int check_result(struct link *link, int err, const char *timeout_text)
     if (err == ERR_CLOSED) {
         (void)set_link_error(link, "stopped");
     } else if (err != 0) {
-        return set_link_error(link, err == ERR_BUSY ? timeout_text
-                                          : stream_error_text(&link->stream));
+        return set_link_error(link, err == ERR_BUSY
+                                        ? timeout_text
+                                        : stream_error_text(&link->stream));
     }
     return err;
 }
@@ -71,7 +73,8 @@ int link_open(struct link *link, const struct server_line *server,
     err = resolve(server->host, server->quorum_port, LOOKUP_MS, link->stop_fd,
                   &found);
     if (err != 0) {
-        (void)set_link_error(link, err == EAI_INTR ? "stopped" : gai_strerror(err));
+        (void)set_link_error(link,
+                             err == EAI_INTR ? "stopped" : gai_strerror(err));
         return err == EAI_INTR ? ERR_CLOSED : ERR_IO;
     }
     err = ERR_IO;
@@ -139,8 +142,9 @@ int link_receive(struct link *link, struct quorum_packet *packet,
             return 0;
         }
         if (err != ERR_NOT_FOUND) {
-            return set_link_error(link, "it sends what is no packet of ZooKeeper's "
-                              "servers");
+            return set_link_error(link,
+                                  "it sends what is no packet of ZooKeeper's "
+                                  "servers");
         }
         err = link_fill(link, timeout_ms);
         if (err != 0) {
@@ -151,7 +155,8 @@ int link_receive(struct link *link, struct quorum_packet *packet,
 
 int link_write(struct link *link, struct slice left)
 {
-    int err = blocking_send(&link->stream, left, make_wait_limit(link, SEND_MS));
+    int err =
+        blocking_send(&link->stream, left, make_wait_limit(link, SEND_MS));
 
     return err == ERR_IO ? set_link_error(link, errno_text(errno))
                          : check_result(link, err, "it takes no bytes");

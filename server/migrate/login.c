@@ -24,8 +24,8 @@ static int set_sasl_error(struct link *link, const char *what, const char *why)
 
 /* Reads "NAME:PASSWORD" from file and splits it in place. Afterwards, line
  * holds the name and *password points to the password. */
-static int read_credentials(struct link *link, const char *file, struct buf *line,
-                     char **password)
+static int read_credentials(struct link *link, const char *file,
+                            struct buf *line, char **password)
 {
     const char *wrong;
 
@@ -35,7 +35,7 @@ static int read_credentials(struct link *link, const char *file, struct buf *lin
     *password = strchr((char *)line->data, ':');
     if (*password == NULL) {
         return set_sasl_error(link, "migrateFrom.passwordFile: ",
-                    "its first line is not NAME:PASSWORD");
+                              "its first line is not NAME:PASSWORD");
     }
     *(*password)++ = '\0';
     return 0;
@@ -73,12 +73,15 @@ static int receive_token(struct link *link, int32_t *status,
         }
         err = link_fill(link, ANSWER_MS);
         if (err != 0) {
-            return err == ERR_BUSY ? set_sasl_error(link, "it does not answer", "") : err;
+            return err == ERR_BUSY
+                       ? set_sasl_error(link, "it does not answer", "")
+                       : err;
         }
     }
 }
 
-static int run_sasl_exchange(struct link *link, Gsasl_session *session, const char *name)
+static int run_sasl_exchange(struct link *link, Gsasl_session *session,
+                             const char *name)
 {
     int32_t status = QUORUM_AUTH_IN_PROGRESS;
     struct slice token = SLICE_LITERAL("");
@@ -96,7 +99,9 @@ static int run_sasl_exchange(struct link *link, Gsasl_session *session, const ch
         }
         if (status == QUORUM_AUTH_DONE) {
             gsasl_free(ours);
-            return code == GSASL_OK ? 0 : set_sasl_error(link, "it ends too early", "");
+            return code == GSASL_OK
+                       ? 0
+                       : set_sasl_error(link, "it ends too early", "");
         }
         digest_md5_set_name(slice_make(ours, len), name, &sent);
         gsasl_free(ours);

@@ -34,7 +34,7 @@ static void send_to_replica(struct migrate *migrate, enum peer_link link,
  * NEW_EPOCH marks this server as following ZooKeeper, so that no ensemble
  * accepts it as a member. */
 static void send_as_leader(struct migrate *migrate, enum peer_msg_type type,
-                        zxid_t zxid)
+                           zxid_t zxid)
 {
     struct peer_msg msg = {.type = type, .zxid = zxid};
 
@@ -43,7 +43,8 @@ static void send_as_leader(struct migrate *migrate, enum peer_msg_type type,
 
         /* This fills in the id even if the server has no data. */
         (void)loop_cluster_id(migrate->loop, own);
-        cluster_make_following_id(cluster_attempt(own), msg.new_epoch.cluster_id);
+        cluster_make_following_id(cluster_attempt(own),
+                                  msg.new_epoch.cluster_id);
     }
     send_to_replica(migrate, PEER_LINK_LEADER, &msg);
 }
@@ -133,7 +134,8 @@ static void handle_leader_lost(struct migrate *migrate)
     reset_link_state(migrate);
 }
 
-static void handle_leader_found(struct migrate *migrate, const struct source_event *event)
+static void handle_leader_found(struct migrate *migrate,
+                                const struct source_event *event)
 {
     /* ZooKeeper was restarted after migrate_append_final_txns(). */
     if (migrate->stage != MIGRATE_NO_LEADER) {
@@ -191,7 +193,7 @@ static void leave_leader(struct migrate *migrate)
  * is available, because the replica would otherwise time out. Returns false if
  * the replica has not accepted the epoch yet. */
 static bool begin_replica_sync(struct migrate *migrate,
-                        const struct source_event *event)
+                               const struct source_event *event)
 {
     bool copy = event->type == SOURCE_COPY;
 
@@ -210,7 +212,8 @@ static bool begin_replica_sync(struct migrate *migrate,
     migrate->stage = MIGRATE_SYNC;
     migrate->chunks = 0;
     migrate->last = copy ? event->zxid : migrate->from;
-    send_as_leader(migrate, copy ? PEER_SYNC_SNAP : PEER_SYNC_DIFF, migrate->last);
+    send_as_leader(migrate, copy ? PEER_SYNC_SNAP : PEER_SYNC_DIFF,
+                   migrate->last);
     return true;
 }
 
@@ -239,7 +242,8 @@ void migrate_force_resync(struct migrate *migrate)
 
 /* Passes one source event to the replica. Returns false if the event must be
  * retried when the replica is ready. */
-static bool handle_source_event(struct migrate *migrate, const struct source_event *event)
+static bool handle_source_event(struct migrate *migrate,
+                                const struct source_event *event)
 {
     if (migrate->stage == MIGRATE_LEAVING && event->type != SOURCE_LOST) {
         /* Discard events from the abandoned leader. If there was no real
@@ -367,8 +371,9 @@ void migrate_send(struct migrate *migrate, enum peer_link link,
     peer_msg_finish(msg);
 }
 
-/* Discards the events queued by migrate_append_final_txns() and reports the leader as
- * lost. These events have no real leader, so no SOURCE_LOST will arrive. */
+/* Discards the events queued by migrate_append_final_txns() and reports the
+ * leader as lost. These events have no real leader, so no SOURCE_LOST will
+ * arrive. */
 static void drop_final_txns(struct migrate *migrate)
 {
     while (migrate->events.count > 0 &&
@@ -396,12 +401,13 @@ void migrate_drop(struct migrate *migrate, enum peer_link link)
 
 /* ---- Final transactions, status and pending work ---- */
 
-void migrate_append_final_txns(struct migrate *migrate, uint32_t epoch, zxid_t from,
-                       struct ring *events)
+void migrate_append_final_txns(struct migrate *migrate, uint32_t epoch,
+                               zxid_t from, struct ring *events)
 {
     const struct source_event diff = {.type = SOURCE_DIFF};
     const struct source_event end = {.type = SOURCE_UP_TO_DATE};
-    bool restart = migrate->stage == MIGRATE_NO_LEADER || epoch != migrate->epoch;
+    bool restart =
+        migrate->stage == MIGRATE_NO_LEADER || epoch != migrate->epoch;
 
     if (restart && migrate->stage != MIGRATE_NO_LEADER) {
         drop_final_txns(migrate);
@@ -443,7 +449,8 @@ static const char *stage_name(const struct migrate *migrate)
     return "";
 }
 
-bool migrate_get_status(const struct migrate *migrate, struct migrate_view *view)
+bool migrate_get_status(const struct migrate *migrate,
+                        struct migrate_view *view)
 {
     struct source_state state;
 

@@ -41,11 +41,12 @@ void migrate_send(struct migrate *migrate, enum peer_link link,
  * otherwise. */
 void migrate_connect(struct migrate *migrate, bool wanted);
 void migrate_drop(struct migrate *migrate, enum peer_link link);
-/* These implement loop_run_migrate_command() and loop_migrate_view(). migrate may be
- * NULL. */
+/* These implement loop_run_migrate_command() and loop_migrate_view(). migrate
+ * may be NULL. */
 int migrate_order(struct loop *loop, struct migrate *migrate,
                   struct slice command, char why[LOOP_WHY_SIZE]);
-bool migrate_get_status(const struct migrate *migrate, struct migrate_view *view);
+bool migrate_get_status(const struct migrate *migrate,
+                        struct migrate_view *view);
 bool migrate_has_work(const struct migrate *migrate);
 void migrate_work(struct migrate *migrate);
 

@@ -50,22 +50,22 @@ struct migrate {
     struct event heartbeat;
     enum migrate_stage stage;
     struct ring events; /* struct source_events not yet passed to the replica */
-    uint64_t generation;      /* the source's current generation */
-    uint64_t server_id; /* id of ZooKeeper's leader */
+    uint64_t generation; /* the source's current generation */
+    uint64_t server_id;  /* id of ZooKeeper's leader */
     uint32_t epoch;
     /* The zxid after which synchronization starts, and the last zxid passed to
      * the replica. */
     zxid_t from, last;
     zxid_t rest_last; /* last zxid given to migrate_append_final_txns() */
     uint32_t chunks;
-    bool found;      /* the source is waiting for source_begin() */
-    bool started;    /* the election link has been reported as up */
-    bool connecting; /* the replica has requested a leader link */
-    bool linked;     /* the leader link has been reported as up */
-    bool asked;      /* FOLLOWER_INFO was received and needs a reply */
-    bool promised;   /* ACK_EPOCH was received */
-    bool durable;    /* ACK_NEW_LEADER was received */
-    bool events_ready;       /* queued events may now be able to proceed */
+    bool found;        /* the source is waiting for source_begin() */
+    bool started;      /* the election link has been reported as up */
+    bool connecting;   /* the replica has requested a leader link */
+    bool linked;       /* the leader link has been reported as up */
+    bool asked;        /* FOLLOWER_INFO was received and needs a reply */
+    bool promised;     /* ACK_EPOCH was received */
+    bool durable;      /* ACK_NEW_LEADER was received */
+    bool events_ready; /* queued events may now be able to proceed */
     struct digest_check check;
 };
 
@@ -74,8 +74,8 @@ struct migrate {
 /* Passes the final transactions to the replica after ZooKeeper has stopped.
  * `from` is the zxid that precedes the first transaction. Takes ownership of
  * the events. */
-void migrate_append_final_txns(struct migrate *migrate, uint32_t epoch, zxid_t from,
-                       struct ring *events);
+void migrate_append_final_txns(struct migrate *migrate, uint32_t epoch,
+                               zxid_t from, struct ring *events);
 /* Makes the replica discard its data and resynchronize from a snapshot. */
 void migrate_force_resync(struct migrate *migrate);
 
@@ -83,7 +83,8 @@ void migrate_force_resync(struct migrate *migrate);
 
 void digest_check_init(struct digest_check *check);
 void digest_check_finish(struct digest_check *check);
-void digest_check_record(struct digest_check *check, zxid_t zxid, uint64_t digest);
+void digest_check_record(struct digest_check *check, zxid_t zxid,
+                         uint64_t digest);
 /* Starts a digest check if one is due. */
 void digest_check_tick(struct migrate *migrate);
 /* Runs one slice of the digest check. Call this while check.walking is true. */

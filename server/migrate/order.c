@@ -38,7 +38,7 @@ static int reject_command(char why[LOOP_WHY_SIZE], const char *text)
 }
 
 static void inspect_own_server(const struct migrate *migrate,
-                        struct inspect_server *server)
+                               struct inspect_server *server)
 {
     struct loop_view view;
 
@@ -84,8 +84,8 @@ static int read_txns(struct slice bytes, zxid_t last, struct ring *events,
     return err;
 }
 
-static int handle_append_command(struct migrate *migrate, uint32_t epoch, struct slice bytes,
-                  char why[LOOP_WHY_SIZE])
+static int handle_append_command(struct migrate *migrate, uint32_t epoch,
+                                 struct slice bytes, char why[LOOP_WHY_SIZE])
 {
     struct inspect_server server;
     struct ring events;
@@ -140,8 +140,9 @@ static bool parse_cluster_id(const char *text, uint8_t id[PEER_CLUSTER_ID_SIZE])
     return true;
 }
 
-static int handle_join_command(struct migrate *migrate, zxid_t zxid, const char *cluster,
-                uint32_t attempt, bool most, char why[LOOP_WHY_SIZE])
+static int handle_join_command(struct migrate *migrate, zxid_t zxid,
+                               const char *cluster, uint32_t attempt, bool most,
+                               char why[LOOP_WHY_SIZE])
 {
     uint8_t id[PEER_CLUSTER_ID_SIZE], own[PEER_CLUSTER_ID_SIZE];
     struct inspect_server server;
@@ -153,8 +154,9 @@ static int handle_join_command(struct migrate *migrate, zxid_t zxid, const char 
     cluster_make_joined_id(attempt, id);
     (void)loop_cluster_id(migrate->loop, own);
     if (!cluster_may_join(own, id, most)) {
-        return reject_command(why, "'corral migrate abort' has ended this attempt: "
-                           "'corral migrate finish' begins another one");
+        return reject_command(why,
+                              "'corral migrate abort' has ended this attempt: "
+                              "'corral migrate finish' begins another one");
     }
     if (migrate->stage != MIGRATE_NO_LEADER && migrate->server_id != 0) {
         return reject_command(why, "ZooKeeper's ensemble still has a leader");
@@ -185,16 +187,17 @@ static int begin_attempt(struct loop *loop, uint32_t attempt,
         return reject_command(why, no_id);
     }
     if (view.config->sources_count == 0) {
-        return reject_command(why, "its zoo.cfg has no lines migrateFrom.server.N");
+        return reject_command(why,
+                              "its zoo.cfg has no lines migrateFrom.server.N");
     }
     if (cluster == NULL ? !view.config->follows_sources
                         : memcmp(own, id, sizeof(id)) != 0 ||
                               !cluster_has_joined(own) || server.serving) {
-        return reject_command(why, cluster == NULL
-                               ? "this server does not follow ZooKeeper's "
-                                 "ensemble"
-                               : "this server belongs to an ensemble that "
-                                 "serves, or to another one");
+        return reject_command(
+            why, cluster == NULL ? "this server does not follow ZooKeeper's "
+                                   "ensemble"
+                                 : "this server belongs to an ensemble that "
+                                   "serves, or to another one");
     }
     cluster_make_following_id(attempt, id);
     loop_join_cluster(loop, id);
@@ -226,11 +229,13 @@ int migrate_order(struct loop *loop, struct migrate *migrate,
         return begin_attempt(loop, attempt, cluster, why);
     }
     if (migrate == NULL) {
-        return reject_command(why, "this server does not follow ZooKeeper's ensemble");
+        return reject_command(
+            why, "this server does not follow ZooKeeper's ensemble");
     }
     if (sscanf(line, "append %" SCNu32, &epoch) == 1) {
-        return handle_append_command(migrate, epoch,
-                      slice_after(command, end == NULL ? len : len + 1), why);
+        return handle_append_command(
+            migrate, epoch, slice_after(command, end == NULL ? len : len + 1),
+            why);
     }
     words = sscanf(line, "join %" SCNx64 " %127s %" SCNx32 " %127s", &zxid,
                    cluster, &attempt, most);
@@ -241,8 +246,8 @@ int migrate_order(struct loop *loop, struct migrate *migrate,
             (void)loop_cluster_id(loop, own);
             attempt = cluster_attempt(own);
         }
-        return handle_join_command(migrate, zxid, cluster, attempt, strcmp(most, "most") == 0,
-                    why);
+        return handle_join_command(migrate, zxid, cluster, attempt,
+                                   strcmp(most, "most") == 0, why);
     }
     return reject_command(why, "no such order");
 }

@@ -53,7 +53,8 @@ struct source {
     unsigned chunks; /* number of chunks that the loop has requested */
     struct source_state state;
 
-    uint64_t generation; /* incremented only by the source thread, under the mutex */
+    uint64_t
+        generation; /* incremented only by the source thread, under the mutex */
     int64_t noted_ms;
 };
 
@@ -134,8 +135,9 @@ static void log_no_leader(struct source *source,
 }
 
 /* Starts a new generation and reports its leader to the loop. */
-static void report_leader_found(struct source *source, const struct server_line *server,
-                  uint32_t epoch)
+static void report_leader_found(struct source *source,
+                                const struct server_line *server,
+                                uint32_t epoch)
 {
     struct source_event event = {
         .type = SOURCE_FOUND, .epoch = epoch, .server_id = server->id};
@@ -153,7 +155,7 @@ static void report_leader_found(struct source *source, const struct server_line 
 }
 
 static struct tls_context *create_tls_context(const struct config *config,
-                                    struct buf *why)
+                                              struct buf *why)
 {
     struct tls_context *tls = NULL;
 

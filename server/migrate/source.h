@@ -36,10 +36,10 @@ enum source_event_type {
 
 struct source_event {
     enum source_event_type type;
-    uint64_t generation;      /* incremented each time a leader is found */
-    uint64_t server_id; /* the leader's id, for SOURCE_FOUND */
-    uint32_t epoch;     /* the leader's epoch, for SOURCE_FOUND */
-    zxid_t zxid;        /* for SOURCE_COPY and SOURCE_TXN */
+    uint64_t generation; /* incremented each time a leader is found */
+    uint64_t server_id;  /* the leader's id, for SOURCE_FOUND */
+    uint32_t epoch;      /* the leader's epoch, for SOURCE_FOUND */
+    zxid_t zxid;         /* for SOURCE_COPY and SOURCE_TXN */
     /* For SOURCE_CHUNK and SOURCE_TXN. The receiver owns the reference. */
     struct blob *payload;
     bool last; /* marks the final SOURCE_CHUNK */

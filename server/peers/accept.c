@@ -38,7 +38,8 @@ static void drop_oldest_unidentified(struct net_peer *net, const char *why)
 /* Converts an IPv4-mapped IPv6 address to IPv4. Dual-stack sockets report IPv4
  * peers in the mapped form (ipv6(7)), which a machine without IPv6 cannot
  * connect to. */
-static struct sockaddr_storage unmap_ipv4_address(const struct sockaddr_storage *from)
+static struct sockaddr_storage
+unmap_ipv4_address(const struct sockaddr_storage *from)
 {
     const struct sockaddr_in6 *six = (const struct sockaddr_in6 *)from;
     struct sockaddr_in four = {.sin_family = AF_INET};
@@ -54,7 +55,7 @@ static struct sockaddr_storage unmap_ipv4_address(const struct sockaddr_storage 
 }
 
 static void accept_connection(struct peer_listener *listener, int fd,
-                 const struct sockaddr_storage *from)
+                              const struct sockaddr_storage *from)
 {
     const int on = 1;
     struct net_peer *net = listener->net;
@@ -197,13 +198,15 @@ static void close_listeners(struct net_peer *net)
     net->port.listeners_count = 0;
 }
 
-static void log_listen_failure(const struct net_peer *net, uint16_t port, int err)
+static void log_listen_failure(const struct net_peer *net, uint16_t port,
+                               int err)
 {
     struct log_line line;
 
     log_begin(&line, LOG_ERROR, "listen_failed");
     log_text(&line, "address",
-             listens_on_all_addresses(net) ? "*" : net->members[net->self].line.host);
+             listens_on_all_addresses(net) ? "*"
+                                           : net->members[net->self].line.host);
     log_int(&line, "port", port);
     log_text(&line, "reason", errno_text(-err));
     log_end(&line);
@@ -234,8 +237,10 @@ static void warn_own_name_unresolved(struct net_peer *net, int64_t now_ms)
  * observerMasterPort, because it serves observers when it is a follower. */
 static int ports_count(const struct net_peer *net)
 {
-    return net->config->observer_port != 0 && !config_uses_observer_master(net->config) ? 3
-                                                                          : 2;
+    return net->config->observer_port != 0 &&
+                   !config_uses_observer_master(net->config)
+               ? 3
+               : 2;
 }
 
 static uint16_t port_number(const struct net_peer *net, int which)
@@ -254,7 +259,7 @@ static int listen_on_port(struct net_peer *net, int which)
     uint16_t port = port_number(net, which);
     size_t first = net->port.listeners_count;
     int err = listens_on_all_addresses(net) ? listen_on_all(net, port, link)
-                             : listen_on_name(net, port, link);
+                                            : listen_on_name(net, port, link);
 
     for (; first < net->port.listeners_count; first++) {
         net->port.listeners[first].feeds = which == 2;
@@ -310,8 +315,8 @@ static void on_accept_pause_expired(evutil_socket_t fd, short what, void *arg)
 void peer_accept_open(struct net_peer *net)
 {
     net->port.reserve_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    CHECK(event_assign(&net->port.pause, net->base, -1, 0, on_accept_pause_expired,
-                       net) == 0);
+    CHECK(event_assign(&net->port.pause, net->base, -1, 0,
+                       on_accept_pause_expired, net) == 0);
 }
 
 int peer_accept_listen(struct net_peer *net)
@@ -334,7 +339,8 @@ int peer_accept_listen(struct net_peer *net)
  * are on other machines. */
 static bool is_unreachable_by_members(const struct net_peer *net)
 {
-    if (listens_on_all_addresses(net) || !peer_name_is_local(&net->members[net->self].name)) {
+    if (listens_on_all_addresses(net) ||
+        !peer_name_is_local(&net->members[net->self].name)) {
         return false;
     }
     for (size_t i = 0; i < net->members_count; i++) {
@@ -418,7 +424,8 @@ void peer_accept_sweep(struct net_peer *net, int64_t now_ms)
         return;
     }
     net->port.due_ms = now_ms + LISTEN_AGAIN_MS;
-    if (try_open_listeners(net) != 0 && net->port.must_listen && is_last_try(net)) {
+    if (try_open_listeners(net) != 0 && net->port.must_listen &&
+        is_last_try(net)) {
         loop_fail(net->loop, ERR_IO);
     }
     peer_accept_serve(net);

@@ -44,8 +44,8 @@ static bool dial_address(struct peer_dial *dial, const char **why)
     uint16_t port = dial->link == PEER_LINK_ELECTION
                         ? member->line.election_port
                         : member->line.quorum_port;
-    bool fed =
-        dial->link == PEER_LINK_LEADER && config_uses_observer_master(dial->net->config);
+    bool fed = dial->link == PEER_LINK_LEADER &&
+               config_uses_observer_master(dial->net->config);
     struct sockaddr_storage at =
         peer_name_address(&member->name, dial->next,
                           fed ? dial->net->config->observer_port : port);
@@ -164,8 +164,8 @@ void peer_dial_init(struct peer_dial *dial, struct net_peer *net,
     dial->net = net;
     dial->link = link;
     dial->noted_ms = INT64_MIN / 2;
-    CHECK(event_assign(&dial->again, net->base, -1, 0, on_backoff_expired, dial) ==
-          0);
+    CHECK(event_assign(&dial->again, net->base, -1, 0, on_backoff_expired,
+                       dial) == 0);
 }
 
 bool peer_dial_is_idle(const struct peer_dial *dial)
@@ -179,7 +179,8 @@ void peer_dial_done(struct peer_dial *dial)
     dial->failed = 0;
     dial->noted_ms = INT64_MIN / 2;
     dial->active = false;
-    peer_name_prefer_address(&dial->net->members[dial->member].name, &dial->address);
+    peer_name_prefer_address(&dial->net->members[dial->member].name,
+                             &dial->address);
 }
 
 /* ---- Lookup and connect results ---- */
@@ -227,7 +228,7 @@ void peer_dial_sweep(struct peer_dial *dial, int64_t now_ms, int64_t late_ms)
     dial->until_ms =
         peer_postpone_time(dial->until_ms, late_ms, now_ms + PEER_DIAL_MS);
     dial->address_until_ms = peer_postpone_time(dial->address_until_ms, late_ms,
-                                            now_ms + connect_ms_max(dial));
+                                                now_ms + connect_ms_max(dial));
     if (conn != NULL) {
         conn->since_ms = peer_postpone_time(conn->since_ms, late_ms, now_ms);
     }

@@ -54,7 +54,8 @@ void peer_duplicate_sweep(struct peer_conn *duplicate, int64_t now_ms,
 {
     struct peer_conn *first = find_working_link(duplicate);
 
-    duplicate->since_ms = peer_postpone_time(duplicate->since_ms, late_ms, now_ms);
+    duplicate->since_ms =
+        peer_postpone_time(duplicate->since_ms, late_ms, now_ms);
     if (first != NULL && now_ms - duplicate->since_ms < PEER_DUPLICATE_MS) {
         return;
     }

@@ -67,7 +67,8 @@ void peer_hello_send(struct peer_conn *conn)
  * after authentication, because it notifies the loop if our ensemble has been
  * replaced. */
 static const char *check_ensemble_replaced(const struct peer_conn *conn,
-                            const struct hello *ours, const struct hello *hello)
+                                           const struct hello *ours,
+                                           const struct hello *hello)
 {
     if (!ours->has_cluster || !hello->has_cluster) {
         return NULL;
@@ -87,7 +88,8 @@ static const char *check_ensemble_replaced(const struct peer_conn *conn,
 
 /* Returns true if the two servers belong to unrelated ensembles. A server
  * without data does not belong to any ensemble yet. */
-static bool is_other_ensemble(const struct hello *ours, const struct hello *hello)
+static bool is_other_ensemble(const struct hello *ours,
+                              const struct hello *hello)
 {
     return ours->has_cluster && hello->has_cluster &&
            memcmp(ours->cluster_id, hello->cluster_id,
@@ -101,7 +103,7 @@ static bool is_other_ensemble(const struct hello *ours, const struct hello *hell
 static const char we_dial[] = "we dial the election link to it";
 
 static const char *version_mismatch_reason(const struct hello *ours,
-                              const struct hello *hello)
+                                           const struct hello *hello)
 {
     return hello->version_max < ours->version_min
                ? "its release is too old for this ensemble's data"
@@ -110,7 +112,8 @@ static const char *version_mismatch_reason(const struct hello *ours,
 
 /* Saves the peer's operator credential digest, which is passed to the replica
  * with REPLICA_PEER_UP. */
-static void save_operator_digest(struct peer_conn *conn, const struct hello *hello)
+static void save_operator_digest(struct peer_conn *conn,
+                                 const struct hello *hello)
 {
     conn->has_operator = !slice_is_absent(hello->operator_digest);
     if (conn->has_operator) {
@@ -121,8 +124,9 @@ static void save_operator_digest(struct peer_conn *conn, const struct hello *hel
 
 /* Validates the hello on an incoming connection. Returns the reason for
  * refusing it, or NULL if it is acceptable. */
-static const char *check_incoming_hello(const struct peer_conn *conn, const struct hello *ours,
-                         const struct hello *hello)
+static const char *check_incoming_hello(const struct peer_conn *conn,
+                                        const struct hello *ours,
+                                        const struct hello *hello)
 {
     const struct net_peer *net = conn->net;
     size_t member = peer_table_find(net, hello->sender);
@@ -130,7 +134,8 @@ static const char *check_incoming_hello(const struct peer_conn *conn, const stru
     if (hello->sender == ours->sender) {
         return "it has our own id";
     }
-    if (member == SIZE_MAX && !peer_may_connect_as_non_member(net, ours, hello)) {
+    if (member == SIZE_MAX &&
+        !peer_may_connect_as_non_member(net, ours, hello)) {
         return "it is not a member";
     }
     if (hello->receiver != ours->sender) {
@@ -155,7 +160,8 @@ static const char *check_incoming_hello(const struct peer_conn *conn, const stru
     return NULL;
 }
 
-static void send_refusal(struct peer_conn *conn, uint64_t id, const char *refusal)
+static void send_refusal(struct peer_conn *conn, uint64_t id,
+                         const char *refusal)
 {
     struct hello ours = build_hello(conn, id);
     struct peer_proofs proofs;
@@ -185,7 +191,8 @@ void peer_hello_agree(struct peer_conn *conn)
     (void)peer_link_write(conn);
 }
 
-static void handle_incoming_hello(struct peer_conn *conn, const struct hello *hello)
+static void handle_incoming_hello(struct peer_conn *conn,
+                                  const struct hello *hello)
 {
     struct net_peer *net = conn->net;
     struct hello ours = build_hello(conn, hello->sender);
@@ -194,7 +201,8 @@ static void handle_incoming_hello(struct peer_conn *conn, const struct hello *he
 
     if (refusal == NULL && member == SIZE_MAX) {
         member = peer_table_add_non_member(net, hello->sender);
-        refusal = member == SIZE_MAX ? "too many servers that are no members" : NULL;
+        refusal =
+            member == SIZE_MAX ? "too many servers that are no members" : NULL;
     }
     if (refusal == NULL && conn->proof.begun && member != conn->member) {
         refusal = "its second hello is another server's";
@@ -205,7 +213,8 @@ static void handle_incoming_hello(struct peer_conn *conn, const struct hello *he
     }
     conn->member = member;
     conn->version = hello_common_version(&ours, hello);
-    if (refusal == NULL && peer_secret_accept_nonce(conn, hello->nonce, &ours.nonce)) {
+    if (refusal == NULL &&
+        peer_secret_accept_nonce(conn, hello->nonce, &ours.nonce)) {
         send_hello(conn, &ours); /* The peer will reply with its proofs. */
         (void)peer_link_write(conn);
         return;
@@ -232,8 +241,8 @@ static void handle_incoming_hello(struct peer_conn *conn, const struct hello *he
 /* Validates the reply to our hello. Returns the reason for refusing the link,
  * or NULL if it is acceptable. */
 static const char *check_hello_reply(const struct peer_conn *conn,
-                                const struct hello *ours,
-                                const struct hello *hello)
+                                     const struct hello *ours,
+                                     const struct hello *hello)
 {
     if (hello_common_version(ours, hello) == 0) {
         /* Report a version mismatch in our own words, whatever reason the peer
@@ -256,7 +265,8 @@ static const char *check_hello_reply(const struct peer_conn *conn,
     return NULL;
 }
 
-static void handle_hello_reply(struct peer_conn *conn, const struct hello *hello)
+static void handle_hello_reply(struct peer_conn *conn,
+                               const struct hello *hello)
 {
     struct peer_member *member = &conn->net->members[conn->member];
     struct hello ours = build_hello(conn, member->id);
@@ -265,7 +275,8 @@ static void handle_hello_reply(struct peer_conn *conn, const struct hello *hello
 
     member->foreign = is_other_ensemble(&ours, hello);
 
-    if (refusal == NULL && peer_secret_accept_nonce(conn, hello->nonce, &ours.nonce)) {
+    if (refusal == NULL &&
+        peer_secret_accept_nonce(conn, hello->nonce, &ours.nonce)) {
         ours.proofs = peer_secret_prove(conn, &proofs);
         send_hello(conn, &ours);
         (void)peer_link_write(conn);
@@ -277,7 +288,7 @@ static void handle_hello_reply(struct peer_conn *conn, const struct hello *hello
     /* A peer that refuses us because an ensemble was replaced also sends
      * proofs, so check for replacement in that case too. */
     if (refusal == NULL || (!slice_is_absent(hello->refused) &&
-                       peer_secret_check(conn, hello->proofs) == NULL)) {
+                            peer_secret_check(conn, hello->proofs) == NULL)) {
         const char *why = check_ensemble_replaced(conn, &ours, hello);
 
         refusal = refusal != NULL ? refusal : why;
@@ -359,14 +370,15 @@ void peer_hello_read(struct peer_conn *conn)
         }
         if (n <= 0) {
             peer_link_fail(conn, n == 0 ? "closed by the other end"
-                                       : peer_secure_error_text(conn));
+                                        : peer_secure_error_text(conn));
             return;
         }
         conn->end += (size_t)n;
     }
     /* Mark the input as consumed, so that reclaim_space() resets the buffer. */
     conn->begin = conn->end;
-    handle_hello_frame(conn, slice_make(conn->input + LENGTH_SIZE, want - LENGTH_SIZE));
+    handle_hello_frame(
+        conn, slice_make(conn->input + LENGTH_SIZE, want - LENGTH_SIZE));
 }
 
 void peer_hello_refuse(struct peer_conn *conn, const char *why)

@@ -198,8 +198,8 @@ static void deliver_frame(struct peer_conn *conn, struct slice frame)
     err = peer_msg_decode(frame, net->arena, &msg);
     if (err != 0) {
         peer_link_fail(conn, err == ERR_CORRUPT   ? "a frame fails its checksum"
-                            : err == ERR_TOO_BIG ? "a frame is over a limit"
-                                                 : "a frame is malformed");
+                             : err == ERR_TOO_BIG ? "a frame is over a limit"
+                                                  : "a frame is malformed");
         return;
     }
     input.message = &msg;
@@ -287,7 +287,7 @@ void peer_link_read(struct peer_conn *conn)
         }
         if (n <= 0) {
             peer_link_fail(conn, n == 0 ? "closed by the other end"
-                                       : peer_secure_error_text(conn));
+                                        : peer_secure_error_text(conn));
             return;
         }
         conn->end += (size_t)n;

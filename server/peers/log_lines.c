@@ -114,8 +114,8 @@ void peer_address_text(const struct sockaddr_storage *at,
 /* Records a refusal, and returns true if it was logged recently. A refused
  * server retries several times a second until an operator adds it to the
  * ensemble. */
-static bool is_repeated_refusal(struct net_peer *net, uint64_t id, const char *why,
-                    struct slice about)
+static bool is_repeated_refusal(struct net_peer *net, uint64_t id,
+                                const char *why, struct slice about)
 {
     struct peer_refusal *found = &net->refusals[0];
     int64_t now_ms = clock_monotonic_ms();

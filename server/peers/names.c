@@ -23,7 +23,8 @@ static const int families[FAMILIES] = {AF_INET, AF_INET6};
 
 /* ---- Addresses ---- */
 
-static struct sockaddr_storage address_from_addrinfo(const struct addrinfo *found)
+static struct sockaddr_storage
+address_from_addrinfo(const struct addrinfo *found)
 {
     struct sockaddr_storage at;
 
@@ -81,7 +82,7 @@ struct sockaddr_storage peer_name_address(const struct peer_name *name,
 }
 
 void peer_name_use_source_address(struct peer_member *member,
-                    const struct sockaddr_storage *from)
+                                  const struct sockaddr_storage *from)
 {
     struct peer_name *name = &member->name;
 
@@ -92,7 +93,8 @@ void peer_name_use_source_address(struct peer_member *member,
     }
 }
 
-static void swap_addresses(struct sockaddr_storage *a, struct sockaddr_storage *b)
+static void swap_addresses(struct sockaddr_storage *a,
+                           struct sockaddr_storage *b)
 {
     struct sockaddr_storage was = *a;
 
@@ -101,7 +103,7 @@ static void swap_addresses(struct sockaddr_storage *a, struct sockaddr_storage *
 }
 
 void peer_name_prefer_address(struct peer_name *name,
-                      const struct sockaddr_storage *address)
+                              const struct sockaddr_storage *address)
 {
     for (size_t i = 1; i < name->count; i++) {
         if (memcmp(&name->at[i], address, sizeof(*address)) == 0) {
@@ -117,7 +119,7 @@ void peer_name_prefer_address(struct peer_name *name,
  * true if they changed. If no address would remain, keeps the old ones. Stale
  * addresses are harmless, because the hello identifies the server. */
 static bool update_addresses(struct peer_name *name, int family,
-                 const struct addrinfo *found)
+                             const struct addrinfo *found)
 {
     struct sockaddr_storage at[PEER_ADDRESSES_MAX];
     size_t count = 0;

@@ -61,8 +61,8 @@ static void sweep_link(struct peer_conn *conn, int64_t now_ms, int64_t late_ms)
     }
 }
 
-static void expire_connections(struct list *conns, int64_t now_ms, int64_t late_ms,
-                       int64_t max_ms)
+static void expire_connections(struct list *conns, int64_t now_ms,
+                               int64_t late_ms, int64_t max_ms)
 {
     LIST_EACH (conns, at, after) {
         struct peer_conn *conn = LIST_ENTRY(at, struct peer_conn, in);
@@ -146,7 +146,7 @@ void net_peer_close(struct net_peer *net)
 }
 
 static int create_net_peer(struct event_base *base, const struct config *config,
-                  struct loop *loop, struct net_peer **net)
+                           struct loop *loop, struct net_peer **net)
 {
     struct net_peer *made = MEM_NEW(struct net_peer);
     uint64_t seed;
@@ -190,7 +190,8 @@ int net_peer_open(struct event_base *base, const struct config *config,
     *net = NULL;
     /* An ensemble of one server still listens if reconfiguration lets others
      * join it. A standalone server does not. */
-    if (!config_has_other_servers(config) && !(config->ensemble && config->reconfig)) {
+    if (!config_has_other_servers(config) &&
+        !(config->ensemble && config->reconfig)) {
         return 0;
     }
     err = create_net_peer(base, config, loop, net);
@@ -222,8 +223,9 @@ void net_peer_serve(struct net_peer *net)
     }
 }
 
-int net_peer_open_at_runtime(struct event_base *base, const struct config *config,
-                  struct loop *loop, struct net_peer **net)
+int net_peer_open_at_runtime(struct event_base *base,
+                             const struct config *config, struct loop *loop,
+                             struct net_peer **net)
 {
     int err = create_net_peer(base, config, loop, net);
 
@@ -242,8 +244,8 @@ void net_peer_reload(struct net_peer *net)
 
 /* ---- Requests from the replica ---- */
 
-static struct peer_conn *writable_link(const struct net_peer *net, size_t member,
-                                 enum peer_link link)
+static struct peer_conn *writable_link(const struct net_peer *net,
+                                       size_t member, enum peer_link link)
 {
     struct peer_conn *conn = net->members[member].links[link];
 
@@ -251,8 +253,8 @@ static struct peer_conn *writable_link(const struct net_peer *net, size_t member
                                                                          : NULL;
 }
 
-static void copy_to_links(struct net_peer *net, enum peer_link link, uint64_t peers,
-                   struct buf *bytes)
+static void copy_to_links(struct net_peer *net, enum peer_link link,
+                          uint64_t peers, struct buf *bytes)
 {
     for (size_t i = 0; i < net->members_count && bytes->len > 0; i++) {
         struct peer_conn *conn = writable_link(net, i, link);
@@ -271,8 +273,8 @@ static void release_blob(const void *bytes, size_t len, void *blob)
     blob_unref(blob);
 }
 
-static void reference_in_links(struct net_peer *net, enum peer_link link, uint64_t peers,
-                  struct blob *blob)
+static void reference_in_links(struct net_peer *net, enum peer_link link,
+                               uint64_t peers, struct blob *blob)
 {
     struct slice bytes = blob_bytes(blob);
 
@@ -288,8 +290,9 @@ static void reference_in_links(struct net_peer *net, enum peer_link link, uint64
 
 /* Closes the links to servers whose protocol version cannot accept a frame of
  * this size. Returns the remaining peers. */
-static uint64_t drop_peers_over_frame_limit(struct net_peer *net, enum peer_link link,
-                        uint64_t peers, const struct peer_msg *msg)
+static uint64_t drop_peers_over_frame_limit(struct net_peer *net,
+                                            enum peer_link link, uint64_t peers,
+                                            const struct peer_msg *msg)
 {
     size_t size = net->scratch.len - FRAME_PREFIX_SIZE;
 
@@ -336,7 +339,7 @@ static uint64_t append_message(struct net_peer *net, enum peer_link link,
 /* Returns the subset of the bitmask `peers` whose link is up, and schedules
  * those links for the next flush. */
 static uint64_t mark_links_dirty(struct net_peer *net, enum peer_link link,
-                        uint64_t peers)
+                                 uint64_t peers)
 {
     uint64_t up = 0;
 
@@ -369,7 +372,8 @@ void net_peer_send(struct net_peer *net, enum peer_link link, uint64_t peers,
     for (size_t i = 0; up != 0 && i < net->members_count; i++) {
         if (peer_is_in_mask(&net->members[i], up) &&
             peer_link_unsent(writable_link(net, i, link)) > max) {
-            peer_link_fail(writable_link(net, i, link), "too many unsent bytes");
+            peer_link_fail(writable_link(net, i, link),
+                           "too many unsent bytes");
         }
     }
     peer_msg_finish(msg);
@@ -473,12 +477,14 @@ static bool may_resume_a_link(const struct net_peer *net)
 
 bool net_peer_has_work(const struct net_peer *net)
 {
-    return net != NULL && (!list_empty(&net->unreported) || may_resume_a_link(net) ||
-                           net->leader_failed);
+    return net != NULL && (!list_empty(&net->unreported) ||
+                           may_resume_a_link(net) || net->leader_failed);
 }
 
-static void report_link_change(struct net_peer *net, enum replica_input_type type,
-                   enum peer_link link, size_t member, uint32_t version)
+static void report_link_change(struct net_peer *net,
+                               enum replica_input_type type,
+                               enum peer_link link, size_t member,
+                               uint32_t version)
 {
     struct replica_input input = {
         .type = type, .link = link, .peer_id = net->members[member].id};
@@ -574,7 +580,7 @@ void net_peer_work(struct net_peer *net)
         } else if (net->leader_failed) {
             net->leader_failed = false;
             report_link_change(net, REPLICA_PEER_DOWN, PEER_LINK_LEADER,
-                   net->leader_dial.member, 0);
+                               net->leader_dial.member, 0);
         } else {
             break;
         }
@@ -599,7 +605,7 @@ bool net_peer_is_closing(const struct net_peer *net)
 }
 
 static const struct peer_member *find_member_by_slot(const struct net_peer *net,
-                                           size_t slot)
+                                                     size_t slot)
 {
     for (size_t i = 0; net != NULL && i < net->members_count; i++) {
         if (net->members[i].id != 0 && net->members[i].slot == slot) {

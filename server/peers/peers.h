@@ -33,8 +33,9 @@ int net_peer_open(struct event_base *base, const struct config *config,
 /* Starts peer networking on a running server that has had no other members so
  * far. Unlike net_peer_open(), retries ports that are in use in the
  * background. */
-int net_peer_open_at_runtime(struct event_base *base, const struct config *config,
-                  struct loop *loop, struct net_peer **net);
+int net_peer_open_at_runtime(struct event_base *base,
+                             const struct config *config, struct loop *loop,
+                             struct net_peer **net);
 void net_peer_close(struct net_peer *net);
 /* Starts connecting to other servers and accepting their connections. */
 void net_peer_serve(struct net_peer *net);
@@ -49,7 +50,7 @@ struct net_peer_member {
 /* Replaces the member table with the given complete list. Established links
  * stay open. */
 void net_peer_set_members(struct net_peer *net,
-                      const struct net_peer_member *members, size_t count);
+                          const struct net_peer_member *members, size_t count);
 
 /* Reloads the shared secrets and certificates. Established links stay open. */
 void net_peer_reload(struct net_peer *net);
@@ -74,7 +75,8 @@ void net_peer_flush(struct net_peer *net);
 /* Lends the leader link to the disk thread before the loop sleeps. If this
  * returns true, the disk thread may send ack with net_peer_ack() until the loop
  * wakes up. */
-bool net_peer_lend_leader_link(struct net_peer *net, const struct peer_msg *ack);
+bool net_peer_lend_leader_link(struct net_peer *net,
+                               const struct peer_msg *ack);
 /* Sends an ACK from the disk thread. Returns false if it was not sent
  * completely. */
 bool net_peer_ack(struct net_peer *net, zxid_t zxid);

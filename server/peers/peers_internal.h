@@ -108,9 +108,9 @@ struct peer_secure {
     struct tls_context *dials, *accepts;
     uint64_t stamp; /* stamp of the certificate files when last loaded */
     struct certificate_load *reading; /* reload in progress, or NULL */
-    bool reload_requested;              /* SIGHUP has requested a reload */
-    int64_t next_check_ms;         /* time of the next check for changed files */
-    int64_t daily_ms;        /* time of the next daily expiry check */
+    bool reload_requested;            /* SIGHUP has requested a reload */
+    int64_t next_check_ms; /* time of the next check for changed files */
+    int64_t daily_ms;      /* time of the next daily expiry check */
     /* Rate limiter for handshakes from unknown addresses: the time up to which
      * their allowance is spent. */
     int64_t unknown_handshakes_ms;
@@ -329,17 +329,18 @@ size_t peer_table_find(const struct net_peer *net, uint64_t id);
 size_t peer_table_add_non_member(struct net_peer *net, uint64_t id);
 /* Returns true if the sender of hello may connect even though it is not a
  * member. */
-bool peer_may_connect_as_non_member(const struct net_peer *net, const struct hello *ours,
-                       const struct hello *hello);
+bool peer_may_connect_as_non_member(const struct net_peer *net,
+                                    const struct hello *ours,
+                                    const struct hello *hello);
 /* Records the address that a non-member advertised in its hello, because that
  * server may become our leader. `from` is the source address of its
  * connection. */
 void peer_table_learn_address(struct net_peer *net, size_t member,
-                       struct slice address,
-                       const struct sockaddr_storage *from);
+                              struct slice address,
+                              const struct sockaddr_storage *from);
 /* Returns true if the member's bit is set in peers. */
 static inline bool peer_is_in_mask(const struct peer_member *member,
-                                 uint64_t peers)
+                                   uint64_t peers)
 {
     return member->slot < 64 && (peers >> member->slot & 1) != 0;
 }
@@ -446,7 +447,7 @@ struct slice peer_secret_begin(struct peer_conn *conn);
  * end has no secret or authentication has already started. On an incoming link,
  * sets *answer to the nonce for our reply. */
 bool peer_secret_accept_nonce(struct peer_conn *conn, struct slice nonce,
-                            struct slice *answer);
+                              struct slice *answer);
 /* Computes our proofs into the caller's buffer and returns them. The result's
  * ptr is NULL if authentication has not started. */
 struct slice peer_secret_prove(const struct peer_conn *conn,
@@ -487,11 +488,11 @@ void peer_name_wait(struct net_peer *net, size_t member);
 /* Uses the address that a member connected from if its configured host is a
  * loopback address. Release 0.2.0 could record such addresses for members. */
 void peer_name_use_source_address(struct peer_member *member,
-                    const struct sockaddr_storage *from);
+                                  const struct sockaddr_storage *from);
 /* Moves an address that worked to the front, so that it is tried first next
  * time. */
 void peer_name_prefer_address(struct peer_name *name,
-                      const struct sockaddr_storage *address);
+                              const struct sockaddr_storage *address);
 struct sockaddr_storage peer_name_address(const struct peer_name *name,
                                           size_t i, uint16_t port);
 /* Returns true if a lookup is in progress. */

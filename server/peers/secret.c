@@ -86,8 +86,8 @@ void peer_secrets_sweep(struct net_peer *net, int64_t now_ms)
  * by_dialler selects the proof of the connecting end instead of the accepting
  * end. */
 static void compute_proof(const struct peer_conn *conn, bool by_dialler,
-                  const struct config_secret *secret,
-                  uint8_t proof[HELLO_PROOF_SIZE])
+                          const struct config_secret *secret,
+                          uint8_t proof[HELLO_PROOF_SIZE])
 {
     const struct net_peer *net = conn->net;
     uint64_t own = net->members[net->self].id;
@@ -135,7 +135,7 @@ struct slice peer_secret_begin(struct peer_conn *conn)
 }
 
 bool peer_secret_accept_nonce(struct peer_conn *conn, struct slice nonce,
-                            struct slice *answer)
+                              struct slice *answer)
 {
     struct peer_proof *proof = &conn->proof;
 
@@ -159,7 +159,8 @@ struct slice peer_secret_prove(const struct peer_conn *conn,
         return slice_make(NULL, 0);
     }
     for (size_t i = 0; i < known->count; i++) {
-        compute_proof(conn, !conn->accepted, &known->items[i], storage->items[i]);
+        compute_proof(conn, !conn->accepted, &known->items[i],
+                      storage->items[i]);
     }
     return slice_make(storage->items, known->count * HELLO_PROOF_SIZE);
 }

@@ -34,7 +34,8 @@
 
 /* Charges one handshake to a rate limiter that allows bursts of `at_once`
  * handshakes. Returns false if the allowance is exhausted. */
-static bool consume_handshake_allowance(int64_t *paid_ms, int64_t now_ms, int at_once)
+static bool consume_handshake_allowance(int64_t *paid_ms, int64_t now_ms,
+                                        int at_once)
 {
     if (*paid_ms < now_ms) {
         *paid_ms = now_ms;
@@ -62,7 +63,7 @@ static bool same_address(const struct sockaddr_storage *a,
 }
 
 static bool member_has_address(const struct peer_member *member,
-                  const struct sockaddr_storage *at)
+                               const struct sockaddr_storage *at)
 {
     for (size_t i = 0; i < member->name.count; i++) {
         if (same_address(at, &member->name.at[i])) {
@@ -81,11 +82,13 @@ static bool may_begin_handshake(const struct peer_conn *conn)
 
     for (size_t i = 0; i < net->members_count; i++) {
         if (member_has_address(&net->members[i], &conn->at) &&
-            consume_handshake_allowance(&net->members[i].handshakes_ms, now_ms, MEMBER_BURST)) {
+            consume_handshake_allowance(&net->members[i].handshakes_ms, now_ms,
+                                        MEMBER_BURST)) {
             return true;
         }
     }
-    return consume_handshake_allowance(&net->secure.unknown_handshakes_ms, now_ms, UNKNOWN_BURST);
+    return consume_handshake_allowance(&net->secure.unknown_handshakes_ms,
+                                       now_ms, UNKNOWN_BURST);
 }
 
 static void schedule_handshake_retry(struct net_peer *net)
@@ -121,7 +124,8 @@ static void on_handshake_retry(evutil_socket_t fd, short what, void *arg)
     LIST_EACH (&net->unidentified, at, after) {
         struct peer_conn *conn = LIST_ENTRY(at, struct peer_conn, in);
 
-        if (conn->waits && begin_tls_accept(conn) && peer_secure_handshake(conn)) {
+        if (conn->waits && begin_tls_accept(conn) &&
+            peer_secure_handshake(conn)) {
             peer_hello_read(conn);
         }
     }
@@ -168,7 +172,8 @@ static int finish_certificate_load(struct peer_secure *secure)
 
 int peer_secure_open(struct net_peer *net)
 {
-    CHECK(event_assign(&net->secure.turn, net->base, -1, 0, on_handshake_retry, net) == 0);
+    CHECK(event_assign(&net->secure.turn, net->base, -1, 0, on_handshake_retry,
+                       net) == 0);
     if (!tls_is_enabled(net)) {
         return 0;
     }
@@ -198,11 +203,13 @@ void peer_secure_sweep(struct net_peer *net, int64_t now_ms)
     if (!tls_is_enabled(net)) {
         return;
     }
-    (void)certificate_check_expiry(secure->accepts, "ssl.quorum.keyStore.location",
-                             &secure->daily_ms, now_ms);
+    (void)certificate_check_expiry(secure->accepts,
+                                   "ssl.quorum.keyStore.location",
+                                   &secure->daily_ms, now_ms);
     if (secure->reading != NULL) {
         if (certificates_are_loaded(secure->reading)) {
-            (void)finish_certificate_load(secure); /* A failure has already been logged. */
+            (void)finish_certificate_load(
+                secure); /* A failure has already been logged. */
         }
         return;
     }
@@ -260,7 +267,7 @@ static bool detect_tls(struct peer_conn *conn)
     }
     if (n <= 0) {
         peer_link_fail(conn,
-                      n == 0 ? "closed by the other end" : errno_text(errno));
+                       n == 0 ? "closed by the other end" : errno_text(errno));
         return false;
     }
     if (first != PEER_TLS_FIRST_BYTE) {
@@ -287,7 +294,9 @@ bool peer_secure_handshake(struct peer_conn *conn)
     }
     err = tls_handshake(conn->stream.tls);
     if (err != 0 && err != ERR_BUSY) {
-        refuse_connection(conn, save_error_text(conn->net, tls_error_message(conn->stream.tls)));
+        refuse_connection(
+            conn,
+            save_error_text(conn->net, tls_error_message(conn->stream.tls)));
         return false;
     }
     peer_link_set_events(conn, true, tls_has_output(conn->stream.tls));

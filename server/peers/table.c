@@ -39,7 +39,8 @@ static size_t allocate_entry(struct net_peer *net, uint64_t id)
     return entry;
 }
 
-static void set_server_line(struct peer_member *member, const struct server_line *line)
+static void set_server_line(struct peer_member *member,
+                            const struct server_line *line)
 {
     bool moved = strcmp(member->line.host, line->host) != 0;
 
@@ -144,7 +145,8 @@ static bool has_connection(struct net_peer *net, size_t entry)
             return true;
         }
     }
-    return list_has_member(&net->unidentified, entry) || list_has_member(&net->unreported, entry) ||
+    return list_has_member(&net->unidentified, entry) ||
+           list_has_member(&net->unreported, entry) ||
            list_has_member(&net->closing, entry);
 }
 
@@ -202,21 +204,23 @@ size_t peer_table_add_non_member(struct net_peer *net, uint64_t id)
  * rules out older releases and servers without data. The exception is
  * ZooKeeper-style reconfiguration, in which a new server synchronizes before it
  * is added. */
-bool peer_may_connect_as_non_member(const struct net_peer *net, const struct hello *ours,
-                       const struct hello *hello)
+bool peer_may_connect_as_non_member(const struct net_peer *net,
+                                    const struct hello *ours,
+                                    const struct hello *hello)
 {
     return hello->version_max >= PEER_VERSION_MEMBERS &&
            (hello->has_cluster || (net->config->reconfig && ours->has_cluster));
 }
 
-static bool same_host_and_ports(const struct server_line *a, const struct server_line *b)
+static bool same_host_and_ports(const struct server_line *a,
+                                const struct server_line *b)
 {
     return strcmp(a->host, b->host) == 0 && a->quorum_port == b->quorum_port &&
            a->election_port == b->election_port;
 }
 
 static void update_member_address(struct net_peer *net, size_t entry,
-                 const struct server_line *line)
+                                  const struct server_line *line)
 {
     struct peer_member *member = &net->members[entry];
     bool same = same_host_and_ports(&member->line, line);
@@ -254,7 +258,7 @@ static void start_dials(struct net_peer *net)
 /* Replaces a loopback host in a server's advertised line with the address that
  * it connected from. */
 static void replace_loopback_host(struct server_line *line,
-                     const struct sockaddr_storage *from)
+                                  const struct sockaddr_storage *from)
 {
     char host[NI_MAXHOST];
 
@@ -268,8 +272,8 @@ static void replace_loopback_host(struct server_line *line,
 }
 
 void peer_table_learn_address(struct net_peer *net, size_t member,
-                       struct slice address,
-                       const struct sockaddr_storage *from)
+                              struct slice address,
+                              const struct sockaddr_storage *from)
 {
     struct server_line line = {.id = net->members[member].id};
 
@@ -282,7 +286,7 @@ void peer_table_learn_address(struct net_peer *net, size_t member,
 }
 
 void net_peer_set_members(struct net_peer *net,
-                      const struct net_peer_member *members, size_t count)
+                          const struct net_peer_member *members, size_t count)
 {
     if (net == NULL) {
         return;

@@ -120,13 +120,15 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
         (void)raise(number);
         return;
     }
-    if (history_recover_from_sigbus(mapping.path) && map_zero_page(info->si_addr)) {
+    if (history_recover_from_sigbus(mapping.path) &&
+        map_zero_page(info->si_addr)) {
         errno = error;
         return;
     }
     append_text(text, &len, "level=error event=disk_failed reason=\"read ");
     append_text(text, &len, mapping.path);
-    append_text(text, &len, ": the disk does not give it, or it was cut short\"\n");
+    append_text(text, &len,
+                ": the disk does not give it, or it was cut short\"\n");
     log_writer_flush(text, len);
     _exit(EXIT_FAILURE);
 }
@@ -134,7 +136,7 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
 void bus_error_install(void)
 {
     struct sigaction action = {.sa_sigaction = on_bus_error,
-                             .sa_flags = SA_SIGINFO};
+                               .sa_flags = SA_SIGINFO};
 
     CHECK(sigaction(SIGBUS, &action, NULL) == 0);
 }

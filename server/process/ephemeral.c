@@ -72,8 +72,8 @@ static void remove_stale_dirs(const char *parent_dir)
     while (dir != NULL && (entry = readdir(dir)) != NULL) {
         if (strncmp(entry->d_name, PREFIX, strlen(PREFIX)) == 0) {
             char *path = text_printf("%s/%s", parent_dir, entry->d_name);
-            int fd =
-                is_ephemeral_data_dir(path, entry->d_name) ? lock_dir(path) : -1;
+            int fd = is_ephemeral_data_dir(path, entry->d_name) ? lock_dir(path)
+                                                                : -1;
 
             if (fd >= 0) {
                 remove_tree(path);
@@ -89,7 +89,8 @@ static void remove_stale_dirs(const char *parent_dir)
 
 /* Creates and locks a data directory under the given parent directory. Returns
  * false if the parent is not writable or is nearly full. */
-static bool create_data_dir_in(const char *parent_dir, struct ephemeral *ephemeral)
+static bool create_data_dir_in(const char *parent_dir,
+                               struct ephemeral *ephemeral)
 {
     struct statvfs fs;
 
@@ -134,7 +135,8 @@ int ephemeral_create_dir(struct ephemeral *ephemeral)
 
     ephemeral->parent_fd = open_parent_pidfd();
     for (size_t i = 0; i < ARRAY_SIZE(parent_dirs); i++) {
-        if (parent_dirs[i] != NULL && create_data_dir_in(parent_dirs[i], ephemeral)) {
+        if (parent_dirs[i] != NULL &&
+            create_data_dir_in(parent_dirs[i], ephemeral)) {
             return 0;
         }
     }

@@ -9,8 +9,8 @@ struct config;
 /* The state of an ephemeral server. For an ordinary server the structure is
  * zeroed, and the cleanup functions do nothing. */
 struct ephemeral {
-    char *dir;      /* the temporary data directory */
-    int fd;         /* holds a lock on dir while the server runs */
+    char *dir;     /* the temporary data directory */
+    int fd;        /* holds a lock on dir while the server runs */
     int parent_fd; /* pidfd of the parent that reads stdout, or -1 */
 };
 

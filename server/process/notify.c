@@ -158,7 +158,7 @@ void notify_start_keepalive(int64_t period_ms)
     uint64_t least_us = (uint64_t)period_ms * 4000;
 
     set_watchdog_timeout(manager.watchdog_us > least_us ? manager.watchdog_us
-                                                : least_us);
+                                                        : least_us);
 }
 
 void notify_send_keepalive(void)

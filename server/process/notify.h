@@ -11,8 +11,8 @@
 void notify_init(void);
 bool notify_is_enabled(void);
 /* Sends text, which consists of KEY=value lines as in sd_notify(3). Never
- * blocks. If the manager's socket is full, a later call or notify_retry_unsent() sends
- * the message. */
+ * blocks. If the manager's socket is full, a later call or
+ * notify_retry_unsent() sends the message. */
 void notify(const char *text);
 void notify_retry_unsent(void);
 

@@ -16,7 +16,7 @@
 #define WAIT_MS 3000
 
 static void format_status(const struct inspect_server *server, const char *why,
-                     bool migrates, char *text, size_t size)
+                          bool migrates, char *text, size_t size)
 {
     if (migrates) {
         (void)snprintf(text, size, "moving in from ZooKeeper: %s",

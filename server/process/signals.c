@@ -104,8 +104,8 @@ struct signals *signals_open(struct event_base *base, struct loop *loop)
 
     signals->loop = loop;
     for (size_t i = 0; i < NONFATAL_COUNT + STOP_COUNT; i++) {
-        int signal =
-            i < NONFATAL_COUNT ? nonfatal_signals[i] : stop_signals[i - NONFATAL_COUNT];
+        int signal = i < NONFATAL_COUNT ? nonfatal_signals[i]
+                                        : stop_signals[i - NONFATAL_COUNT];
 
         CHECK(event_assign(&signals->events[i], base, signal,
                            EV_SIGNAL | EV_PERSIST, on_signal, signals) == 0);

@@ -18,8 +18,8 @@
 #define REPEAT_MS 10000
 #define CHANGED_MS 3000 /* delay before a changed reason is logged */
 
-void waiting_format_reason(const struct replica *replica, const struct net_peer *peers,
-                 char why[WAITING_SIZE])
+void waiting_format_reason(const struct replica *replica,
+                           const struct net_peer *peers, char why[WAITING_SIZE])
 {
     struct line line = {.text = why, .size = WAITING_SIZE};
 
@@ -59,7 +59,7 @@ static void count_elections(struct elections *elections,
     recent_count_sample(&elections->looks, looks, now_ms);
     recent_count_sample(&elections->rejoins, elections->rejoins_total, now_ms);
     recent_count_sample(&elections->leader_changes,
-                      elections->leader_changes_total, now_ms);
+                        elections->leader_changes_total, now_ms);
     if (looks == elections->looks_counted) {
         return;
     }
@@ -77,7 +77,7 @@ static void count_elections(struct elections *elections,
 }
 
 void waiting_update(struct waiting *waiting, const struct replica *replica,
-                   const struct net_peer *peers, int64_t now_ms)
+                    const struct net_peer *peers, int64_t now_ms)
 {
     char why[WAITING_SIZE];
     int64_t age_ms;
@@ -107,14 +107,15 @@ void waiting_update(struct waiting *waiting, const struct replica *replica,
     }
 }
 
-void waiting_fill_view(const struct waiting *waiting, const struct net_peer *peers,
-                  int64_t now_ms, struct loop_view *view)
+void waiting_fill_view(const struct waiting *waiting,
+                       const struct net_peer *peers, int64_t now_ms,
+                       struct loop_view *view)
 {
     const struct elections *elections = &waiting->elections;
 
     waiting_format_reason(view->replica, peers, view->waiting);
-    view->looks =
-        recent_count_get(&elections->looks, inspect_election_count(view->replica));
+    view->looks = recent_count_get(&elections->looks,
+                                   inspect_election_count(view->replica));
     view->rejoins =
         recent_count_get(&elections->rejoins, elections->rejoins_total);
     view->leader_changes = recent_count_get(&elections->leader_changes,

@@ -14,8 +14,9 @@ struct net_peer;
 struct replica;
 
 /* Writes the reason why the server is not serving, or "" if it is serving. */
-void waiting_format_reason(const struct replica *replica, const struct net_peer *peers,
-                 char why[WAITING_SIZE]);
+void waiting_format_reason(const struct replica *replica,
+                           const struct net_peer *peers,
+                           char why[WAITING_SIZE]);
 
 /* Counts leader elections and their outcomes. If the server returns to the same
  * epoch, it had only lost contact with a leader that kept running. A new epoch
@@ -43,11 +44,12 @@ struct waiting {
  * begins, when the reason changes, and every ten seconds. Call this function on
  * every tick. */
 void waiting_update(struct waiting *waiting, const struct replica *replica,
-                   const struct net_peer *peers, int64_t now_ms);
+                    const struct net_peer *peers, int64_t now_ms);
 
 /* Fills in the view's fields about waiting and elections. view->replica must
  * already be set. */
-void waiting_fill_view(const struct waiting *waiting, const struct net_peer *peers,
-                  int64_t now_ms, struct loop_view *view);
+void waiting_fill_view(const struct waiting *waiting,
+                       const struct net_peer *peers, int64_t now_ms,
+                       struct loop_view *view);
 
 #endif

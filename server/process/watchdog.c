@@ -62,7 +62,8 @@ struct watchdog {
     atomic_size_t clients_count;
 };
 
-static void report_stall(struct watchdog *watchdog, struct watched_thread *watched)
+static void report_stall(struct watchdog *watchdog,
+                         struct watched_thread *watched)
 {
     watched->stalled_ms = 0;
     (void)atomic_fetch_add(&watchdog->stalls, 1);
@@ -76,8 +77,9 @@ static void report_stall(struct watchdog *watchdog, struct watched_thread *watch
 
 /* Compares a thread's progress with the previous sample, and reports a stall if
  * there has been no progress for the whole timeout. */
-static void check_thread_progress(struct watchdog *watchdog, struct watched_thread *watched, bool idle,
-                  const struct progress_sample *now)
+static void check_thread_progress(struct watchdog *watchdog,
+                                  struct watched_thread *watched, bool idle,
+                                  const struct progress_sample *now)
 {
     uint64_t work_us = (uint64_t)watchdog->limit_ms * 1000 / WORK_SHARE;
 
@@ -124,7 +126,8 @@ static void read_progress(int tid, struct progress_sample *now)
     }
 }
 
-static void check_disk_thread(struct watchdog *watchdog, enum disk_thread thread)
+static void check_disk_thread(struct watchdog *watchdog,
+                              enum disk_thread thread)
 {
     struct disk_progress pulse;
     struct progress_sample now = {0};
@@ -134,18 +137,21 @@ static void check_disk_thread(struct watchdog *watchdog, enum disk_thread thread
     if (pulse.busy) {
         read_progress(pulse.tid, &now);
     }
-    check_thread_progress(watchdog, &watchdog->disk_watched[thread], !pulse.busy, &now);
+    check_thread_progress(watchdog, &watchdog->disk_watched[thread],
+                          !pulse.busy, &now);
 }
 
 static void check_all_threads(struct watchdog *watchdog)
 {
-    struct progress_sample loop = {.moves = atomic_load_explicit(
-                                &watchdog->loop_moves, memory_order_relaxed)};
+    struct progress_sample loop = {
+        .moves =
+            atomic_load_explicit(&watchdog->loop_moves, memory_order_relaxed)};
 
     check_thread_progress(watchdog, &watchdog->loop_watched, false, &loop);
     for (size_t i = 0; i < atomic_load(&watchdog->clients_count); i++) {
         struct watched_client_thread *client = &watchdog->clients[i];
-        struct progress_sample now = {.moves = atomic_load(&client->pulse->moves)};
+        struct progress_sample now = {.moves =
+                                          atomic_load(&client->pulse->moves)};
 
         check_thread_progress(watchdog, &client->watched, false, &now);
     }
@@ -215,7 +221,8 @@ void watchdog_stop(struct watchdog *watchdog)
     mem_free(watchdog);
 }
 
-void watchdog_add_client_thread(struct watchdog *watchdog, const struct thread_pulse *pulse)
+void watchdog_add_client_thread(struct watchdog *watchdog,
+                                const struct thread_pulse *pulse)
 {
     size_t count = atomic_load(&watchdog->clients_count);
 

@@ -29,7 +29,7 @@ void watchdog_stop(struct watchdog *watchdog); /* accepts NULL */
  * counter ten times a second, even when idle. pulse must remain valid until
  * watchdog_stop(). */
 void watchdog_add_client_thread(struct watchdog *watchdog,
-                    const struct thread_pulse *pulse);
+                                const struct thread_pulse *pulse);
 /* Records that the event loop has completed a wake-up. */
 void watchdog_note_loop_progress(struct watchdog *watchdog); /* accepts NULL */
 /* Returns the number of stalls that have been detected. */

@@ -18,9 +18,10 @@ int sasl_start(struct event_base *base, const struct config_sasl *config,
     (void)config;
     (void)loop;
     *sasl = NULL;
-    log_single_field(LOG_ERROR, "start_failed", "reason",
-            "the configuration enables SASL, but this corrald was built with "
-            "--without-sasl (use a build with SASL support)");
+    log_single_field(
+        LOG_ERROR, "start_failed", "reason",
+        "the configuration enables SASL, but this corrald was built with "
+        "--without-sasl (use a build with SASL support)");
     return ERR_INVALID;
 }
 

@@ -47,7 +47,7 @@ void sasl_answer_finish(struct sasl_answer *answer)
 }
 
 static const char *find_password(const struct config_sasl *config,
-                               const char *name)
+                                 const char *name)
 {
     if (config->super_password != NULL && strcmp(name, "super") == 0) {
         return config->super_password;
@@ -61,14 +61,14 @@ static const char *find_password(const struct config_sasl *config,
 }
 
 static int set_property(Gsasl_session *session, Gsasl_property property,
-               const char *value)
+                        const char *value)
 {
     return gsasl_property_set(session, property, value);
 }
 
 /* Supplies the property values that GNU SASL requests. */
 static int on_property_request(Gsasl *gsasl, Gsasl_session *session,
-                       Gsasl_property property)
+                               Gsasl_property property)
 {
     const struct sasl_exchange *exchange = gsasl_session_hook_get(session);
     const char *name = gsasl_property_fast(session, GSASL_AUTHID);
@@ -173,7 +173,7 @@ static bool strings_equal(const char *a, const char *b)
  * environment, which cannot be changed safely once threads are running.
  * Kerberos rereads the keytab's contents on every use. */
 int sasl_server_reload(const struct sasl_server *server,
-                      struct sasl_server **fresh)
+                       struct sasl_server **fresh)
 {
     struct config_sasl *config = MEM_NEW(struct config_sasl);
     struct buf why = {0};
@@ -191,7 +191,8 @@ int sasl_server_reload(const struct sasl_server *server,
     if (err == 0) {
         (*fresh)->own = config;
     } else {
-        log_single_field(LOG_ERROR, "sasl_not_reloaded", "reason", buf_text(&why));
+        log_single_field(LOG_ERROR, "sasl_not_reloaded", "reason",
+                         buf_text(&why));
         config_sasl_finish(config);
         mem_free(config);
     }
@@ -235,18 +236,20 @@ static void fail_exchange(struct sasl_answer *answer, const char *why)
 /* Selects the mechanism and starts it. Clients do not name their mechanism, but
  * only Kerberos begins with a non-empty token. */
 static bool start_mechanism(struct sasl_exchange *exchange, struct slice token,
-                  struct sasl_answer *answer)
+                            struct sasl_answer *answer)
 {
     const struct sasl_server *server = exchange->server;
 
     if (token.len > 0 && server->service == NULL) {
-        fail_exchange(answer, "a client with Kerberos, but the jaas.conf has no "
-                     "Krb5LoginModule");
+        fail_exchange(answer,
+                      "a client with Kerberos, but the jaas.conf has no "
+                      "Krb5LoginModule");
     } else if (token.len > 0) {
         exchange->ticket = ticket_create(server->service);
     } else if (server->config->users_count == 0) {
-        fail_exchange(answer, "a client with DIGEST-MD5, but the jaas.conf has no "
-                     "users");
+        fail_exchange(answer,
+                      "a client with DIGEST-MD5, but the jaas.conf has no "
+                      "users");
     } else if (gsasl_server_start(server->gsasl, "DIGEST-MD5",
                                   &exchange->session) != GSASL_OK) {
         exchange->session = NULL;
@@ -260,8 +263,8 @@ static bool start_mechanism(struct sasl_exchange *exchange, struct slice token,
 /* Stores the identity for the authenticated name in answer. As in ZooKeeper, an
  * authorization id with which the client asks to act as another user is
  * ignored. */
-static void set_client_identity(const struct sasl_exchange *exchange, const char *name,
-                     struct sasl_answer *answer)
+static void set_client_identity(const struct sasl_exchange *exchange,
+                                const char *name, struct sasl_answer *answer)
 {
     const struct sasl_server *server = exchange->server;
 
@@ -278,7 +281,7 @@ static void set_client_identity(const struct sasl_exchange *exchange, const char
 }
 
 static void step_kerberos(struct sasl_exchange *exchange, struct slice token,
-                        struct sasl_answer *answer)
+                          struct sasl_answer *answer)
 {
     switch (ticket_step(exchange->ticket, token, &answer->token)) {
         case TICKET_CONTINUE:
@@ -334,7 +337,7 @@ static const char *describe_gsasl_error(int err)
 }
 
 static void step_digest_md5(struct sasl_exchange *exchange, struct slice token,
-                          struct sasl_answer *answer)
+                            struct sasl_answer *answer)
 {
     const char *name;
     char *output = NULL;

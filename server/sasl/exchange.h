@@ -34,7 +34,7 @@ int sasl_server_create(const struct config_sasl *config,
  * existing server unchanged. Logs the reason and returns ERR_INVALID on
  * failure. */
 int sasl_server_reload(const struct sasl_server *server,
-                      struct sasl_server **fresh);
+                       struct sasl_server **fresh);
 /* Frees the server, or defers that until its last exchange is destroyed. server
  * may be NULL. */
 void sasl_server_destroy(struct sasl_server *server);

@@ -26,9 +26,10 @@ static bool split_principal(char *copy, const char *parts[3])
 /* Appends the user name that the mapping rules produce. If no rule matches, the
  * full principal is used. Without configured rules, this applies to all users
  * of other realms, who must not be confused with local users. */
-static void map_principal_to_user(const struct config_sasl *config, const char *default_realm,
-                    const char *principal, const char *const parts[3],
-                    struct buf *id)
+static void map_principal_to_user(const struct config_sasl *config,
+                                  const char *default_realm,
+                                  const char *principal,
+                                  const char *const parts[3], struct buf *id)
 {
     if (!name_rules_apply(config->rules, parts, default_realm, id)) {
         buf_append_text(id, principal);

@@ -41,8 +41,8 @@ struct sasl {
     struct loop *loop;
     pthread_t thread;
     struct mailbox requests; /* requests from the loop to the SASL thread */
-    struct mailbox replies;   /* replies from the SASL thread to the loop */
-    struct event event;       /* fires when replies are available */
+    struct mailbox replies;  /* replies from the SASL thread to the loop */
+    struct event event;      /* fires when replies are available */
     /* makes the thread exit without handling queued requests */
     atomic_bool stopping;
 
@@ -132,7 +132,8 @@ static void remove_client(struct sasl *sasl, struct client *client)
     mem_free(client);
 }
 
-static void handle_request(struct sasl *sasl, const struct sasl_request *request)
+static void handle_request(struct sasl *sasl,
+                           const struct sasl_request *request)
 {
     struct client *client = find_or_add_client(sasl, request->conn_id);
     struct reply *reply;
@@ -170,8 +171,8 @@ static void *sasl_thread_main(void *arg)
     struct sasl *sasl = arg;
 
     while (!atomic_load(&sasl->stopping)) {
-        struct sasl_request *request =
-            LIST_ENTRY(mailbox_wait(&sasl->requests), struct sasl_request, link);
+        struct sasl_request *request = LIST_ENTRY(mailbox_wait(&sasl->requests),
+                                                  struct sasl_request, link);
 
         if (request->kind == RELOAD) {
             reload_jaas_config(sasl);
@@ -213,8 +214,8 @@ int sasl_start(struct event_base *base, const struct config_sasl *config,
     return 0;
 }
 
-static void submit_request(struct sasl *sasl, enum sasl_request_kind kind, uint64_t conn_id,
-                   struct slice token)
+static void submit_request(struct sasl *sasl, enum sasl_request_kind kind,
+                           uint64_t conn_id, struct slice token)
 {
     struct sasl_request *request = MEM_NEW(struct sasl_request);
 
@@ -254,7 +255,8 @@ void sasl_stop(struct sasl *sasl)
 
 void sasl_submit_token(struct sasl *sasl, uint64_t conn_id, struct slice token)
 {
-    submit_request(sasl, slice_is_absent(token) ? DISCONNECTED : TOKEN, conn_id, token);
+    submit_request(sasl, slice_is_absent(token) ? DISCONNECTED : TOKEN, conn_id,
+                   token);
 }
 
 void sasl_reload(struct sasl *sasl)

@@ -51,7 +51,8 @@ static void append_values(struct buf *out, struct slice response,
 }
 
 /* Returns true if the client's response was computed from this secret. */
-static bool response_matches_secret(struct slice response, const uint8_t secret[MD5_SIZE])
+static bool response_matches_secret(struct slice response,
+                                    const uint8_t secret[MD5_SIZE])
 {
     static const char *const session[] = {"nonce", "cnonce", "authzid", NULL};
     static const char *const request[] = {"nonce", "nc", "cnonce", "qop", NULL};

@@ -65,7 +65,8 @@ void ticket_set_up(const char *keytab)
 
 /* Appends a description of a GSSAPI error to why. Prefers the mechanism's minor
  * status, which is more specific. */
-static void describe_gss_error(OM_uint32 major, OM_uint32 minor, struct buf *why)
+static void describe_gss_error(OM_uint32 major, OM_uint32 minor,
+                               struct buf *why)
 {
     gss_buffer_desc text = GSS_C_EMPTY_BUFFER;
     OM_uint32 ignored, more = 0;
@@ -83,7 +84,8 @@ static void describe_gss_error(OM_uint32 major, OM_uint32 minor, struct buf *why
 /* Acquires credentials for the service, accepting a key for any host. They are
  * restricted to Kerberos, because users of other installed GSSAPI mechanisms
  * must not be accepted. */
-static bool acquire_service_key(const char *service, gss_cred_id_t *key, struct buf *why)
+static bool acquire_service_key(const char *service, gss_cred_id_t *key,
+                                struct buf *why)
 {
     gss_OID_set_desc kerberos = {1, gss_mech_krb5};
     struct buf text = {0};
@@ -160,7 +162,8 @@ void ticket_destroy(struct ticket *ticket)
     mem_free(ticket);
 }
 
-static enum ticket_status fail_with_reason(struct ticket *ticket, struct buf *why)
+static enum ticket_status fail_with_reason(struct ticket *ticket,
+                                           struct buf *why)
 {
     (void)snprintf(ticket->reason, sizeof(ticket->reason), "Kerberos: %.*s",
                    (int)why->len, (const char *)why->data);
@@ -168,8 +171,8 @@ static enum ticket_status fail_with_reason(struct ticket *ticket, struct buf *wh
     return TICKET_FAILED;
 }
 
-static enum ticket_status fail_with_gss_status(struct ticket *ticket, OM_uint32 major,
-                                  OM_uint32 minor)
+static enum ticket_status fail_with_gss_status(struct ticket *ticket,
+                                               OM_uint32 major, OM_uint32 minor)
 {
     struct buf why = {0};
 
@@ -186,7 +189,8 @@ static void consume_gss_buffer(gss_buffer_t made, struct buf *out)
     (void)gss_release_buffer(&ignored, made);
 }
 
-static enum ticket_status offer_security_layer(struct ticket *ticket, struct buf *out)
+static enum ticket_status offer_security_layer(struct ticket *ticket,
+                                               struct buf *out)
 {
     uint8_t layers[4] = {NO_LAYER};
     gss_buffer_desc plain = {sizeof(layers), layers};
@@ -202,8 +206,8 @@ static enum ticket_status offer_security_layer(struct ticket *ticket, struct buf
     return TICKET_CONTINUE;
 }
 
-static enum ticket_status accept_token(struct ticket *ticket, gss_buffer_t token,
-                                     struct buf *out)
+static enum ticket_status accept_token(struct ticket *ticket,
+                                       gss_buffer_t token, struct buf *out)
 {
     gss_buffer_desc made = GSS_C_EMPTY_BUFFER;
     struct buf why = {0};
@@ -230,7 +234,8 @@ static enum ticket_status accept_token(struct ticket *ticket, gss_buffer_t token
     return TICKET_CONTINUE;
 }
 
-static enum ticket_status read_security_layer_choice(struct ticket *ticket, gss_buffer_t token)
+static enum ticket_status read_security_layer_choice(struct ticket *ticket,
+                                                     gss_buffer_t token)
 {
     gss_buffer_desc made = GSS_C_EMPTY_BUFFER;
     struct buf choice = {0};
@@ -259,7 +264,7 @@ static enum ticket_status read_security_layer_choice(struct ticket *ticket, gss_
 }
 
 enum ticket_status ticket_step(struct ticket *ticket, struct slice token,
-                             struct buf *out)
+                               struct buf *out)
 {
     gss_buffer_desc bytes = {token.len, (void *)(uintptr_t)token.ptr};
 

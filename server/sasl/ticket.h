@@ -33,7 +33,7 @@ enum ticket_status {
 /* Processes a client token and appends the server's token to out. The first
  * client token must not be empty. */
 enum ticket_status ticket_step(struct ticket *ticket, struct slice token,
-                             struct buf *out);
+                               struct buf *out);
 /* Returns the client's principal, or "" before TICKET_DONE. */
 const char *ticket_client(const struct ticket *ticket);
 const char *ticket_reason(const struct ticket *ticket);

@@ -18,7 +18,7 @@
 /* Adds a checkpoint entry to a LevelDB write batch, with the generation
  * inserted into its key. `key` is a scratch buffer. */
 static void add_entry_to_batch(leveldb_writebatch_t *batch, struct slice raw,
-                uint32_t generation, struct buf *key)
+                               uint32_t generation, struct buf *key)
 {
     struct record_entry entry;
     uint8_t *to;
@@ -49,8 +49,8 @@ static int write_batch(struct store *store, leveldb_t *db,
     leveldb_writeoptions_destroy(options);
     leveldb_writebatch_clear(batch);
     return text == NULL ? 0
-                        : old_checkpoint_report_error(&store->fs,
-                                              store->checkpoint.live.dir, text);
+                        : old_checkpoint_report_error(
+                              &store->fs, store->checkpoint.live.dir, text);
 }
 
 static int write_records(struct store *store, leveldb_t *db)
@@ -108,7 +108,8 @@ int store_downgrade(struct store *store, uint32_t *format)
     int err = write_database(store);
 
     if (err == ERR_BUSY) {
-        err = store_report_disk_full(store, "write the older format in", live->dir);
+        err = store_report_disk_full(store, "write the older format in",
+                                     live->dir);
     }
     if (err != 0) {
         /* If this cleanup fails, the next start deletes the LevelDB files. */

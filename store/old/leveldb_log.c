@@ -46,8 +46,8 @@ static int read_entire_file(const struct leveldb_log *log, struct buf *file)
     }
     err = file_size(log->fs, fd, log->path, &size);
     if (err == 0 && size > 0) {
-        err = file_read(log->fs, fd, log->path,
-                        buf_extend(file, (size_t)size), (size_t)size, 0, &len);
+        err = file_read(log->fs, fd, log->path, buf_extend(file, (size_t)size),
+                        (size_t)size, 0, &len);
         file->len = len;
     }
     (void)close(fd); /* Nothing was written, so ignore errors. */
@@ -109,8 +109,8 @@ static enum fragment_status read_fragment(const struct buf *file, uint64_t at,
 
 /* Adds a fragment to the current record, and passes a completed record to the
  * callback. Sets *bad if the fragment is out of sequence. */
-static int append_fragment(struct leveldb_log_reader *reader, const struct fragment *fragment,
-                bool *bad)
+static int append_fragment(struct leveldb_log_reader *reader,
+                           const struct fragment *fragment, bool *bad)
 {
     bool begins = fragment->type == TYPE_FULL || fragment->type == TYPE_FIRST;
     bool ends = fragment->type == TYPE_FULL || fragment->type == TYPE_LAST;
@@ -138,7 +138,8 @@ static int append_fragment(struct leveldb_log_reader *reader, const struct fragm
  * Further fragments of a torn record may follow, but a first fragment cannot.
  * The search starts where the invalid fragment claims to end, because its
  * length may be correct. */
-static bool has_later_record(const struct leveldb_log_reader *reader, uint64_t bad_at)
+static bool has_later_record(const struct leveldb_log_reader *reader,
+                             uint64_t bad_at)
 {
     const struct buf *file = &reader->file;
     uint64_t block = bad_at - bad_at % BLOCK;
@@ -168,7 +169,8 @@ static bool has_later_record(const struct leveldb_log_reader *reader, uint64_t b
 /* Verifies all records and detects a torn tail. Each write was synced before
  * the next one, so only the last record can be torn. An invalid record that is
  * followed by another record is reported as corruption. */
-static int scan_records(struct leveldb_log_reader *reader, struct leveldb_tail *tail)
+static int scan_records(struct leveldb_log_reader *reader,
+                        struct leveldb_tail *tail)
 {
     const struct leveldb_log *log = reader->log;
     uint64_t at = 0;
@@ -199,11 +201,12 @@ static int scan_records(struct leveldb_log_reader *reader, struct leveldb_tail *
     }
     if (bad && (!log->last || has_later_record(reader, at))) {
         return store_fs_report_corruption(log->fs, log->path, at,
-                             "LevelDB record fails its checksum");
+                                          "LevelDB record fails its checksum");
     }
     if (!bad && reader->inside && !log->last) {
-        return store_fs_report_corruption(log->fs, log->path, reader->complete_end,
-                             "LevelDB record cut short");
+        return store_fs_report_corruption(log->fs, log->path,
+                                          reader->complete_end,
+                                          "LevelDB record cut short");
     }
     if (bad || reader->inside || at < reader->file.len) {
         tail->torn = true;

@@ -37,7 +37,8 @@ static bool parse_new_file(struct leveldb_version *version, struct slice *edit)
     struct leveldb_table *table;
 
     if (!parse_varint(edit, &level) || !parse_varint(edit, &number) ||
-        !parse_varint(edit, &size) || !skip_length_prefixed(edit) || !skip_length_prefixed(edit)) {
+        !parse_varint(edit, &size) || !skip_length_prefixed(edit) ||
+        !skip_length_prefixed(edit)) {
         return false;
     }
     /* Tables can be tracked by number alone, because an edit that moves a table
@@ -53,7 +54,7 @@ static bool parse_new_file(struct leveldb_version *version, struct slice *edit)
 }
 
 static bool parse_deleted_file(struct leveldb_version *version,
-                              struct slice *edit)
+                               struct slice *edit)
 {
     uint64_t level;
     uint64_t number;
@@ -71,7 +72,7 @@ static bool parse_deleted_file(struct leveldb_version *version,
 }
 
 static bool parse_edit_field(struct leveldb_version *version, uint64_t tag,
-                     struct slice *edit)
+                             struct slice *edit)
 {
     uint64_t number;
 
@@ -107,7 +108,8 @@ static int apply_version_edit(void *arg, struct slice edit)
     while (edit.len > 0) {
         uint64_t tag;
 
-        if (!parse_varint(&edit, &tag) || !parse_edit_field(version, tag, &edit)) {
+        if (!parse_varint(&edit, &tag) ||
+            !parse_edit_field(version, tag, &edit)) {
             return ERR_MALFORMED;
         }
     }
@@ -132,12 +134,13 @@ int leveldb_version_load(struct store_fs *fs, const char *path,
     err = leveldb_log_scan(&log, tail);
     if (err == ERR_MALFORMED) {
         return store_fs_report_corruption(fs, path, 0,
-                             "LevelDB manifest does not parse");
+                                          "LevelDB manifest does not parse");
     }
     if (err == 0 &&
         (!version->has_log || !version->has_next || !version->has_sequence)) {
-        return store_fs_report_corruption(fs, path, tail->torn ? tail->offset : 0,
-                             "LevelDB manifest is incomplete");
+        return store_fs_report_corruption(fs, path,
+                                          tail->torn ? tail->offset : 0,
+                                          "LevelDB manifest is incomplete");
     }
     return err;
 }

@@ -19,7 +19,7 @@ enum { NAME_SIZE = 64 };
 /* Handles a missing CURRENT file. Reports corruption if dir contains tables.
  * Otherwise there never was a database. */
 static int handle_missing_current_file(struct store_fs *fs, const char *dir,
-                      struct leveldb_scan *scan)
+                                       struct leveldb_scan *scan)
 {
     const char *name;
     DIR *listing = opendir(dir);
@@ -36,7 +36,7 @@ static int handle_missing_current_file(struct store_fs *fs, const char *dir,
     if (tables) {
         store_fs_join_path(scan->manifest.path, dir, "CURRENT");
         return store_fs_report_corruption(fs, scan->manifest.path, 0,
-                             "LevelDB's root is missing");
+                                          "LevelDB's root is missing");
     }
     return 0;
 }
@@ -44,7 +44,7 @@ static int handle_missing_current_file(struct store_fs *fs, const char *dir,
 /* Writes the path of the current manifest to `manifest`. The CURRENT file
  * contains the manifest's name followed by a newline. */
 static int find_current_manifest(struct store_fs *fs, const char *dir,
-                            char *manifest)
+                                 char *manifest)
 {
     char path[STORE_PATH_SIZE];
     char text[NAME_SIZE] = {0};
@@ -69,13 +69,14 @@ static int find_current_manifest(struct store_fs *fs, const char *dir,
     }
     (void)snprintf(again, sizeof(again), "MANIFEST-%06llu\n", number);
     if (strcmp(text, again) != 0) {
-        return store_fs_report_corruption(fs, path, 0, "names no LevelDB manifest");
+        return store_fs_report_corruption(fs, path, 0,
+                                          "names no LevelDB manifest");
     }
     again[strlen(again) - 1] = '\0';
     store_fs_join_path(manifest, dir, again);
     if (access(manifest, F_OK) != 0) {
         return store_fs_report_corruption(fs, path, 0,
-                             "names a missing LevelDB manifest");
+                                          "names a missing LevelDB manifest");
     }
     return 0;
 }
@@ -203,14 +204,16 @@ int leveldb_scan(struct store_fs *fs, const char *dir,
          * that edit must have been durable. Report the manifest as the root
          * cause. */
         fs->err = 0;
-        (void)store_fs_report_corruption(fs, scan->manifest.path, scan->manifest.offset,
-                            "LevelDB manifest ends in a bad record");
+        (void)store_fs_report_corruption(
+            fs, scan->manifest.path, scan->manifest.offset,
+            "LevelDB manifest ends in a bad record");
     }
     leveldb_version_finish(&version);
     return err;
 }
 
-static int truncate_torn_tail(struct store_fs *fs, const struct leveldb_tail *tail)
+static int truncate_torn_tail(struct store_fs *fs,
+                              const struct leveldb_tail *tail)
 {
     int fd;
     int err;
@@ -232,7 +235,8 @@ static int truncate_torn_tail(struct store_fs *fs, const struct leveldb_tail *ta
     return err;
 }
 
-int leveldb_truncate_torn_tails(struct store_fs *fs, const struct leveldb_scan *scan)
+int leveldb_truncate_torn_tails(struct store_fs *fs,
+                                const struct leveldb_scan *scan)
 {
     int err = truncate_torn_tail(fs, &scan->manifest);
 

@@ -27,13 +27,14 @@ struct leveldb_scan {
 };
 
 /* Verifies the LevelDB database in dir, or sets scan->exists to false if there
- * is none. Returns ERR_CORRUPT after reporting corruption with store_fs_report_corruption(),
- * or ERR_IO. */
+ * is none. Returns ERR_CORRUPT after reporting corruption with
+ * store_fs_report_corruption(), or ERR_IO. */
 int leveldb_scan(struct store_fs *fs, const char *dir,
                  struct leveldb_scan *scan);
 /* Truncates the torn tails that the scan found, because LevelDB refuses to open
  * some files that have one. */
-int leveldb_truncate_torn_tails(struct store_fs *fs, const struct leveldb_scan *scan);
+int leveldb_truncate_torn_tails(struct store_fs *fs,
+                                const struct leveldb_scan *scan);
 
 /* ---- leveldb_log.c: verifies a log file, which stores records in 32 kB
  * blocks. */

@@ -38,7 +38,8 @@ static int read_table(struct store_fs *fs, const char *path, uint64_t size,
     int err;
 
     if (access(path, F_OK) != 0) {
-        return store_fs_report_corruption(fs, path, 0, "LevelDB table is missing");
+        return store_fs_report_corruption(fs, path, 0,
+                                          "LevelDB table is missing");
     }
     err = file_open(fs, path, O_RDONLY, &fd);
     if (err != 0) {
@@ -47,7 +48,7 @@ static int read_table(struct store_fs *fs, const char *path, uint64_t size,
     err = file_size(fs, fd, path, &found);
     if (err == 0 && (found != size || size < FOOTER)) {
         err = store_fs_report_corruption(fs, path, found < size ? found : size,
-                            "LevelDB table has the wrong length");
+                                         "LevelDB table has the wrong length");
     }
     if (err == 0) {
         buf_clear(file);
@@ -66,13 +67,15 @@ static int check_block(const struct table *table, const struct handle *handle,
     size_t size = (size_t)handle->size;
 
     if (!leveldb_crc_matches(slice_make(p, size + 1),
-                          leveldb_load32(p + size + 1))) {
-        return store_fs_report_corruption(table->fs, table->path, handle->offset,
-                             "LevelDB block fails its checksum");
+                             leveldb_load32(p + size + 1))) {
+        return store_fs_report_corruption(table->fs, table->path,
+                                          handle->offset,
+                                          "LevelDB block fails its checksum");
     }
     if (p[size] != 0) {
-        return store_fs_report_corruption(table->fs, table->path, handle->offset + size,
-                             "LevelDB block is compressed, and ours never are");
+        return store_fs_report_corruption(
+            table->fs, table->path, handle->offset + size,
+            "LevelDB block is compressed, and ours never are");
     }
     *bytes = slice_make(p, size);
     return 0;
@@ -117,24 +120,26 @@ static int check_indexed_blocks(struct table *table, struct slice index)
 
     if (index.len < 4) {
         return store_fs_report_corruption(table->fs, table->path, 0,
-                             "LevelDB table has no index");
+                                          "LevelDB table has no index");
     }
     restarts = leveldb_load32(index.ptr + index.len - 4);
     array = 4 + (size_t)restarts * 4;
     if (array > index.len) {
         return store_fs_report_corruption(table->fs, table->path, 0,
-                             "LevelDB table has no index");
+                                          "LevelDB table has no index");
     }
     index.len -= array;
     while (index.len > 0) {
         struct handle handle = {0};
         int err;
 
-        if (!next_entry(&index, &value) || !parse_block_handle(&value, &handle) ||
+        if (!next_entry(&index, &value) ||
+            !parse_block_handle(&value, &handle) ||
             handle.offset != table->next || handle.offset > table->meta_at ||
             handle.size + BLOCK_TRAILER > table->meta_at - handle.offset) {
-            return store_fs_report_corruption(table->fs, table->path, table->next,
-                                 "LevelDB index names no block here");
+            return store_fs_report_corruption(
+                table->fs, table->path, table->next,
+                "LevelDB index names no block here");
         }
         err = check_block(table, &handle, &bytes);
         if (err != 0 && (first_err = err, table->fs->found == NULL)) {
@@ -159,13 +164,13 @@ static int verify_table(struct table *table)
     int err;
 
     if (memcmp(footer.ptr + HANDLES, magic, sizeof(magic)) != 0 ||
-        !parse_block_handle(&handles, &meta) || !parse_block_handle(&handles, &index) ||
-        !slice_is_zero(handles) || index.offset > footer_at ||
-        index.size > footer_at - index.offset ||
+        !parse_block_handle(&handles, &meta) ||
+        !parse_block_handle(&handles, &index) || !slice_is_zero(handles) ||
+        index.offset > footer_at || index.size > footer_at - index.offset ||
         index.offset + index.size + BLOCK_TRAILER != footer_at ||
         meta.offset + meta.size + BLOCK_TRAILER != index.offset) {
         return store_fs_report_corruption(table->fs, table->path, footer_at,
-                             "LevelDB table has no valid footer");
+                                          "LevelDB table has no valid footer");
     }
     table->meta_at = meta.offset;
     err = check_block(table, &meta, &bytes);
@@ -176,8 +181,9 @@ static int verify_table(struct table *table)
         err = check_indexed_blocks(table, bytes);
     }
     if (err == 0 && table->next != meta.offset) {
-        err = store_fs_report_corruption(table->fs, table->path, table->next,
-                            "LevelDB table has bytes that belong to no block");
+        err = store_fs_report_corruption(
+            table->fs, table->path, table->next,
+            "LevelDB table has bytes that belong to no block");
     }
     return err;
 }

@@ -33,8 +33,9 @@ static bool key_has_prefix(const leveldb_iterator_t *at, const uint8_t *first)
 
 /* Verifies the record at the iterator, and appends it to list with the
  * generation removed from its key. */
-static int append_converted_record(struct store_fs *fs, const leveldb_iterator_t *at,
-               const char *dir, struct buf *list)
+static int append_converted_record(struct store_fs *fs,
+                                   const leveldb_iterator_t *at,
+                                   const char *dir, struct buf *list)
 {
     size_t key_len;
     size_t value_len;
@@ -49,8 +50,8 @@ static int append_converted_record(struct store_fs *fs, const leveldb_iterator_t
     buf_append(&plain,
                slice_make(key + OLD_KEY_HEADER, key_len - OLD_KEY_HEADER));
     if (record_verify_value(buf_bytes(&plain), sealed, &inside) != 0) {
-        err = store_fs_report_corruption(fs, dir, 0,
-                            "a record of the checkpoint fails its checksum");
+        err = store_fs_report_corruption(
+            fs, dir, 0, "a record of the checkpoint fails its checksum");
     } else {
         record_put_raw(list, buf_bytes(&plain), sealed);
     }
@@ -67,7 +68,8 @@ static int parse_marker(const struct buf *list, struct marker_record *marker)
                                            : record_get_marker(&entry, marker);
 }
 
-int old_checkpoint_report_error(struct store_fs *fs, const char *dir, char *text)
+int old_checkpoint_report_error(struct store_fs *fs, const char *dir,
+                                char *text)
 {
     int err;
 
@@ -83,8 +85,8 @@ int old_checkpoint_report_error(struct store_fs *fs, const char *dir, char *text
     return err;
 }
 
-static int convert_all_records(struct checkpoint *into, leveldb_t *db, const char *dir,
-                    uint32_t generation)
+static int convert_all_records(struct checkpoint *into, leveldb_t *db,
+                               const char *dir, uint32_t generation)
 {
     static const uint8_t kinds[] = {'c', 'm', 'n', 's'};
     leveldb_readoptions_t *options = leveldb_readoptions_create();
@@ -169,7 +171,8 @@ static bool ends_with(const char *name, const char *end)
 
 /* Copies one file of the database. Tables are immutable, so a symbolic link is
  * used instead if the file system supports it. */
-static int copy_or_link_file(struct store_fs *fs, const char *from, const char *to)
+static int copy_or_link_file(struct store_fs *fs, const char *from,
+                             const char *to)
 {
     if (ends_with(from, ".ldb") && symlink(from, to) == 0) {
         return 0;

@@ -17,6 +17,7 @@ int old_checkpoint_convert(struct store_fs *fs, const char *from,
 /* Converts a LevelDB error message to an error code, and frees `text`. Returns
  * ERR_BUSY for a full disk. Otherwise records the message and returns
  * ERR_CORRUPT or ERR_IO. */
-int old_checkpoint_report_error(struct store_fs *fs, const char *dir, char *text);
+int old_checkpoint_report_error(struct store_fs *fs, const char *dir,
+                                char *text);
 
 #endif

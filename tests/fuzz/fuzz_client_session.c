@@ -206,7 +206,8 @@ static void deal(struct fuzz *fuzz, struct slice bytes, size_t piece)
 
 static void end(struct fuzz *fuzz, uint8_t how)
 {
-    if (fuzz->calls_count == 0 && client_state_error(fuzz->client) == CORRAL_OK) {
+    if (fuzz->calls_count == 0 &&
+        client_state_error(fuzz->client) == CORRAL_OK) {
         ask_all(fuzz);
     }
     drive_close(fuzz->client, (how & END_SESSION) == 0);

@@ -33,8 +33,8 @@ static void check_chunks(struct slice bytes, size_t cut)
         http_chunks_decode(&parts, slice_make(bytes.ptr, cut), &twice);
     ssize_t second =
         first < 0 ? first
-                  : http_chunks_decode(&parts, slice_after(bytes, (size_t)first),
-                                     &twice);
+                  : http_chunks_decode(
+                        &parts, slice_after(bytes, (size_t)first), &twice);
 
     CHECK((all < 0) == (second < 0));
     CHECK(all < 0 || (all == first + second && whole.done == parts.done &&

@@ -35,7 +35,8 @@ static zxid_t awaited(struct checker *c, const struct zab *zab,
         learner->voter ? learner->sync.committed_sent : learner->sync.sent;
 
     for (size_t i = zab->proposal_cache.count; i > 0; i--) {
-        const struct proposal *next = proposal_cache_at(&zab->proposal_cache, i - 1);
+        const struct proposal *next =
+            proposal_cache_at(&zab->proposal_cache, i - 1);
         struct txn txn;
 
         if (next->zxid <= known) {

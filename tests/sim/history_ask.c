@@ -69,10 +69,10 @@ static void ask(struct question *q)
 {
     struct mirror *mirror = mirror_of(q);
     struct history_client_query question = {.auth = q->identity->auth,
-                                        .auth_count = 2,
-                                        .now = q->now->zxid,
-                                        .administers =
-                                            q->identity->administers};
+                                            .auth_count = 2,
+                                            .now = q->now->zxid,
+                                            .administers =
+                                                q->identity->administers};
     struct client_reply reply = {.history.outcome = ZK_HISTORY_BUSY};
     struct buf frame = {0}, packet = {0};
 

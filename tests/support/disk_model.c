@@ -347,9 +347,10 @@ static int records_check(struct slice list, zxid_t *marker)
         if (slice_is_absent(entry.value)) {
             continue;
         }
-        if (record_verify_value(entry.key,
-                        slice_make(entry.value.ptr, entry.value.len + CRC_SIZE),
-                        &value) != 0) {
+        if (record_verify_value(
+                entry.key,
+                slice_make(entry.value.ptr, entry.value.len + CRC_SIZE),
+                &value) != 0) {
             return ERR_CORRUPT;
         }
         if (slice_equal_text(entry.key, "m")) {

@@ -346,5 +346,5 @@ bool peer_msg_is_equal(const struct peer_msg *a, const struct peer_msg *b)
         return false;
     }
     return peer_msg_is_for_replica(a->type) ? replicas_are_equal(a, b)
-                                         : zabs_are_equal(a, b);
+                                            : zabs_are_equal(a, b);
 }

@@ -40,9 +40,10 @@ static const char *state_name(enum peer_state state)
 static void put_vote(struct line *line, const struct peer_msg *msg)
 {
     line_printf(line, " for=%" PRIu64 " round=%" PRIu64 " %s%s%s",
-             msg->vote.candidate, msg->vote.round, state_name(msg->vote.state),
-             msg->vote.recovering ? " recovering" : "",
-             msg->vote.no_log ? " no-log" : "");
+                msg->vote.candidate, msg->vote.round,
+                state_name(msg->vote.state),
+                msg->vote.recovering ? " recovering" : "",
+                msg->vote.no_log ? " no-log" : "");
 }
 
 static void put_zabs(struct line *line, const struct peer_msg *msg)
@@ -53,23 +54,23 @@ static void put_zabs(struct line *line, const struct peer_msg *msg)
             break;
         case PEER_FOLLOWER_INFO:
             line_printf(line, " current=%" PRIu32 "%s%s",
-                     msg->follower_info.epoch_current,
-                     msg->follower_info.voting ? " voting" : "",
-                     msg->follower_info.joining ? " joining" : "");
+                        msg->follower_info.epoch_current,
+                        msg->follower_info.voting ? " voting" : "",
+                        msg->follower_info.joining ? " joining" : "");
             break;
         case PEER_ACK_EPOCH:
             line_printf(line, " current=%" PRIu32 " checkpoint=" ZXID,
-                     msg->ack_epoch.epoch_current,
-                     ZXID_ARGS(msg->ack_epoch.checkpoint));
+                        msg->ack_epoch.epoch_current,
+                        ZXID_ARGS(msg->ack_epoch.checkpoint));
             line_printf(line, " ends=%" PRIu32 "%s%s",
-                     msg->ack_epoch.epoch_ends_count,
-                     msg->ack_epoch.counted ? " counted" : "",
-                     msg->ack_epoch.whole ? " whole" : "");
+                        msg->ack_epoch.epoch_ends_count,
+                        msg->ack_epoch.counted ? " counted" : "",
+                        msg->ack_epoch.whole ? " whole" : "");
             break;
         case PEER_SNAP_CHUNK:
         case PEER_SNAP_ACK:
             line_printf(line, " number=%" PRIu32 "%s", msg->snap.number,
-                     msg->snap.last ? " last" : "");
+                        msg->snap.last ? " last" : "");
             break;
         case PEER_PING:
         case PEER_PONG:
@@ -90,62 +91,64 @@ static void put_replicas(struct line *line, const struct peer_msg *msg)
     switch ((int)msg->type) {
         case PEER_REQUEST:
             line_printf(line, " session=" SESSION " attachment=%" PRIu64,
-                     msg->request.session_id, msg->request.attachment);
+                        msg->request.session_id, msg->request.attachment);
             line_printf(line, " request=%" PRIu64, msg->request.origin_request);
             break;
         case PEER_OPEN_SESSION:
             line_printf(line, " timeout=%" PRId32 " request=%" PRIu64,
-                     msg->open_session.timeout_ms,
-                     msg->open_session.origin_request);
+                        msg->open_session.timeout_ms,
+                        msg->open_session.origin_request);
             if (msg->open_session.session_id != 0) {
                 line_printf(line, " session=" SESSION,
-                         msg->open_session.session_id);
+                            msg->open_session.session_id);
             }
             break;
         case PEER_SYNC_REQUEST:
             line_printf(line, " session=" SESSION " attachment=%" PRIu64,
-                     msg->sync_request.session_id,
-                     msg->sync_request.attachment);
+                        msg->sync_request.session_id,
+                        msg->sync_request.attachment);
             line_printf(line, " request=%" PRIu64,
-                     msg->sync_request.origin_request);
+                        msg->sync_request.origin_request);
             break;
         case PEER_REFUSED:
             line_printf(line, " code=%" PRId32 " request=%" PRIu64,
-                     msg->refused.code, msg->refused.origin_request);
+                        msg->refused.code, msg->refused.origin_request);
             if (msg->refused.parts_count > 0) {
                 line_printf(line, " part=%" PRIu32 "/%" PRIu32,
-                         msg->refused.part_failed, msg->refused.parts_count);
+                            msg->refused.part_failed, msg->refused.parts_count);
             }
             break;
         case PEER_SYNC_REPLY:
-            line_printf(line, " request=%" PRIu64, msg->sync_reply.origin_request);
+            line_printf(line, " request=%" PRIu64,
+                        msg->sync_reply.origin_request);
             break;
         case PEER_REVALIDATE:
             line_printf(line, " session=" SESSION " timeout=%" PRId32,
-                     msg->revalidate.session_id, msg->revalidate.timeout_ms);
-            line_printf(line, " request=%" PRIu64, msg->revalidate.origin_request);
+                        msg->revalidate.session_id, msg->revalidate.timeout_ms);
+            line_printf(line, " request=%" PRIu64,
+                        msg->revalidate.origin_request);
             break;
         case PEER_REVALIDATE_REPLY:
             line_printf(line, " session=" SESSION " timeout=%" PRId32,
-                     msg->revalidate_reply.session_id,
-                     msg->revalidate_reply.timeout_ms);
+                        msg->revalidate_reply.session_id,
+                        msg->revalidate_reply.timeout_ms);
             line_printf(line, " request=%" PRIu64 " %s",
-                     msg->revalidate_reply.origin_request,
-                     msg->revalidate_reply.ok ? "ok" : "not-ok");
+                        msg->revalidate_reply.origin_request,
+                        msg->revalidate_reply.ok ? "ok" : "not-ok");
             break;
         case PEER_SESSION_MOVED:
             line_printf(line, " session=" SESSION " attachment=%" PRIu64,
-                     msg->session_moved.session_id,
-                     msg->session_moved.attachment);
+                        msg->session_moved.session_id,
+                        msg->session_moved.attachment);
             break;
         case PEER_STATUS:
             line_printf(line, "%s%s%s", msg->status.disk_low ? " disk-low" : "",
-                     msg->status.lazy ? " lazy" : "",
-                     msg->status.owned ? " owned" : "");
+                        msg->status.lazy ? " lazy" : "",
+                        msg->status.owned ? " owned" : "");
             break;
         case PEER_DIGEST:
             line_printf(line, " tree=%016" PRIx64 " sessions=%016" PRIx64,
-                     msg->digest.tree, msg->digest.sessions);
+                        msg->digest.tree, msg->digest.sessions);
             break;
         default:
             break;

@@ -95,14 +95,15 @@ size_t zab_input_format(const struct zab_input *in, char *text, size_t size)
             line_printf(&line, "recv ");
             put_message(&line, in->message);
             line_printf(&line, " from %s %" PRIu64, link_name(in->link),
-                     in->peer_id);
+                        in->peer_id);
             break;
         case ZAB_IN_PEER_UP:
-            line_printf(&line, "up %s %" PRIu64, link_name(in->link), in->peer_id);
+            line_printf(&line, "up %s %" PRIu64, link_name(in->link),
+                        in->peer_id);
             break;
         case ZAB_IN_PEER_DOWN:
             line_printf(&line, "down %s %" PRIu64, link_name(in->link),
-                     in->peer_id);
+                        in->peer_id);
             break;
         case ZAB_IN_PROPOSE:
             line_printf(&line, "propose");
@@ -119,7 +120,7 @@ size_t zab_input_format(const struct zab_input *in, char *text, size_t size)
             break;
         case ZAB_IN_ALLOW_COMMIT_DELAY:
             line_printf(&line, "%s %" PRIu64, in->lazy ? "lazy" : "not lazy",
-                     in->peer_id);
+                        in->peer_id);
             break;
         case ZAB_IN_FLUSH_COMMITS:
             line_printf(&line, "commits");
@@ -129,7 +130,7 @@ size_t zab_input_format(const struct zab_input *in, char *text, size_t size)
             break;
         case ZAB_IN_CHECKPOINT:
             line_printf(&line, "checkpoint " ZXID " records=%" PRIu64,
-                     ZXID_ARGS(in->checkpoint.zxid), in->checkpoint.records);
+                        ZXID_ARGS(in->checkpoint.zxid), in->checkpoint.records);
             break;
         case ZAB_IN_RESIGN:
             line_printf(&line, "resign");
@@ -148,7 +149,7 @@ size_t zab_input_format(const struct zab_input *in, char *text, size_t size)
             break;
         case ZAB_IN_PROTOCOL_ERROR:
             line_printf(&line, "broken %s %" PRIu64, link_name(in->link),
-                     in->peer_id);
+                        in->peer_id);
             put_why(&line, in->why);
             break;
     }
@@ -161,11 +162,11 @@ static void put_store(struct line *line, const struct store_op *op)
     switch (op->type) {
         case STORE_EPOCHS:
             line_printf(line, " accepted=%" PRIu32 " current=%" PRIu32,
-                     op->epoch_accepted, op->epoch_current);
+                        op->epoch_accepted, op->epoch_current);
             break;
         case STORE_APPEND:
             line_printf(line, " " ZXID " committed=" ZXID, ZXID_ARGS(op->zxid),
-                     ZXID_ARGS(op->zxid_committed));
+                        ZXID_ARGS(op->zxid_committed));
             break;
         case STORE_TRUNCATE:
         case STORE_READ_LOG:
@@ -197,7 +198,8 @@ size_t zab_effect_format(const struct zab_effect *e, char *text, size_t size)
         case ZAB_SEND:
             line_printf(&line, "send ");
             put_message(&line, &e->message);
-            line_printf(&line, " to %s %#" PRIx64, link_name(e->link), e->peers);
+            line_printf(&line, " to %s %#" PRIx64, link_name(e->link),
+                        e->peers);
             break;
         case ZAB_STORE:
             put_store(&line, &e->store);
@@ -231,7 +233,8 @@ size_t zab_effect_format(const struct zab_effect *e, char *text, size_t size)
             put_why(&line, e->why);
             break;
         case ZAB_DROP_PEER:
-            line_printf(&line, "drop %s %#" PRIx64, link_name(e->link), e->peers);
+            line_printf(&line, "drop %s %#" PRIx64, link_name(e->link),
+                        e->peers);
             put_why(&line, e->why);
             break;
         case ZAB_FATAL:

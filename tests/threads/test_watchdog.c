@@ -26,11 +26,11 @@ static atomic_bool disk_busy;
 static atomic_int disk_tid; /* of the thread that plays it */
 
 void disk_get_progress(struct disk *disk, enum disk_thread thread,
-                struct disk_progress *pulse)
+                       struct disk_progress *pulse)
 {
     (void)disk;
-    *pulse = (struct disk_progress){.busy = disk_busy && thread == DISK_CHECKPOINT,
-                                 .tid = disk_tid};
+    *pulse = (struct disk_progress){
+        .busy = disk_busy && thread == DISK_CHECKPOINT, .tid = disk_tid};
 }
 
 static void rest(void)

@@ -24,7 +24,8 @@ struct bench_hist {
 };
 void bench_hist_clear(struct bench_hist *hist);
 void bench_hist_add(struct bench_hist *hist, uint64_t ns);
-uint64_t bench_hist_percentile(const struct bench_hist *hist, double percentile);
+uint64_t bench_hist_percentile(const struct bench_hist *hist,
+                               double percentile);
 
 uint64_t bench_now_ns(void); /* reads the monotonic clock */
 
@@ -236,20 +237,21 @@ void bench_print_json(const struct bench_options *options,
 void bench_print_text(const struct bench_options *options,
                       const struct bench_result *result);
 
-/* Keys are znodes with paths such as "<path>/d000/k0000000". bench_key_path() and
- * bench_parent_path() format a path in the text buffer and return a slice of that
- * buffer. */
+/* Keys are znodes with paths such as "<path>/d000/k0000000". bench_key_path()
+ * and bench_parent_path() format a path in the text buffer and return a slice
+ * of that buffer. */
 #define BENCH_PATH_MAX 512
 struct slice bench_key_path(const struct bench_options *options, uint64_t key,
-                       char text[BENCH_PATH_MAX]);
-struct slice bench_parent_path(const struct bench_options *options, uint64_t parent,
-                          char text[BENCH_PATH_MAX]);
+                            char text[BENCH_PATH_MAX]);
+struct slice bench_parent_path(const struct bench_options *options,
+                               uint64_t parent, char text[BENCH_PATH_MAX]);
 
 /* Creates the root and parent znodes if they are missing, and also all keys if
  * the last argument is true. Returns 0, or 1 after printing an error. */
-int bench_create_znodes(const struct bench_options *options, struct event_base *base,
-                  bool create_keys);
+int bench_create_znodes(const struct bench_options *options,
+                        struct event_base *base, bool create_keys);
 /* Deletes the keys and their parent znodes. */
-int bench_delete_znodes(const struct bench_options *options, struct event_base *base);
+int bench_delete_znodes(const struct bench_options *options,
+                        struct event_base *base);
 
 #endif

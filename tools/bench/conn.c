@@ -165,8 +165,8 @@ static void on_write(evutil_socket_t fd, short what, void *arg)
         if (conn->server->access->secure != NULL) {
             conn->state = BENCH_TLS_HANDSHAKE;
             conn->stream.tls =
-                secure_create_stream(conn->server->access->secure, conn->stream.fd,
-                              conn->server->host);
+                secure_create_stream(conn->server->access->secure,
+                                     conn->stream.fd, conn->server->host);
         }
     }
     if (conn->state == BENCH_TLS_HANDSHAKE) {

@@ -35,14 +35,15 @@ struct writer {
     struct bench_conn *conn;
     struct event *retry;
     uint64_t key, server, step;
-    uint64_t tried;        /* servers tried since the last connection */
-    struct ring items;     /* due but unacknowledged writes (struct pending_write) */
-    size_t sent;           /* items sent on the current connection */
-    uint64_t maybe_applied;        /* unanswered writes that may have been applied */
-    uint64_t value;        /* the most recently queued number */
-    uint64_t acknowledged; /* the most recently acknowledged number */
-    int64_t version;       /* version of that write, or -1 if none */
-    uint64_t lost_ns;      /* when the connection was lost, or 0 */
+    uint64_t tried; /* servers tried since the last connection */
+    struct ring
+        items;   /* due but unacknowledged writes (struct pending_write) */
+    size_t sent; /* items sent on the current connection */
+    uint64_t maybe_applied; /* unanswered writes that may have been applied */
+    uint64_t value;         /* the most recently queued number */
+    uint64_t acknowledged;  /* the most recently acknowledged number */
+    int64_t version;        /* version of that write, or -1 if none */
+    uint64_t lost_ns;       /* when the connection was lost, or 0 */
     uint64_t reads_seen, heard_ns, pinged_ns;
     bool verifying, verified;
 };
@@ -232,7 +233,8 @@ static void on_input(evutil_socket_t fd, short what, void *arg)
 /* ---- Final verification */
 
 static void check_read_back_value(struct writer *writer,
-                       const struct zk_reply_header *header, struct slice body)
+                                  const struct zk_reply_header *header,
+                                  struct slice body)
 {
     struct gap *gap = writer->gap;
     char digits[NUMBER_SIZE + 1] = {0};
@@ -281,7 +283,8 @@ static void send_queued_writes(struct writer *writer)
     while (writer->sent < writer->items.count &&
            writer->sent < gap->options->depth) {
         struct client_request request = {.op = ZK_OP_SET_DATA};
-        const struct pending_write *item = ring_at(&writer->items, writer->sent);
+        const struct pending_write *item =
+            ring_at(&writer->items, writer->sent);
         char digits[NUMBER_SIZE + 1];
         char path[BENCH_PATH_MAX];
 
@@ -298,7 +301,8 @@ static void send_queued_writes(struct writer *writer)
 
 /* Checks the version that an acknowledged write created, to detect lost and
  * duplicated writes. */
-static void check_acked_version(struct writer *writer, uint64_t value, int64_t version)
+static void check_acked_version(struct writer *writer, uint64_t value,
+                                int64_t version)
 {
     struct bench_gap *figures = writer->gap->figures;
 
@@ -314,11 +318,12 @@ static void check_acked_version(struct writer *writer, uint64_t value, int64_t v
 }
 
 static void handle_write_reply(struct writer *writer,
-                     const struct zk_reply_header *header, struct slice body,
-                     uint64_t due_ns)
+                               const struct zk_reply_header *header,
+                               struct slice body, uint64_t due_ns)
 {
     struct gap *gap = writer->gap;
-    uint64_t value = ((struct pending_write *)ring_at(&writer->items, 0))->value;
+    uint64_t value =
+        ((struct pending_write *)ring_at(&writer->items, 0))->value;
     uint64_t now = bench_now_ns();
 
     ring_pop(&writer->items);
@@ -328,7 +333,7 @@ static void handle_write_reply(struct writer *writer,
         return;
     }
     check_acked_version(writer, value,
-                 (int32_t)bytes_load32(body.ptr + STAT_VERSION_AT));
+                        (int32_t)bytes_load32(body.ptr + STAT_VERSION_AT));
     if (gap->phase == GAP_RUNNING) {
         end_current_gap(gap, now);
         current_mark(gap)->acknowledged++;
@@ -417,8 +422,8 @@ static void handle_connection_loss(struct writer *writer)
         return;
     }
     schedule_retry(writer, writer->tried % gap->options->servers.count == 0
-                         ? ROUND_WAIT_MS
-                         : 0);
+                               ? ROUND_WAIT_MS
+                               : 0);
 }
 
 static void on_closed(struct bench_conn *conn)
@@ -461,7 +466,8 @@ static void open_writer(struct writer *writer)
 
     /* Like ZooKeeper's clients, skip a server that does not answer the
      * handshake within its share of the session timeout. */
-    schedule_retry(writer, (uint64_t)options->timeout_ms / options->servers.count);
+    schedule_retry(writer,
+                   (uint64_t)options->timeout_ms / options->servers.count);
     bench_conn_open(writer->conn, &options->servers.items[writer->server],
                     options->timeout_ms);
 }

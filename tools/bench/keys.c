@@ -42,8 +42,8 @@ static void send_more_requests(struct bench_conn *conn)
 }
 
 static void on_fill_reply(struct bench_conn *conn,
-                       const struct zk_reply_header *header, struct slice body,
-                       uint64_t started_ns)
+                          const struct zk_reply_header *header,
+                          struct slice body, uint64_t started_ns)
 {
     struct fill *fill = conn->owner;
 
@@ -75,8 +75,8 @@ static void on_fill_closed(struct bench_conn *conn)
 
 static int run_request_batch(struct fill *fill, make_fn *make, uint64_t count)
 {
-    static const struct bench_events events = {send_more_requests, on_fill_reply, NULL,
-                                               on_fill_closed};
+    static const struct bench_events events = {
+        send_more_requests, on_fill_reply, NULL, on_fill_closed};
     const struct bench_servers *servers = &fill->options->servers;
     struct bench_conn *conns[FILL_CONNECTIONS];
 
@@ -100,8 +100,8 @@ static int run_request_batch(struct fill *fill, make_fn *make, uint64_t count)
     return fill->failed ? 1 : 0;
 }
 
-struct slice bench_parent_path(const struct bench_options *options, uint64_t parent,
-                          char text[BENCH_PATH_MAX])
+struct slice bench_parent_path(const struct bench_options *options,
+                               uint64_t parent, char text[BENCH_PATH_MAX])
 {
     int len =
         snprintf(text, BENCH_PATH_MAX, "%s/d%03" PRIu64, options->path, parent);
@@ -110,7 +110,7 @@ struct slice bench_parent_path(const struct bench_options *options, uint64_t par
 }
 
 struct slice bench_key_path(const struct bench_options *options, uint64_t key,
-                       char text[BENCH_PATH_MAX])
+                            char text[BENCH_PATH_MAX])
 {
     struct slice parent =
         bench_parent_path(options, key / options->per_parent, text);
@@ -140,8 +140,10 @@ void bench_make_create(struct client_request *request, struct slice path,
     request->create.acl_count = 1;
 }
 
-static void build_create_ancestor_request(const struct bench_options *options, uint64_t number,
-                      char text[BENCH_PATH_MAX], struct client_request *request)
+static void build_create_ancestor_request(const struct bench_options *options,
+                                          uint64_t number,
+                                          char text[BENCH_PATH_MAX],
+                                          struct client_request *request)
 {
     /* Find the ancestor of the root path whose depth is number + 1. */
     const char *end = options->path;
@@ -156,33 +158,36 @@ static void build_create_ancestor_request(const struct bench_options *options, u
                       SLICE_LITERAL(""));
 }
 
-static void build_create_parent_request(const struct bench_options *options, uint64_t number,
-                        char text[BENCH_PATH_MAX],
-                        struct client_request *request)
+static void build_create_parent_request(const struct bench_options *options,
+                                        uint64_t number,
+                                        char text[BENCH_PATH_MAX],
+                                        struct client_request *request)
 {
     bench_make_create(request, bench_parent_path(options, number, text),
                       SLICE_LITERAL(""));
 }
 
-static void build_create_key_request(const struct bench_options *options, uint64_t number,
-                     char text[BENCH_PATH_MAX], struct client_request *request)
+static void build_create_key_request(const struct bench_options *options,
+                                     uint64_t number, char text[BENCH_PATH_MAX],
+                                     struct client_request *request)
 {
     bench_make_create(request, bench_key_path(options, number, text),
                       SLICE_LITERAL(""));
 }
 
-static void build_delete_key_request(const struct bench_options *options, uint64_t number,
-                       char text[BENCH_PATH_MAX],
-                       struct client_request *request)
+static void build_delete_key_request(const struct bench_options *options,
+                                     uint64_t number, char text[BENCH_PATH_MAX],
+                                     struct client_request *request)
 {
     request->op = ZK_OP_DELETE;
     request->path_version.path = bench_key_path(options, number, text);
     request->path_version.version = -1;
 }
 
-static void build_delete_parent_request(const struct bench_options *options, uint64_t number,
-                          char text[BENCH_PATH_MAX],
-                          struct client_request *request)
+static void build_delete_parent_request(const struct bench_options *options,
+                                        uint64_t number,
+                                        char text[BENCH_PATH_MAX],
+                                        struct client_request *request)
 {
     request->op = ZK_OP_DELETE;
     request->path_version.path = bench_parent_path(options, number, text);
@@ -194,8 +199,8 @@ static uint64_t parents_count(const struct bench_options *options)
     return (options->keys + options->per_parent - 1) / options->per_parent;
 }
 
-int bench_create_znodes(const struct bench_options *options, struct event_base *base,
-                  bool create_keys)
+int bench_create_znodes(const struct bench_options *options,
+                        struct event_base *base, bool create_keys)
 {
     struct fill fill = {
         .options = options, .base = base, .tolerated = ZK_NODE_EXISTS};
@@ -207,22 +212,27 @@ int bench_create_znodes(const struct bench_options *options, struct event_base *
     }
     failed = run_request_batch(&fill, build_create_ancestor_request, ancestors);
     if (failed == 0) {
-        failed = run_request_batch(&fill, build_create_parent_request, parents_count(options));
+        failed = run_request_batch(&fill, build_create_parent_request,
+                                   parents_count(options));
     }
     if (failed == 0 && create_keys) {
         fill.data = mem_zalloc(options->size);
-        failed = run_request_batch(&fill, build_create_key_request, options->keys);
+        failed =
+            run_request_batch(&fill, build_create_key_request, options->keys);
         mem_free(fill.data);
     }
     return failed;
 }
 
-int bench_delete_znodes(const struct bench_options *options, struct event_base *base)
+int bench_delete_znodes(const struct bench_options *options,
+                        struct event_base *base)
 {
     struct fill fill = {
         .options = options, .base = base, .tolerated = ZK_NO_NODE};
-    int failed = run_request_batch(&fill, build_delete_key_request, options->keys);
+    int failed =
+        run_request_batch(&fill, build_delete_key_request, options->keys);
 
     return failed != 0 ? failed
-                       : run_request_batch(&fill, build_delete_parent_request, parents_count(options));
+                       : run_request_batch(&fill, build_delete_parent_request,
+                                           parents_count(options));
 }

@@ -189,16 +189,18 @@ static void parse_pids(struct bench_pids *pids, const char *text)
 }
 
 static void apply_option(struct bench_options *options,
-                           const struct parameter *parameter)
+                         const struct parameter *parameter)
 {
     void *to = (char *)options + parameter->at;
 
     switch (parameter->kind) {
         case NUMBER:
-            *(uint64_t *)to = parse_integer(optarg, parameter->min, parameter->max);
+            *(uint64_t *)to =
+                parse_integer(optarg, parameter->min, parameter->max);
             break;
         case REAL:
-            *(double *)to = parse_double(optarg, parameter->min, parameter->max);
+            *(double *)to =
+                parse_double(optarg, parameter->min, parameter->max);
             break;
         case SWITCH:
             *(bool *)to = parameter->min != 0;
@@ -232,8 +234,9 @@ static void apply_option(struct bench_options *options,
     }
 }
 
-static void parse_options(struct bench_options *options, struct security_options *access,
-                         int argc, char **argv)
+static void parse_options(struct bench_options *options,
+                          struct security_options *access, int argc,
+                          char **argv)
 {
     char letters[2 * PARAMETERS + 1] = "";
     struct option list[PARAMETERS + ACCESS_OPTIONS + 1] = {
@@ -265,8 +268,9 @@ static void parse_options(struct bench_options *options, struct security_options
         int index = code - CODE_PARAMETER;
 
         if (code >= CODE_ACCESS) {
-            if (!security_set_option(access, (enum security_option)(code - CODE_ACCESS),
-                            optarg)) {
+            if (!security_set_option(access,
+                                     (enum security_option)(code - CODE_ACCESS),
+                                     optarg)) {
                 exit_with_usage_error("TLS and SASL", access->why);
             }
             continue;
@@ -282,7 +286,8 @@ static void parse_options(struct bench_options *options, struct security_options
     }
 }
 
-static void set_up_tls_and_sasl(struct security_options *given, struct bench_access *access)
+static void set_up_tls_and_sasl(struct security_options *given,
+                                struct bench_access *access)
 {
     struct corral_options options;
 

@@ -17,7 +17,8 @@ static void print_hist(const struct bench_hist *hist, bool json)
     (void)printf(json ? "{\"mean\": %.1f" : "mean %.1f", mean);
     for (size_t i = 0; i < ARRAY_SIZE(shown); i++) {
         (void)printf(json ? ", \"%s\": %.1f" : "  %s %.1f", shown[i].name,
-                     (double)bench_hist_percentile(hist, shown[i].percentile) / 1e3);
+                     (double)bench_hist_percentile(hist, shown[i].percentile) /
+                         1e3);
     }
     (void)printf(json ? "}" : "\n");
 }

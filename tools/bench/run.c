@@ -55,8 +55,9 @@ struct run {
 
 static struct slice random_key_path(struct run *run, size_t text)
 {
-    return bench_key_path(run->options, prng_below(&run->prng, run->options->keys),
-                     run->texts[text]);
+    return bench_key_path(run->options,
+                          prng_below(&run->prng, run->options->keys),
+                          run->texts[text]);
 }
 
 static bool build_get_request(struct run *run, struct client_request *request)
@@ -83,18 +84,20 @@ static bool build_mixed_request(struct run *run, struct client_request *request)
                : build_set_request(run, request);
 }
 
-static bool build_create_request(struct run *run, struct client_request *request)
+static bool build_create_request(struct run *run,
+                                 struct client_request *request)
 {
     if (run->counter == run->options->keys) {
         return false;
     }
-    bench_make_create(request,
-                      bench_key_path(run->options, run->counter++, run->texts[0]),
-                      slice_make(run->data, run->options->size));
+    bench_make_create(
+        request, bench_key_path(run->options, run->counter++, run->texts[0]),
+        slice_make(run->data, run->options->size));
     return true;
 }
 
-static bool build_delete_request(struct run *run, struct client_request *request)
+static bool build_delete_request(struct run *run,
+                                 struct client_request *request)
 {
     if (run->counter == run->options->keys) {
         return false;
@@ -136,7 +139,8 @@ static const struct workload workloads[] = {
     {"gap", NULL, KIND_GAP, true},
 };
 
-static void send_next_request(struct run *run, struct bench_conn *conn, uint64_t since)
+static void send_next_request(struct run *run, struct bench_conn *conn,
+                              uint64_t since)
 {
     struct client_request request = {0};
 
@@ -159,8 +163,8 @@ static void finish_run(struct run *run)
     (void)event_base_loopbreak(run->base);
 }
 
-static void record_completion(struct run *run, uint64_t started_ns, uint64_t now,
-                     int32_t err)
+static void record_completion(struct run *run, uint64_t started_ns,
+                              uint64_t now, int32_t err)
 {
     if (!run->measuring) {
         return;
@@ -503,8 +507,8 @@ static void open_all_connections(struct run *run)
     for (uint64_t i = 0; i < count; i++) {
         run->conns[i] = bench_conn_create(run->base, &events, run);
     }
-    for (uint64_t i = 0; i < count && !run->failed && !connects_at_fixed_rate(run);
-         i++) {
+    for (uint64_t i = 0;
+         i < count && !run->failed && !connects_at_fixed_rate(run); i++) {
         connect_to_next_server(run->conns[i], bench_now_ns());
         /* Pause regularly, so that the server's listen queue does not
          * overflow. */
@@ -597,7 +601,8 @@ int bench_run(const struct bench_options *options, struct bench_result *result)
     if (run.work->kind == KIND_FILL) {
         run.failed = run_populate_workload(&run) != 0;
     } else if (workload_uses_keys(&run) && !options->filled &&
-               bench_create_znodes(options, run.base, run.work->needs_keys) != 0) {
+               bench_create_znodes(options, run.base, run.work->needs_keys) !=
+                   0) {
         run.failed = true;
     } else if (run.work->kind == KIND_GAP) {
         run.failed = bench_gap_run(options, run.base, result) != 0;

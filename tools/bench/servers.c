@@ -40,13 +40,14 @@ static int resolve_server_address(struct bench_server *server)
 
 /* Sends "srvr" and copies the value of its "Mode:" line into mode. Returns
  * false if there is no reply or the reply has no such line. */
-static bool query_server_mode(const struct bench_server *server, char *mode, size_t size)
+static bool query_server_mode(const struct bench_server *server, char *mode,
+                              size_t size)
 {
     struct host_address address = {.addr = server->address,
                                    .len = server->address_size};
     const struct four_letter_server asked = {.address = &address,
-                                      .secure = server->access->secure,
-                                      .host = server->host};
+                                             .secure = server->access->secure,
+                                             .host = server->host};
     struct buf answer = {.len = 0};
     const char *why, *line;
 
@@ -69,7 +70,8 @@ static bool has_role(const struct bench_server *server, enum bench_to to)
     };
     char mode[32];
 
-    return query_server_mode(server, mode, sizeof(mode)) && strcmp(mode, modes[to]) == 0;
+    return query_server_mode(server, mode, sizeof(mode)) &&
+           strcmp(mode, modes[to]) == 0;
 }
 
 static bool is_target(const struct bench_servers *servers, size_t at,
@@ -90,7 +92,8 @@ static bool is_target(const struct bench_servers *servers, size_t at,
 
 /* Moves the target servers to the front of the list. Returns 0, or 1 after
  * printing an error if there are none. */
-static int select_target_servers(struct bench_servers *servers, enum bench_to to)
+static int select_target_servers(struct bench_servers *servers,
+                                 enum bench_to to)
 {
     for (size_t i = 0; i < servers->count; i++) {
         if (is_target(servers, i, to)) {

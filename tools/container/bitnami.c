@@ -79,7 +79,8 @@ static bool has_multiple_servers(const char *list)
 
 /* ---- users ---- */
 
-static void append_jaas_user(struct slice name, struct slice password, struct buf *jaas)
+static void append_jaas_user(struct slice name, struct slice password,
+                             struct buf *jaas)
 {
     buf_printf(jaas, "\n    user_%.*s=\"", (int)name.len,
                (const char *)name.ptr);
@@ -97,7 +98,8 @@ static void append_jaas_user(struct slice name, struct slice password, struct bu
 static void append_jaas_users(struct settings *settings)
 {
     const char *names = settings_get_variable(settings, "ZOO_SERVER_USERS", "");
-    const char *passwords = settings_get_variable(settings, "ZOO_SERVER_PASSWORDS", "");
+    const char *passwords =
+        settings_get_variable(settings, "ZOO_SERVER_PASSWORDS", "");
     struct slice name, password;
     bool has_name, has_password;
 
@@ -270,7 +272,8 @@ static void apply_zoo_cfg_variables(struct settings *settings)
     const char *name;
     size_t at = 0;
 
-    while ((name = settings_next_unused_variable(settings, prefix, &at)) != NULL) {
+    while ((name = settings_next_unused_variable(settings, prefix, &at)) !=
+           NULL) {
         char *key = mem_copy_text(name + strlen(prefix));
 
         for (char *c = strchr(key, '_'); c != NULL; c = strchr(c, '_')) {

@@ -10,7 +10,7 @@
 /* Splits a variable at semicolons, commas and whitespace, and stores the items
  * as the settings PREFIX1, PREFIX2 and so on. */
 static void apply_numbered_list(struct settings *settings, const char *name,
-                      const char *prefix)
+                                const char *prefix)
 {
     const char *rest = settings_get_variable(settings, name, "");
     size_t count = 0;
@@ -34,7 +34,8 @@ static void apply_prefixed_variables(struct settings *settings)
     const char *name;
     size_t at = 0;
 
-    while ((name = settings_next_unused_variable(settings, prefix, &at)) != NULL) {
+    while ((name = settings_next_unused_variable(settings, prefix, &at)) !=
+           NULL) {
         const char *key = config_key_find_loosely(name + strlen(prefix));
 
         if (key != NULL) {
@@ -56,8 +57,8 @@ void confluent_apply_variables(struct settings *settings)
     /* Confluent's image has no directory for a mounted zoo.cfg, so use the
      * official image's directory. */
     settings->config_dir = SETTINGS_CONFIG_DIR;
-    settings->my_id =
-        mem_copy_text(settings_get_variable(settings, "ZOOKEEPER_SERVER_ID", NULL));
+    settings->my_id = mem_copy_text(
+        settings_get_variable(settings, "ZOOKEEPER_SERVER_ID", NULL));
     settings_set_text(settings, "dataDir", "/var/lib/zookeeper/data");
     settings_set_text(settings, "dataLogDir", "/var/lib/zookeeper/log");
     if (settings_has_variable(settings, "ZOOKEEPER_SERVERS")) {

@@ -8,7 +8,8 @@
 #include "base/mem.h"
 #include "tools/container/settings.h"
 
-static bool has_any_variable(const struct settings *settings, const char *const *names)
+static bool has_any_variable(const struct settings *settings,
+                             const char *const *names)
 {
     for (; *names != NULL; names++) {
         if (settings_has_variable(settings, *names)) {
@@ -26,7 +27,8 @@ static void check_server_ids_agree(struct settings *settings)
                                         "ZOOKEEPER_SERVER_ID"};
 
     for (size_t i = 0; settings->my_id != NULL && i < 3; i++) {
-        const char *id = settings_get_variable(settings, names[i], settings->my_id);
+        const char *id =
+            settings_get_variable(settings, names[i], settings->my_id);
 
         if (strcmp(id, settings->my_id) != 0) {
             settings_error(settings,
@@ -65,7 +67,8 @@ static bool suggests_bitnami(const struct settings *settings)
         return false;
     }
     return input->mounted_for == IMAGE_BITNAMI ||
-           input->filled_by == IMAGE_BITNAMI || has_any_variable(settings, names) ||
+           input->filled_by == IMAGE_BITNAMI ||
+           has_any_variable(settings, names) ||
            (strpbrk(servers, ",; ") != NULL && strchr(servers, '=') == NULL);
 }
 
@@ -88,10 +91,11 @@ static unsigned find_possible_images(const struct settings *settings)
     return images | (has_any_variable(settings, bitnami) ? IMAGE_BITNAMI : 0U);
 }
 
-static bool differs_from_default(const struct settings *settings, const char *name,
-                    const char *default_value)
+static bool differs_from_default(const struct settings *settings,
+                                 const char *name, const char *default_value)
 {
-    return strcasecmp(settings_peek_variable(settings, name, default_value), default_value) != 0;
+    return strcasecmp(settings_peek_variable(settings, name, default_value),
+                      default_value) != 0;
 }
 
 /* Returns the set of images whose variables change the server's peers, ports or
@@ -101,15 +105,17 @@ static unsigned find_required_images(const struct settings *settings)
 {
     const char *servers = settings_peek_variable(settings, "ZOO_SERVERS", "");
     bool has_keys = strchr(servers, '=') != NULL;
-    bool official = has_official_id(settings) &&
-                    (has_keys || settings_has_variable(settings, "ZOO_DATA_DIR"));
+    bool official =
+        has_official_id(settings) &&
+        (has_keys || settings_has_variable(settings, "ZOO_DATA_DIR"));
     bool bitnami = (*servers != '\0' && !has_keys) ||
                    differs_from_default(settings, "ZOO_ENABLE_AUTH", "no") ||
                    differs_from_default(settings, "ZOO_PORT_NUMBER", "2181");
-    bool confluent = settings_has_variable(settings, "ZOOKEEPER_SERVERS") ||
-                     settings_has_variable(settings, "ZOOKEEPER_SECURE_CLIENT_PORT") ||
-                     (!has_official_id(settings) &&
-                      differs_from_default(settings, "ZOOKEEPER_CLIENT_PORT", "2181"));
+    bool confluent =
+        settings_has_variable(settings, "ZOOKEEPER_SERVERS") ||
+        settings_has_variable(settings, "ZOOKEEPER_SECURE_CLIENT_PORT") ||
+        (!has_official_id(settings) &&
+         differs_from_default(settings, "ZOOKEEPER_CLIENT_PORT", "2181"));
 
     return (official ? IMAGE_OFFICIAL : 0U) | (bitnami ? IMAGE_BITNAMI : 0U) |
            (confluent ? IMAGE_CONFLUENT : 0U);

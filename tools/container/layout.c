@@ -170,7 +170,8 @@ static bool is_data_dir_used(const char *data_dir)
  * data_dir. */
 static bool report_misplaced_state(const char *data_dir, const char *name)
 {
-    char *state = is_data_dir_used(data_dir) ? NULL : find_other_corral_data(data_dir);
+    char *state =
+        is_data_dir_used(data_dir) ? NULL : find_other_corral_data(data_dir);
 
     if (state == NULL) {
         return false;
@@ -186,7 +187,7 @@ static bool report_misplaced_state(const char *data_dir, const char *name)
 }
 
 bool layout_report_misplaced_data(const struct settings *settings,
-                           const char *named_data, const char *named_log)
+                                  const char *named_data, const char *named_log)
 {
     const char *data_dir = settings_find(settings, "dataDir");
     char *other;
@@ -197,7 +198,8 @@ bool layout_report_misplaced_data(const struct settings *settings,
     if (report_misplaced_state(data_dir, named_data)) {
         return true;
     }
-    if (volumes_have_zookeeper_data(named_data) || volumes_have_zookeeper_data(named_log)) {
+    if (volumes_have_zookeeper_data(named_data) ||
+        volumes_have_zookeeper_data(named_log)) {
         return false;
     }
     other = volumes_find_zookeeper_data();

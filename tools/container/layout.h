@@ -25,7 +25,8 @@ void layout_link_zookeeper_data(const char *from, const char *to);
  * tree although another directory has data. named_data and named_log are the
  * directories before layout_choose_directories(). */
 bool layout_report_misplaced_data(const struct settings *settings,
-                           const char *named_data, const char *named_log);
+                                  const char *named_data,
+                                  const char *named_log);
 /* Warns about directories of a zoo.cfg that will not outlive the container.
  * Returns false, after printing why, if the server must not start because its
  * data or its transaction log is not where the file says. */

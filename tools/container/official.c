@@ -7,7 +7,7 @@
 #include "tools/container/settings.h"
 
 static void apply_key_value(struct settings *settings, const char *name,
-                     const char *key, struct slice value)
+                            const char *key, struct slice value)
 {
     if (strncmp(key, "server.", strlen("server.")) == 0) {
         settings_set_server(settings, name, key, value);
@@ -21,7 +21,7 @@ static void apply_key_value(struct settings *settings, const char *name,
  * "=" continues the preceding value, as in "4lw.commands.whitelist=srvr, mntr",
  * or the preceding "#" comment. */
 static void apply_key_value_list(struct settings *settings, const char *name,
-                       const char *separators)
+                                 const char *separators)
 {
     const char *rest = settings_get_variable(settings, name, "");
     bool in_comment = false;

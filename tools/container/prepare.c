@@ -133,8 +133,9 @@ struct secret_file {
 /* Returns true if writing the file would overwrite a file that the user
  * created. Release 0.3.0 wrote no marker line, so a file also counts as
  * generated if the generated zoo.cfg refers to it. */
-static bool would_overwrite_user_file(const char *dir, const struct secret_file *file,
-                     const struct buf *config)
+static bool would_overwrite_user_file(const char *dir,
+                                      const struct secret_file *file,
+                                      const struct buf *config)
 {
     char *path = text_printf("%s/%s", dir, file->name);
     struct buf text = {0};
@@ -211,9 +212,9 @@ static char *find_mounted_config_in(const char *dir)
 {
     char *path = text_printf("%s/zoo.cfg", dir);
     struct buf text = {0};
-    bool mounted =
-        access(path, F_OK) == 0 && (getenv(PREPARED_VARIABLE) != NULL ||
-                                    !read_file(path, &text) || !is_generated_config(&text));
+    bool mounted = access(path, F_OK) == 0 &&
+                   (getenv(PREPARED_VARIABLE) != NULL ||
+                    !read_file(path, &text) || !is_generated_config(&text));
 
     buf_wipe(&text);
     if (!mounted) {
@@ -394,8 +395,9 @@ static void chown_recursively(const char *path, struct user user)
     }
 }
 
-/* Switches the effective user until restore_effective_user() is called, so that new files
- * belong to user. The process remains root if it is not permitted to switch. */
+/* Switches the effective user until restore_effective_user() is called, so that
+ * new files belong to user. The process remains root if it is not permitted to
+ * switch. */
 static void set_effective_user(struct user user)
 {
     if (getuid() == 0 && setegid(user.group) == 0 && seteuid(user.id) != 0) {
@@ -452,7 +454,8 @@ static bool check_writable(const char *dir)
 static bool write_files(const struct settings *settings, const char *log_dir,
                         char **config)
 {
-    if (!check_writable(settings_find(settings, "dataDir")) || !check_writable(log_dir)) {
+    if (!check_writable(settings_find(settings, "dataDir")) ||
+        !check_writable(log_dir)) {
         return false;
     }
     if (*config == NULL && check_server_id(settings)) {
@@ -464,7 +467,7 @@ static bool write_files(const struct settings *settings, const char *log_dir,
 /* Creates a directory for the user. If it replaces another directory that has
  * ZooKeeper's files, the import must be able to read those too. */
 static void set_up_directory(const char *dir, const char *replaced,
-                              struct user user)
+                             struct user user)
 {
     make_directory(dir);
     /* Change the ownership even if the user already owns the directory, because
@@ -478,7 +481,8 @@ static void set_up_directory(const char *dir, const char *replaced,
 
 /* Creates the directories and files. *config is the path of a mounted zoo.cfg,
  * or NULL to generate one. Returns false after printing the reason. */
-static bool set_up_files_and_user(struct settings *settings, bool serves, char **config)
+static bool set_up_files_and_user(struct settings *settings, bool serves,
+                                  char **config)
 {
     char *named_data = mem_copy_text(settings_find(settings, "dataDir"));
     char *named_log = mem_copy_text(layout_log_dir(settings));
@@ -589,8 +593,8 @@ int prepare_print_and_check(void)
         (void)fwrite(text.data, 1, text.len, stdout);
         /* Print the file before any diagnostics about it. */
         (void)fflush(stdout);
-        if (config_parse(&config, "zoo.cfg", buf_text(&text), text.len, report_problem,
-                         NULL) == 0) {
+        if (config_parse(&config, "zoo.cfg", buf_text(&text), text.len,
+                         report_problem, NULL) == 0) {
             status = EXIT_SUCCESS;
         }
         config_finish(&config);

@@ -45,7 +45,8 @@ static bool ends_with(const char *text, const char *suffix)
     return len >= end && strcmp(text + len - end, suffix) == 0;
 }
 
-static struct variable *find_variable(const struct settings *settings, const char *name)
+static struct variable *find_variable(const struct settings *settings,
+                                      const char *name)
 {
     for (size_t i = 0; i < settings->variables_count; i++) {
         if (strcmp(settings->variables[i].name, name) == 0) {
@@ -107,7 +108,8 @@ static bool is_file_reference(const char *name)
            !ends_with(name, "TRACE_FILE");
 }
 
-static void read_variable_from_file(struct settings *settings, struct variable *variable)
+static void read_variable_from_file(struct settings *settings,
+                                    struct variable *variable)
 {
     const char *why = "", *name = variable->name;
     char *text =
@@ -139,7 +141,7 @@ static struct slice unquote(const char *name, struct slice value)
 }
 
 void settings_init(struct settings *settings,
-                    const struct settings_input *input)
+                   const struct settings_input *input)
 {
     size_t count;
 
@@ -193,8 +195,8 @@ bool settings_has_variable(const struct settings *settings, const char *name)
     return find_variable(settings, name) != NULL;
 }
 
-const char *settings_peek_variable(const struct settings *settings, const char *name,
-                          const char *default_value)
+const char *settings_peek_variable(const struct settings *settings,
+                                   const char *name, const char *default_value)
 {
     const struct variable *variable = find_variable(settings, name);
 
@@ -202,7 +204,7 @@ const char *settings_peek_variable(const struct settings *settings, const char *
 }
 
 const char *settings_get_variable(struct settings *settings, const char *name,
-                         const char *default_value)
+                                  const char *default_value)
 {
     struct variable *variable = find_variable(settings, name);
 
@@ -228,8 +230,8 @@ bool settings_is_yes(struct settings *settings, const char *name)
     return false;
 }
 
-const char *settings_next_unused_variable(const struct settings *settings, const char *prefix,
-                          size_t *at)
+const char *settings_next_unused_variable(const struct settings *settings,
+                                          const char *prefix, size_t *at)
 {
     while (*at < settings->variables_count) {
         const struct variable *variable = &settings->variables[(*at)++];
@@ -278,7 +280,8 @@ const char *settings_find(const struct settings *settings, const char *key)
     return setting != NULL ? setting->value : NULL;
 }
 
-bool settings_server_is_missing(const struct settings *settings, const char *number)
+bool settings_server_is_missing(const struct settings *settings,
+                                const char *number)
 {
     static const char prefix[] = "server.";
     bool any = false;
@@ -331,7 +334,8 @@ void settings_set_server(struct settings *settings, const char *name,
     settings_set(settings, key, value);
 }
 
-void settings_apply_variable(struct settings *settings, const char *name, const char *key)
+void settings_apply_variable(struct settings *settings, const char *name,
+                             const char *key)
 {
     const char *value = settings_get_variable(settings, name, "");
 
@@ -345,7 +349,7 @@ void settings_apply_variable(struct settings *settings, const char *name, const 
 }
 
 void settings_apply_mappings(struct settings *settings,
-                        const struct settings_mapping *rows, size_t count)
+                             const struct settings_mapping *rows, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         const struct settings_mapping *row = &rows[i];
@@ -366,7 +370,7 @@ void settings_apply_mappings(struct settings *settings,
 }
 
 bool settings_next_token(const char **text, const char *separators,
-                        struct slice *word)
+                         struct slice *word)
 {
     *text += strspn(*text, separators);
     *word = slice_make(*text, strcspn(*text, separators));
@@ -378,8 +382,8 @@ bool settings_next_token(const char **text, const char *separators,
  * security and durability properties only if they have the prefix "zookeeper.",
  * so unsafe settings without the prefix are ignored. */
 static void apply_java_property(struct settings *settings, const char *variable,
-                               const char *key, const char *value,
-                               bool prefixed)
+                                const char *key, const char *value,
+                                bool prefixed)
 {
     if (!prefixed && config_setting_is_unsafe(key, value)) {
         settings_warn(settings,
@@ -460,7 +464,8 @@ static bool is_membership_key(const char *key)
 
 /* Appends the first line of text that begins with start to out. Returns false
  * if there is no such line. */
-static bool copy_line_with_prefix(struct slice text, const char *start, struct buf *out)
+static bool copy_line_with_prefix(struct slice text, const char *start,
+                                  struct buf *out)
 {
     struct slice line;
 

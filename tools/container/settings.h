@@ -73,13 +73,14 @@ void settings_print(const struct settings *settings, const char *dir,
 /* Returns the value of a zoo.cfg key, or NULL if the key is not set. */
 const char *settings_find(const struct settings *settings, const char *key);
 /* Returns true if there are server.N settings, but none with this number. */
-bool settings_server_is_missing(const struct settings *settings, const char *number);
+bool settings_server_is_missing(const struct settings *settings,
+                                const char *number);
 
 /* ---- helpers for the translators in images.h ---- */
 
 /* Initializes settings and loads the variables, without setting any keys. */
 void settings_init(struct settings *settings,
-                    const struct settings_input *input);
+                   const struct settings_input *input);
 
 /* These functions report an error or a warning. Both take ownership of line,
  * which must be allocated on the heap. */
@@ -87,21 +88,22 @@ void settings_error(struct settings *settings, char *line);
 void settings_warn(struct settings *settings, char *line);
 
 bool settings_has_variable(const struct settings *settings, const char *name);
-/* Works like settings_get_variable(), but does not mark the variable as used. */
-const char *settings_peek_variable(const struct settings *settings, const char *name,
-                          const char *default_value);
+/* Works like settings_get_variable(), but does not mark the variable as used.
+ */
+const char *settings_peek_variable(const struct settings *settings,
+                                   const char *name, const char *default_value);
 /* Returns the value of a variable and marks the variable as used. If it is
  * unset or empty, returns the given default. */
 const char *settings_get_variable(struct settings *settings, const char *name,
-                         const char *default_value);
+                                  const char *default_value);
 /* Returns true if the variable is "yes", "true" or "1", and false if it is
  * unset, "no", "false" or "0". For any other value, reports an error and
  * returns false. */
 bool settings_is_yes(struct settings *settings, const char *name);
 /* Returns the name of the next unused variable that begins with prefix, or NULL
  * if there are no more. Set *at to 0 before the first call. */
-const char *settings_next_unused_variable(const struct settings *settings, const char *prefix,
-                          size_t *at);
+const char *settings_next_unused_variable(const struct settings *settings,
+                                          const char *prefix, size_t *at);
 /* Reports a warning that lists all unused variables. */
 void settings_warn_unused(struct settings *settings);
 
@@ -117,7 +119,7 @@ void settings_set_server(struct settings *settings, const char *name,
 /* Sets a zoo.cfg key to the value of the named environment variable. Reports an
  * error if the value contains a line break. */
 void settings_apply_variable(struct settings *settings, const char *name,
-                   const char *key);
+                             const char *key);
 
 /* Maps an environment variable to a zoo.cfg key. */
 struct settings_mapping {
@@ -127,9 +129,10 @@ struct settings_mapping {
     bool is_switch; /* The value is a boolean: yes, no, true, false, 1 or 0. */
 };
 void settings_apply_mappings(struct settings *settings,
-                        const struct settings_mapping *rows, size_t count);
+                             const struct settings_mapping *rows, size_t count);
 #define SETTINGS_APPLY_MAPPINGS(settings, rows) \
-    settings_apply_mappings((settings), (rows), sizeof(rows) / sizeof((rows)[0]))
+    settings_apply_mappings((settings), (rows), \
+                            sizeof(rows) / sizeof((rows)[0]))
 /* Applies a variable that contains JVM options. Properties such as
  * -Dzookeeper.KEY=VALUE become zoo.cfg settings, and all other options are
  * listed in a warning. */
@@ -141,6 +144,6 @@ void settings_apply_log_level(struct settings *settings, const char *name);
 /* Stores the next token of *text in word and advances *text past it. Returns
  * false if there are no more tokens. */
 bool settings_next_token(const char **text, const char *separators,
-                        struct slice *word);
+                         struct slice *word);
 
 #endif

@@ -151,7 +151,8 @@ char *volumes_find_zookeeper_data(void)
     while (next_mount(mounts, &mount)) {
         for (size_t i = 0; found == NULL && i < 3; i++) {
             found = text_printf("%s%s", mount.mount_point, below[i]);
-            if (strcmp(mount.mount_point, "/") == 0 || !volumes_have_zookeeper_data(found)) {
+            if (strcmp(mount.mount_point, "/") == 0 ||
+                !volumes_have_zookeeper_data(found)) {
                 mem_free(found);
                 found = NULL;
             }
@@ -196,8 +197,8 @@ enum storage volumes_storage_of(const char *dir)
         }
         longest = strlen(mount.mount_point);
         storage = is_anonymous_volume(mount.source) ? STORAGE_TEMPORARY
-                  : mount.special           ? STORAGE_SPECIAL
-                                            : STORAGE_DURABLE;
+                  : mount.special                   ? STORAGE_SPECIAL
+                                                    : STORAGE_DURABLE;
     }
     mem_free(path);
     return storage;

@@ -30,7 +30,7 @@ static bool is_own_credential(const struct cli *cli,
  * wrong guess would lock the user out, so the user must choose. Returns NULL,
  * or an error message. */
 static const char *append_ambiguous_id(const struct corral_acl *entry,
-                                    struct buf *text)
+                                       struct buf *text)
 {
     char *choice = text_copy_env("CORRAL_AMBIGUOUS_DIGEST");
     const char *error = NULL;
@@ -51,8 +51,9 @@ static const char *append_ambiguous_id(const struct corral_acl *entry,
 
 /* Appends the id that the servers must store. Returns NULL, or the reason why
  * the entry is invalid. */
-static const char *append_acl_id(const struct cli *cli, const struct corral_acl *entry,
-                          bool only_sha1, struct buf *text)
+static const char *append_acl_id(const struct cli *cli,
+                                 const struct corral_acl *entry, bool only_sha1,
+                                 struct buf *text)
 {
     if (strcmp(entry->scheme, "digest") == 0 && is_own_credential(cli, entry)) {
         return password_hash_login(entry->id, text);

@@ -162,7 +162,7 @@ static int usage_error(struct parser *parser, const char *text,
 }
 
 static int store_option(struct parser *parser, const struct cli_option *option,
-                char *value)
+                        char *value)
 {
     const char **given;
     size_t index;
@@ -196,8 +196,8 @@ static int store_option(struct parser *parser, const struct cli_option *option,
     return CLI_OK;
 }
 
-static const struct cli_option *find_long_option(const struct cli_option *options,
-                                          const char *name, size_t len)
+static const struct cli_option *
+find_long_option(const struct cli_option *options, const char *name, size_t len)
 {
     for (; options != NULL && options->id != 0; options++) {
         if (options->name != NULL && strlen(options->name) == len &&
@@ -210,7 +210,8 @@ static const struct cli_option *find_long_option(const struct cli_option *option
 
 /* Parses a long option: --name, --name=value or --name value. The command's
  * options take precedence over global options. */
-static int parse_long_option(struct parser *parser, const char *word, char *name)
+static int parse_long_option(struct parser *parser, const char *word,
+                             char *name)
 {
     size_t len = strcspn(name, "=");
     char *value = name[len] == '=' ? name + len + 1 : NULL;
@@ -237,8 +238,8 @@ static int parse_long_option(struct parser *parser, const char *word, char *name
     return store_option(parser, option, value);
 }
 
-static const struct cli_option *find_short_option(const struct cli_option *options,
-                                            char letter)
+static const struct cli_option *
+find_short_option(const struct cli_option *options, char letter)
 {
     for (; options != NULL && options->id != 0; options++) {
         if (options->id % CLI_OPTION_GLOBAL == letter) {
@@ -290,7 +291,7 @@ static int parse_option(struct parser *parser, char *word)
         return parse_long_option(parser, word, word + 2);
     }
     return cli_is_zkcli_option(word) ? parse_long_option(parser, word, word + 1)
-                                    : parse_short_options(parser, word + 1);
+                                     : parse_short_options(parser, word + 1);
 }
 
 int cli_globals_parse(struct cli *cli, char **words, int count, int *used)
@@ -329,7 +330,8 @@ static bool has_command_s_option(const struct parser *parser)
 
 /* Returns true if word is "-s" or an option group such as "-ps", and -s was
  * parsed as an option of the command instead of as --servers. */
-static bool ends_with_command_s_option(const struct parser *parser, const char *word)
+static bool ends_with_command_s_option(const struct parser *parser,
+                                       const char *word)
 {
     return word[0] == '-' && word[1] != '-' && word[strlen(word) - 1] == 's' &&
            has_command_s_option(parser);
@@ -408,5 +410,5 @@ int cli_args_parse(struct cli *cli, const struct cli_command *command,
         follows_s = !only_words && ends_with_command_s_option(&parser, word);
     }
     return check_argument_count(&parser) == CLI_OK ? check_options(cli, args)
-                                           : CLI_USAGE;
+                                                   : CLI_USAGE;
 }

@@ -15,7 +15,8 @@
 
 #define LINKS_MAX 40 /* The kernel's limit on symbolic link chains. */
 
-static int report_cannot_write(const struct cli *cli, const char *name, const char *why)
+static int report_cannot_write(const struct cli *cli, const char *name,
+                               const char *why)
 {
     return cli_error(cli, CLI_USAGE, "cannot write to %.512s: %s", name, why);
 }
@@ -90,7 +91,7 @@ static bool is_stdout(const struct stat *status)
 
 /* Takes ownership of fd, which is the result of opening path. */
 static int attach_stream(const struct cli *cli, struct atomic_file *file,
-                  const char *path, int fd)
+                         const char *path, int fd)
 {
     int status;
 
@@ -127,8 +128,9 @@ static int open_output(const struct cli *cli, struct atomic_file *file,
         return report_cannot_write(cli, file->name, problem);
     }
     if (stat(file->target, &old) != 0) {
-        return errno == ENOENT ? open_temporary(cli, file, mode)
-                               : report_cannot_write(cli, file->name, strerror(errno));
+        return errno == ENOENT
+                   ? open_temporary(cli, file, mode)
+                   : report_cannot_write(cli, file->name, strerror(errno));
     }
     if (is_descriptor && is_stdout(&old)) {
         return CLI_OK;
@@ -138,19 +140,22 @@ static int open_output(const struct cli *cli, struct atomic_file *file,
         return open_temporary(cli, file, mode & (old.st_mode | 0600));
     }
     /* Another user could create the pipe in /tmp to read a backup. */
-    if (S_ISFIFO(old.st_mode) && !is_descriptor && is_owned_by_other_user(&old)) {
-        return report_cannot_write(cli, file->name,
-                      "the pipe belongs to another user (redirect standard "
-                      "output to it instead)");
+    if (S_ISFIFO(old.st_mode) && !is_descriptor &&
+        is_owned_by_other_user(&old)) {
+        return report_cannot_write(
+            cli, file->name,
+            "the pipe belongs to another user (redirect standard "
+            "output to it instead)");
     }
     if (S_ISREG(old.st_mode) || S_ISFIFO(old.st_mode) || S_ISCHR(old.st_mode)) {
         return attach_stream(
             cli, file, file->name,
             open(file->target, O_WRONLY | O_APPEND | O_NOCTTY | O_CLOEXEC));
     }
-    return report_cannot_write(cli, file->name,
-                  "it is not a regular file, a pipe or a character device "
-                  "(specify a file name)");
+    return report_cannot_write(
+        cli, file->name,
+        "it is not a regular file, a pipe or a character device "
+        "(specify a file name)");
 }
 
 int atomic_file_open(const struct cli *cli, const char *name, mode_t mode,
@@ -172,8 +177,8 @@ int atomic_file_open(const struct cli *cli, const char *name, mode_t mode,
 }
 
 /* Reports errno unless an earlier error has been reported. */
-static int report_write_error(const struct cli *cli, const struct atomic_file *file,
-                int status)
+static int report_write_error(const struct cli *cli,
+                              const struct atomic_file *file, int status)
 {
     return status != CLI_OK
                ? status
@@ -181,7 +186,8 @@ static int report_write_error(const struct cli *cli, const struct atomic_file *f
                            file->name, strerror(errno));
 }
 
-int atomic_file_finish(const struct cli *cli, struct atomic_file *file, int status)
+int atomic_file_finish(const struct cli *cli, struct atomic_file *file,
+                       int status)
 {
     if (file->part != NULL && status == CLI_OK &&
         (fflush(file->file) != 0 || fsync(fileno(file->file)) != 0)) {

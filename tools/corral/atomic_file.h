@@ -26,6 +26,7 @@ int atomic_file_open(const struct cli *cli, const char *name, mode_t mode,
                      struct atomic_file *file);
 /* Renames the temporary file to the target if status is CLI_OK, and removes the
  * temporary file otherwise. Returns the exit status. */
-int atomic_file_finish(const struct cli *cli, struct atomic_file *file, int status);
+int atomic_file_finish(const struct cli *cli, struct atomic_file *file,
+                       int status);
 
 #endif

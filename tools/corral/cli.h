@@ -260,12 +260,12 @@ struct cli_args {
 #define CLI_OPERATOR_AUTH "--auth-file /var/lib/corral/operator.auth "
 
 enum cli_flags {
-    CLI_RUNS = 1,       /* Accepts a trailing "-- COMMAND...". */
-    CLI_MUST_RUN = 2,   /* Requires a trailing "-- COMMAND...". */
-    CLI_SHELL = 4,      /* Available only in the shell. */
-    CLI_HIDDEN = 8,     /* not shown in help */
+    CLI_RUNS = 1,      /* Accepts a trailing "-- COMMAND...". */
+    CLI_MUST_RUN = 2,  /* Requires a trailing "-- COMMAND...". */
+    CLI_SHELL = 4,     /* Available only in the shell. */
+    CLI_HIDDEN = 8,    /* not shown in help */
     CLI_RAW_ARGS = 16, /* parses its arguments itself */
-    CLI_CLIENT = 32     /* cli->client is connected before the command runs. */
+    CLI_CLIENT = 32    /* cli->client is connected before the command runs. */
 };
 
 struct cli_command {
@@ -368,7 +368,8 @@ int cli_read_acl(const struct cli *cli, const char *text, struct cli_acl *acl);
 int cli_read_fence_acl(const struct cli *cli, const char *text,
                        struct cli_acl *acl);
 /* Returns the kind of znode that CLI_CREATE_OPTIONS select. */
-struct corral_create_options cli_create_options_from_args(const struct cli_args *args);
+struct corral_create_options
+cli_create_options_from_args(const struct cli_args *args);
 /* Creates the missing ancestors of path. Returns the exit status. */
 int cli_make_parents(struct cli *cli, struct corral *client, const char *path,
                      const char *what);
@@ -400,8 +401,8 @@ int cli_watch_wait(struct cli *cli);
 /* Prints events until the given number of watch events has arrived (0 means no
  * limit), a termination signal is received, or the session ends. */
 int cli_stream_events(struct cli *cli, int64_t events);
-/* Like cli_stream_events(), but prints changes to the members of a group. Also returns
- * if watching the group fails. */
+/* Like cli_stream_events(), but prints changes to the members of a group. Also
+ * returns if watching the group fails. */
 int cli_stream_group_events(struct cli *cli, const char *path);
 void cli_discard_events(struct cli *cli);
 

@@ -68,7 +68,8 @@ static void post_session_state(void *arg, const struct corral_event *event)
         return;
     }
     cli_event_post(&cli->mailbox,
-              &(struct cli_event){.type = CLI_EVENT_SESSION, .code = (int)event->state});
+                   &(struct cli_event){.type = CLI_EVENT_SESSION,
+                                       .code = (int)event->state});
 }
 
 static bool is_tls_or_sasl_error(const char *reason)
@@ -169,9 +170,10 @@ static enum connect_failure classify_connect_failures(struct cli *cli)
 
     (void)pthread_mutex_lock(&cli->log_mutex);
     if (cli->log_line[0] != '\0' && cli->attempts > 0) {
-        failure = cli->refused_attempts == cli->attempts    ? FAILURE_REFUSED
-                  : cli->permanent_failures == cli->attempts ? FAILURE_PERMANENT
-                                                   : FAILURE_TRANSIENT;
+        failure = cli->refused_attempts == cli->attempts ? FAILURE_REFUSED
+                  : cli->permanent_failures == cli->attempts
+                      ? FAILURE_PERMANENT
+                      : FAILURE_TRANSIENT;
     }
     (void)pthread_mutex_unlock(&cli->log_mutex);
     return failure;
@@ -180,7 +182,8 @@ static enum connect_failure classify_connect_failures(struct cli *cli)
 /* Returns true if waiting for a connection is pointless. A refused connection
  * counts only at a terminal without --timeout, because scripts may be waiting
  * for a server that is still starting. */
-static bool should_stop_waiting(const struct cli *cli, enum connect_failure failure)
+static bool should_stop_waiting(const struct cli *cli,
+                                enum connect_failure failure)
 {
     return failure == FAILURE_PERMANENT ||
            (failure == FAILURE_REFUSED && !cli->timeout_given &&
@@ -236,8 +239,8 @@ static int wait_connected(struct cli *cli, struct corral *client)
     }
 }
 
-static struct corral *connect_or_report_error(struct cli *cli, struct corral *client,
-                                int *status)
+static struct corral *
+connect_or_report_error(struct cli *cli, struct corral *client, int *status)
 {
     char why[WHY_SIZE];
     int code;

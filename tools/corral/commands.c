@@ -31,7 +31,8 @@ const struct cli_command *cli_command_at(const struct cli *cli, size_t index)
 
 /* Returns true if words starts with the command name, and stores the number of
  * words in that name in *used. */
-static bool matches_command_name(const char *name, char *const *words, int count, int *used)
+static bool matches_command_name(const char *name, char *const *words,
+                                 int count, int *used)
 {
     size_t first = strcspn(name, " ");
 
@@ -100,7 +101,8 @@ bool cli_help_group(const struct cli *cli, const char *word)
 
 /* Formats "do you mean NAME? " with the command name closest to typed, or an
  * empty string if none is close enough. */
-static void suggest_similar_command(const struct cli *cli, const char *typed, char text[64])
+static void suggest_similar_command(const struct cli *cli, const char *typed,
+                                    char text[64])
 {
     const struct cli_command *command;
     const struct cli_alias *alias;
@@ -129,7 +131,8 @@ static void suggest_similar_command(const struct cli *cli, const char *typed, ch
 
 /* Reports an unknown command. If the first word names a group such as "queue",
  * lists the group's commands. Otherwise suggests a similar name. */
-static int report_unknown_command(struct cli *cli, char *const *words, int count)
+static int report_unknown_command(struct cli *cli, char *const *words,
+                                  int count)
 {
     const struct cli_alias *alias = cli_alias_find(words[0]);
     const struct cli_command *command;
@@ -164,7 +167,8 @@ static int report_unknown_command(struct cli *cli, char *const *words, int count
 /* Removes the trailing slash that completion leaves on a path, as in "ls /a/".
  * The create command is exempt, because a sequential znode's name prefix may be
  * empty. */
-static void strip_trailing_slash(const struct cli_command *command, struct cli_args *args)
+static void strip_trailing_slash(const struct cli_command *command,
+                                 struct cli_args *args)
 {
     char *path = args->count > 0 ? args->words[0] : NULL;
     size_t len = path == NULL ? 0 : strlen(path);

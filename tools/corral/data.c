@@ -38,7 +38,7 @@ void cli_close_input(FILE *file)
 /* Transfers the buffer's contents to *text. Frees the buffer instead if status
  * is an error or the input is too long. Returns the exit status. */
 static int finish_reading(struct cli *cli, const char *name, int status,
-                     struct buf *bytes, char **text)
+                          struct buf *bytes, char **text)
 {
     if (status == CLI_OK && bytes->len > FILE_SIZE_MAX) {
         status = cli_error(cli, CLI_USAGE, "%.512s: over %u bytes", name,
@@ -175,7 +175,8 @@ int cli_read_data(struct cli *cli, const struct cli_args *args,
 {
     const char *name = cli_opt_value(args, 'f');
     bool hex = cli_has_opt(args, CLI_OPTION_HEX);
-    bool base64 = cli_has_opt(args, CLI_OPTION_BASE64) || cli_has_opt(args, 'b');
+    bool base64 =
+        cli_has_opt(args, CLI_OPTION_BASE64) || cli_has_opt(args, 'b');
     bool coded = hex || base64;
     char *text = NULL;
     struct slice bytes = {0};

@@ -19,8 +19,9 @@ enum cli_event_type {
     /* A group changed; code is the kind of change, and text and data describe
      * the member. A negative code is the error that ended the watch. */
     CLI_EVENT_MEMBER,
-    CLI_EVENT_PARTITION, /* A partition assignment changed; see code and number. */
-    CLI_EVENT_ITEM,  /* A queue item arrived; see code and pointer. */
+    CLI_EVENT_PARTITION, /* A partition assignment changed; see code and number.
+                          */
+    CLI_EVENT_ITEM,      /* A queue item arrived; see code and pointer. */
     /* Reports a lock's holder in text and the path of its znode in data. If
      * both are NULL, the holder has changed and must be looked up again. */
     CLI_EVENT_HOLDER
@@ -45,6 +46,7 @@ void cli_event_post(struct mailbox *box, const struct cli_event *message);
 /* Removes and returns the oldest event, or NULL if there is none. The caller
  * must free it with cli_event_free(). */
 struct cli_event *cli_event_pop(struct mailbox *box);
-void cli_event_free(struct cli_event *message); /* Frees an event. Accepts NULL. */
+void cli_event_free(
+    struct cli_event *message); /* Frees an event. Accepts NULL. */
 
 #endif

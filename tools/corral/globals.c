@@ -87,7 +87,8 @@ int cli_parse_credentials(struct cli *cli, const char *text)
 
 /* Warns about trailing whitespace, which becomes part of the password but may
  * be unintended. */
-static void warn_trailing_whitespace(struct cli *cli, const char *path, struct slice text)
+static void warn_trailing_whitespace(struct cli *cli, const char *path,
+                                     struct slice text)
 {
     struct slice line;
 
@@ -139,8 +140,9 @@ int cli_apply_global_option(struct cli *cli, int id, char *value)
     int status;
 
     if (id >= CLI_OPTION_ACCESS) {
-        return security_set_option(&cli->access,
-                          (enum security_option)(id - CLI_OPTION_ACCESS), value)
+        return security_set_option(
+                   &cli->access, (enum security_option)(id - CLI_OPTION_ACCESS),
+                   value)
                    ? CLI_OK
                    : cli_error(cli, CLI_USAGE, "%s", cli->access.why);
     }

@@ -65,7 +65,8 @@ static void append_options(struct buf *out, const struct cli_command *command)
     buf_append_text(out, command->notes != NULL ? command->notes : "");
 }
 
-static void print_command_help(const struct cli *cli, const struct cli_command *command)
+static void print_command_help(const struct cli *cli,
+                               const struct cli_command *command)
 {
     const char *program = cli->shell ? "" : "corral ";
     struct buf options = {0};

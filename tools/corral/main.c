@@ -71,8 +71,7 @@ static int check_misspelled_hosts_env(const struct cli *cli)
         if (len < sizeof(name)) {
             memcpy(name, *at, len);
         }
-        if (strcmp(name, wanted) != 0 &&
-            cli_edit_distance(name, wanted) < 2) {
+        if (strcmp(name, wanted) != 0 && cli_edit_distance(name, wanted) < 2) {
             return cli_error(cli, CLI_USAGE,
                              "the environment has %s: the name is %s", name,
                              wanted);

@@ -92,7 +92,8 @@ static const char *error_details(int code)
  * find out which applies. */
 static void append_quota_error_cause(const struct cli *cli, struct buf *text)
 {
-    struct server_access access = {.client = security_client_options(&cli->access),
+    struct server_access access = {.client =
+                                       security_client_options(&cli->access),
                                    .timeout_ms = DISK_CHECK_TIMEOUT_MS};
     const struct server *full = NULL;
     struct servers servers;
@@ -246,7 +247,7 @@ int cli_fail(const struct cli *cli, int code, const char *what,
 }
 
 int cli_fail_with_text(const struct cli *cli, int code, const char *text,
-                const char *about)
+                       const char *about)
 {
     print_error(cli, cli_exit_status(code), code, slice_from_text(text),
                 about == NULL ? (struct slice){0} : slice_from_text(about));
@@ -389,7 +390,8 @@ static void write_escaped(struct slice text, enum cli_escape how)
 
 /* Prints escaped text in the given color. If stdout is not a terminal, fewer
  * characters are escaped, so that programs receive ordinary names unchanged. */
-static void print_colored(const struct cli *cli, enum cli_color color, struct slice text)
+static void print_colored(const struct cli *cli, enum cli_color color,
+                          struct slice text)
 {
     static const char *const codes[] = {"", "2", "32", "31", "33", "34"};
     bool colored = cli->color && color != CLI_PLAIN;
@@ -428,7 +430,7 @@ void cli_print_bytes(struct slice bytes)
 }
 
 void cli_print_number(const struct cli *cli, const char *path, const char *key,
-                    int64_t number)
+                      int64_t number)
 {
     if (cli->json) {
         struct json json = cli_json_begin("path", path);
@@ -480,8 +482,9 @@ void cli_time_format(int64_t ms, char text[40])
     (void)snprintf(text, 40, "%s.%03dZ", date, rest);
 }
 
-void cli_print_entries(const struct cli *cli, const struct corral_result *result,
-                     const char *key, enum cli_color first)
+void cli_print_entries(const struct cli *cli,
+                       const struct corral_result *result, const char *key,
+                       enum cli_color first)
 {
     for (size_t i = 0; i < result->names_count; i++) {
         struct slice data = {0};

@@ -18,7 +18,7 @@ int cli_fail(const struct cli *cli, int code, const char *what,
 /* Reports a client error with a custom message, as "corral: text: about", and
  * returns the exit status for code. about may be NULL. */
 int cli_fail_with_text(const struct cli *cli, int code, const char *text,
-                const char *about);
+                       const char *about);
 /* Returns the exit status that corresponds to a client result code. */
 int cli_exit_status(int code);
 /* Prints "corral: " and a formatted error message, and returns status. Use
@@ -57,7 +57,7 @@ void cli_print(const struct cli *cli, enum cli_color color, const char *text);
 void cli_print_name(const struct cli *cli, const char *name);
 /* Prints a number by itself, or as {"path":path,"key":number} in JSON mode. */
 void cli_print_number(const struct cli *cli, const char *path, const char *key,
-                    int64_t number);
+                      int64_t number);
 /* Prints bytes as a part of a line, escaped. */
 void cli_print_bytes(struct slice bytes);
 /* Prints a znode's data unchanged or, on a terminal, escaped and followed by a
@@ -69,8 +69,9 @@ void cli_ensure_newline(void);
 /* Prints each name in a result on its own line, followed by the data of the
  * corresponding part. key is the JSON key for the name, and first is the color
  * of the first name. */
-void cli_print_entries(const struct cli *cli, const struct corral_result *result,
-                     const char *key, enum cli_color first);
+void cli_print_entries(const struct cli *cli,
+                       const struct corral_result *result, const char *key,
+                       enum cli_color first);
 void cli_print_stat(const struct cli *cli, const struct corral_stat *stat);
 /* Formats milliseconds since the Unix epoch in UTC, as in
  * "2026-11-21T21:36:00.123Z". */

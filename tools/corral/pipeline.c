@@ -16,7 +16,8 @@
 #define WINDOW_BYTES (32U << 20)
 #define PAUSE_MS 100
 
-void cli_pipeline_init(struct cli_pipeline *pipe, struct cli *cli, const char *what)
+void cli_pipeline_init(struct cli_pipeline *pipe, struct cli *cli,
+                       const char *what)
 {
     *pipe = (struct cli_pipeline){.cli = cli, .what = what};
     (void)pthread_mutex_init(&pipe->mutex, NULL);
@@ -73,7 +74,8 @@ static bool is_fatal(int code)
     }
 }
 
-bool cli_pipeline_record_result(struct cli_pipeline *pipe, int code, const char *path)
+bool cli_pipeline_record_result(struct cli_pipeline *pipe, int code,
+                                const char *path)
 {
     bool go;
 
@@ -92,8 +94,8 @@ bool cli_pipeline_record_result(struct cli_pipeline *pipe, int code, const char 
     return go;
 }
 
-void cli_pipeline_complete(struct cli_pipeline *pipe, int code, const char *path,
-                       size_t bytes)
+void cli_pipeline_complete(struct cli_pipeline *pipe, int code,
+                           const char *path, size_t bytes)
 {
     (void)cli_pipeline_record_result(pipe, code, path);
     (void)pthread_mutex_lock(&pipe->mutex);
@@ -155,9 +157,9 @@ static void on_change_reply(void *arg, const struct corral_result *result)
     struct change_request *change = arg;
 
     /* Treat a znode that no longer exists as a success. */
-    cli_pipeline_complete(change->pipe,
-                      result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code,
-                      change->path, 0);
+    cli_pipeline_complete(
+        change->pipe, result->code == CORRAL_NO_NODE ? CORRAL_OK : result->code,
+        change->path, 0);
     mem_free(change);
 }
 
@@ -166,7 +168,7 @@ static void on_change_reply(void *arg, const struct corral_result *result)
  * Servers refuse to modify subtree ACLs and redactions, and "setacl -R /" is
  * not intended to affect them. */
 static bool remove_system_paths(const struct cli *cli, const char *top,
-                        const char *system, struct cli_paths *paths)
+                                const char *system, struct cli_paths *paths)
 {
     size_t kept = 0, count = paths->count;
 
@@ -185,7 +187,7 @@ static bool remove_system_paths(const struct cli *cli, const char *top,
 }
 
 int cli_change_subtree(struct cli *cli, struct corral *client, const char *path,
-                     const struct cli_change *how)
+                       const struct cli_change *how)
 {
     struct cli_paths paths = {0};
     struct cli_pipeline pipe;

@@ -9,7 +9,8 @@
 #include "client-lib/admin/walk.h"
 #include "tools/corral/output.h"
 
-#define CLI_PIPELINE_WINDOW 2000 /* the maximum number of outstanding requests */
+#define CLI_PIPELINE_WINDOW \
+    2000 /* the maximum number of outstanding requests */
 
 struct cli_pipeline {
     struct cli *cli;
@@ -36,18 +37,20 @@ struct cli_pipeline {
 
 /* Initializes the pipeline and intercepts signals, so that Ctrl-C stops further
  * requests. */
-void cli_pipeline_init(struct cli_pipeline *pipe, struct cli *cli, const char *what);
+void cli_pipeline_init(struct cli_pipeline *pipe, struct cli *cli,
+                       const char *what);
 /* Waits until a request of this size fits in the window, and counts it as
  * outstanding. Returns false if the caller must stop sending. */
 bool cli_pipeline_reserve(struct cli_pipeline *pipe, size_t bytes);
 /* Records the reply to a request and releases its share of the window. An error
  * that would affect all other requests stops the pipeline. May be called from
  * any thread. */
-void cli_pipeline_complete(struct cli_pipeline *pipe, int code, const char *path,
-                       size_t bytes);
+void cli_pipeline_complete(struct cli_pipeline *pipe, int code,
+                           const char *path, size_t bytes);
 /* Records the outcome of one part of a request that remains outstanding.
  * Returns false if the caller must stop. May be called from any thread. */
-bool cli_pipeline_record_result(struct cli_pipeline *pipe, int code, const char *path);
+bool cli_pipeline_record_result(struct cli_pipeline *pipe, int code,
+                                const char *path);
 /* Waits for all replies, reports the first failure and releases the pipeline.
  * Returns the exit status. */
 int cli_pipeline_finish(struct cli_pipeline *pipe);
@@ -71,8 +74,8 @@ struct cli_paths {
     char **items;
     size_t count, capacity;
 };
-int cli_collect_subtree_paths(struct cli *cli, struct corral *client, const char *path,
-                    struct cli_paths *paths);
+int cli_collect_subtree_paths(struct cli *cli, struct corral *client,
+                              const char *path, struct cli_paths *paths);
 /* Appends a copy of text, allocated with one spare byte for a trailing
  * slash. */
 void cli_paths_add(struct cli_paths *paths, struct slice text);
@@ -88,6 +91,6 @@ struct cli_change {
     const struct corral_acl_list *acl;
 };
 int cli_change_subtree(struct cli *cli, struct corral *client, const char *path,
-                     const struct cli_change *how);
+                       const struct cli_change *how);
 
 #endif

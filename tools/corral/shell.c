@@ -110,7 +110,8 @@ static void print_pending_events(struct shell *shell)
     bool shown = false;
 
     while ((message = cli_event_pop(&shell->cli->mailbox)) != NULL) {
-        if (message->type == CLI_EVENT_WATCH || message->type == CLI_EVENT_SESSION ||
+        if (message->type == CLI_EVENT_WATCH ||
+            message->type == CLI_EVENT_SESSION ||
             message->type == CLI_EVENT_MEMBER) {
             (void)fputs("\r\033[K", stdout);
             (void)fflush(stdout);
@@ -171,8 +172,9 @@ static void list_candidates(const struct cli *cli,
 }
 
 /* Inserts the common continuation of all candidates after partial. */
-static unsigned char insert_completion(const struct shell *shell, const char *partial,
-                            const struct cli_paths *candidates)
+static unsigned char insert_completion(const struct shell *shell,
+                                       const char *partial,
+                                       const struct cli_paths *candidates)
 {
     size_t have = strlen(partial);
     size_t common = cli_common_prefix_length(candidates);

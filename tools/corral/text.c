@@ -326,7 +326,8 @@ static const struct code_point_range {
 
 static bool is_invisible(uint32_t character, bool in_name)
 {
-    for (size_t i = 0; i < ARRAY_SIZE(invisible_ranges) && invisible_ranges[i].first <= character;
+    for (size_t i = 0; i < ARRAY_SIZE(invisible_ranges) &&
+                       invisible_ranges[i].first <= character;
          i++) {
         if (character <= invisible_ranges[i].last) {
             return in_name || !invisible_ranges[i].in_texts;

@@ -9,7 +9,8 @@
 #include "io/thread.h"
 #include "tools/corral/cli.h"
 
-static const int intercepted_signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGWINCH};
+static const int intercepted_signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT,
+                                          SIGWINCH};
 
 enum { WATCHDOG_STEP_MS = 100, WATCHDOG_STEPS = 30 };
 

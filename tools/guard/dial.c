@@ -125,8 +125,8 @@ static void stop_waiting(struct dial *dial)
     dial->lookup = NULL;
 }
 
-static void wait_for_event(struct dial *dial, int fd, short what, int timeout_ms,
-                     event_callback_fn ready)
+static void wait_for_event(struct dial *dial, int fd, short what,
+                           int timeout_ms, event_callback_fn ready)
 {
     dial->event =
         event_new(dial->servers->settings.base, fd, what, ready, dial);
@@ -153,7 +153,8 @@ static void finish_dial(struct dial *dial)
         servers->unreachable = false;
     } else if (!dial->probe_only && !servers->unreachable &&
                dial->why != NULL) {
-        const struct host_name *last = &servers->names[current_server_index(dial)];
+        const struct host_name *last =
+            &servers->names[current_server_index(dial)];
         char *text = text_printf("no server can be reached (%s:%u: %s)",
                                  last->name, (unsigned)last->port, dial->why);
 
@@ -188,7 +189,8 @@ static void store_addresses(struct dial *dial, const struct addrinfo *found)
 static void start_next_lookup(struct dial *dial)
 {
     bool second = dial->step++ % 2 != 0;
-    const struct host_name *name = &dial->servers->names[current_server_index(dial)];
+    const struct host_name *name =
+        &dial->servers->names[current_server_index(dial)];
     int error;
 
     dial->count = dial->at = 0;
@@ -204,7 +206,7 @@ static void start_next_lookup(struct dial *dial)
 }
 
 static bool is_relay_address(const struct servers *servers,
-                     const struct host_address *address)
+                             const struct host_address *address)
 {
     static const char *const own[] = {"127.0.0.1", "0.0.0.0", "[::1]", "[::]"};
     char text[64], ours[64];
@@ -252,11 +254,13 @@ static void on_tls_handshake_event(evutil_socket_t fd, short what, void *arg)
         finish_dial(dial);
     } else if (err == ERR_BUSY) {
         wait_for_event(dial, fd,
-                 tls_has_output(dial->stream.tls) ? EV_WRITE : EV_READ,
-                 dial->short_timeout ? TLS_SHORT_MS : TLS_MS, on_tls_handshake_event);
+                       tls_has_output(dial->stream.tls) ? EV_WRITE : EV_READ,
+                       dial->short_timeout ? TLS_SHORT_MS : TLS_MS,
+                       on_tls_handshake_event);
     } else {
         servers_warn(dial->servers, current_server_index(dial), "TLS",
-                     late ? "no answer in time" : tls_error_message(dial->stream.tls));
+                     late ? "no answer in time"
+                          : tls_error_message(dial->stream.tls));
         dial->why = NULL;
         stream_close(&dial->stream);
         try_next_address(dial);
@@ -272,8 +276,9 @@ static void begin_tls(struct dial *dial)
         servers_warn(servers, server, "the TLS files of before are used",
                      corral_reason());
     }
-    dial->stream.tls = secure_create_stream(servers->settings.secure, dial->stream.fd,
-                                     servers_name(servers, server));
+    dial->stream.tls =
+        secure_create_stream(servers->settings.secure, dial->stream.fd,
+                             servers_name(servers, server));
     on_tls_handshake_event(dial->stream.fd, EV_WRITE, dial);
 }
 
@@ -302,8 +307,8 @@ static void on_lookup_done(evutil_socket_t fd, short what, void *arg)
 
     (void)fd;
     (void)what;
-    if (dial->lookup != NULL && lookup_get_result(dial->lookup, &error, &found) &&
-        error == 0) {
+    if (dial->lookup != NULL &&
+        lookup_get_result(dial->lookup, &error, &found) && error == 0) {
         store_addresses(dial, found);
     }
     stop_waiting(dial);
@@ -318,7 +323,7 @@ static void try_next_address(struct dial *dial)
         while (dial->at < dial->count) {
             if (begin_connect(dial, &dial->addresses[dial->at++])) {
                 wait_for_event(dial, dial->stream.fd, EV_WRITE, CONNECT_MS,
-                         on_connected);
+                               on_connected);
                 return;
             }
         }
@@ -329,14 +334,14 @@ static void try_next_address(struct dial *dial)
         start_next_lookup(dial);
         if (dial->lookup != NULL) {
             wait_for_event(dial, lookup_fd(dial->lookup), EV_READ, LOOKUP_MS,
-                     on_lookup_done);
+                           on_lookup_done);
             return;
         }
     }
 }
 
-static struct dial *start_dial(struct servers *servers, size_t first, size_t count,
-                          dial_fn *done, void *arg)
+static struct dial *start_dial(struct servers *servers, size_t first,
+                               size_t count, dial_fn *done, void *arg)
 {
     struct dial *dial = MEM_NEW(struct dial);
 
@@ -359,14 +364,14 @@ struct dial *dial_start(struct servers *servers, dial_fn *done, void *arg)
     return start_dial(servers, first, servers->count, done, arg);
 }
 
-struct dial *dial_start_after(struct servers *servers, size_t server, dial_fn *done,
-                        void *arg)
+struct dial *dial_start_after(struct servers *servers, size_t server,
+                              dial_fn *done, void *arg)
 {
     if (servers->preferred && servers->next != server) {
         return dial_start(servers, done, arg);
     }
-    return start_dial(servers, (server + 1) % servers->count, servers->count, done,
-                 arg);
+    return start_dial(servers, (server + 1) % servers->count, servers->count,
+                      done, arg);
 }
 
 void dial_use_short_timeout(struct dial *dial)
@@ -379,8 +384,8 @@ size_t dial_current_server(const struct dial *dial)
     return dial->step == 0 ? dial->first : current_server_index(dial);
 }
 
-struct dial *dial_probe_server(struct servers *servers, size_t server, dial_fn *done,
-                         void *arg)
+struct dial *dial_probe_server(struct servers *servers, size_t server,
+                               dial_fn *done, void *arg)
 {
     struct dial *dial = start_dial(servers, server, 1, done, arg);
 

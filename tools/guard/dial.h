@@ -45,11 +45,11 @@ typedef void dial_fn(void *arg, struct stream stream, size_t server);
 struct dial *dial_start(struct servers *servers, dial_fn *done, void *arg);
 /* Works like dial_start(), but tries the given server last. This is for a
  * session that has left that server, which may be unresponsive. */
-struct dial *dial_start_after(struct servers *servers, size_t server, dial_fn *done,
-                        void *arg);
+struct dial *dial_start_after(struct servers *servers, size_t server,
+                              dial_fn *done, void *arg);
 /* Tests whether one server accepts TCP connections, without starting TLS. */
-struct dial *dial_probe_server(struct servers *servers, size_t server, dial_fn *done,
-                         void *arg);
+struct dial *dial_probe_server(struct servers *servers, size_t server,
+                               dial_fn *done, void *arg);
 /* Shortens the TLS handshake timeout. Normally, the client's own timeout ends
  * the wait for an unresponsive server. Use this function when no client is
  * waiting for the connection. */

@@ -7,15 +7,17 @@
 #include "base/check.h"
 
 void endpoint_open(struct endpoint *endpoint, struct stream stream,
-               const struct endpoint_events *events)
+                   const struct endpoint_events *events)
 {
     CHECK(endpoint->stream.fd < 0);
     endpoint->stream = stream;
     endpoint->broken = false;
-    endpoint->readable = event_new(events->base, stream.fd, EV_READ | EV_PERSIST,
-                               events->readable, events->arg);
-    endpoint->writable = event_new(events->base, stream.fd, EV_WRITE | EV_PERSIST,
-                               events->writable, events->arg);
+    endpoint->readable =
+        event_new(events->base, stream.fd, EV_READ | EV_PERSIST,
+                  events->readable, events->arg);
+    endpoint->writable =
+        event_new(events->base, stream.fd, EV_WRITE | EV_PERSIST,
+                  events->writable, events->arg);
     CHECK(endpoint->readable != NULL);
     CHECK(endpoint->writable != NULL);
     endpoint_set_reading(endpoint, true);
@@ -101,8 +103,8 @@ void endpoint_send(struct endpoint *endpoint, struct slice bytes)
 
 void endpoint_flush(struct endpoint *endpoint)
 {
-    endpoint->sent +=
-        send_some(endpoint, slice_after(buf_bytes(&endpoint->unsent), endpoint->sent));
+    endpoint->sent += send_some(
+        endpoint, slice_after(buf_bytes(&endpoint->unsent), endpoint->sent));
     if (endpoint->sent == endpoint->unsent.len) {
         endpoint->sent = 0;
         buf_clear(&endpoint->unsent);
@@ -114,8 +116,8 @@ void endpoint_flush(struct endpoint *endpoint)
 
 void endpoint_set_reading(const struct endpoint *endpoint, bool on)
 {
-    CHECK((on ? event_add(endpoint->readable, NULL) : event_del(endpoint->readable)) ==
-          0);
+    CHECK((on ? event_add(endpoint->readable, NULL)
+              : event_del(endpoint->readable)) == 0);
     if (on) {
         trigger_read_if_buffered(endpoint);
     }

@@ -28,9 +28,11 @@ struct endpoint_events {
 /* Takes ownership of the stream and starts reading. The writable callback runs
  * only while there is unsent data. */
 void endpoint_open(struct endpoint *endpoint, struct stream stream,
-               const struct endpoint_events *events);
-void endpoint_close(struct endpoint *endpoint); /* does nothing if already closed */
-/* Reads like recv(). If errno is EPROTO, tls_error_message() describes the error. */
+                   const struct endpoint_events *events);
+void endpoint_close(
+    struct endpoint *endpoint); /* does nothing if already closed */
+/* Reads like recv(). If errno is EPROTO, tls_error_message() describes the
+ * error. */
 ssize_t endpoint_receive(struct endpoint *endpoint, void *bytes, size_t size);
 /* Sends bytes, and buffers whatever the socket does not accept. A send error is
  * detected by the next read. */

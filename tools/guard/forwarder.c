@@ -88,14 +88,14 @@ void forwarder_signal_children(int number, pid_t except_group)
 }
 
 static bool should_signal_group(const struct forwarder *forwarder,
-                         struct forwarded_signal signal)
+                                struct forwarded_signal signal)
 {
     return forwarder->own_group || signal.from_terminal ||
            is_keyboard_signal(signal.number);
 }
 
 static void begin_graceful_stop(struct forwarder *forwarder, int number,
-                       bool group_signaled)
+                                bool group_signaled)
 {
     forwarder->stop_signal = number;
     forwarder->group_signaled = group_signaled;

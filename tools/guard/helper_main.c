@@ -146,8 +146,9 @@ static void on_close_timeout(void *client)
 
 /* Closes a session in the same way as the program's next run would, by opening
  * a client that treats it as a stale session. */
-static void close_stale_session(struct corral_options options, struct slice auths,
-                        const struct saved_session *session)
+static void close_stale_session(struct corral_options options,
+                                struct slice auths,
+                                const struct saved_session *session)
 {
     struct corral *client;
 
@@ -179,8 +180,10 @@ static void close_session_after_exit(struct helper_state *state)
         file.count > 0) {
         wait_for_process_exit(&file.processes[0]);
         (void)poll(NULL, 0, (int)strtol(buf_text(&state->delay), NULL, 10));
-        if (!is_removed_from_state_file(options.state_file, file.sessions[0].id)) {
-            close_stale_session(options, buf_bytes(&state->auths), &file.sessions[0]);
+        if (!is_removed_from_state_file(options.state_file,
+                                        file.sessions[0].id)) {
+            close_stale_session(options, buf_bytes(&state->auths),
+                                &file.sessions[0]);
         }
     }
     session_file_finish(&file);

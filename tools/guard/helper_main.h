@@ -8,8 +8,8 @@
  * processes by that name spares the helper. */
 #define HELPER_NAME "lock-helper"
 
-/* Runs the helper with the command-line arguments that follow HELPER_SUBCOMMAND, and
- * returns its exit status. */
+/* Runs the helper with the command-line arguments that follow
+ * HELPER_SUBCOMMAND, and returns its exit status. */
 int helper_main(char *const *args);
 
 #endif

@@ -71,7 +71,8 @@ void link_destroy(struct link *link)
     mem_free(link);
 }
 
-static void save_session_to_file(struct links *links, const struct saved_session *session)
+static void save_session_to_file(struct links *links,
+                                 const struct saved_session *session)
 {
     links->save_failed = state_add(links->state, session) != 0;
 }
@@ -153,7 +154,9 @@ static void close_session(struct link *link)
     send_request(link, &request);
 }
 
-static void record_session_from_reply(struct link *link, const struct zk_connect_response *response)
+static void
+record_session_from_reply(struct link *link,
+                          const struct zk_connect_response *response)
 {
     struct saved_session session = {.id = response->session_id,
                                     .timeout_ms = response->timeout,
@@ -371,8 +374,8 @@ static void handle_server_disconnect(struct link *link)
     endpoint_close(&link->client);
     endpoint_close(&link->server);
     (void)event_del(link->timer);
-    link->dial =
-        dial_probe_server(link->links->servers, link->server_index, on_server_probed, link);
+    link->dial = dial_probe_server(link->links->servers, link->server_index,
+                                   on_server_probed, link);
     set_phase(link, LINK_PROBING_SERVER);
 }
 
@@ -413,7 +416,8 @@ static void handle_client_disconnect(struct link *link)
 
 /* Forwards bytes to the other endpoint, and stops reading from the source while
  * the destination has unsent data. */
-static void forward_bytes(struct endpoint *from, struct endpoint *to, struct slice bytes)
+static void forward_bytes(struct endpoint *from, struct endpoint *to,
+                          struct slice bytes)
 {
     if (to->stream.fd >= 0) {
         endpoint_send(to, bytes);
@@ -498,8 +502,8 @@ static void send_handshake(struct link *link)
     buf_wipe(&all);
 }
 
-/* Records which server a session last used, so that connect_to_next_server() can start
- * with a different one. */
+/* Records which server a session last used, so that connect_to_next_server()
+ * can start with a different one. */
 static void record_session_server(const struct link *link, size_t server)
 {
     struct saved_session *saved = session_file_find(
@@ -514,8 +518,8 @@ static void record_session_server(const struct link *link, size_t server)
 static void on_dial_done(void *arg, struct stream stream, size_t server)
 {
     struct link *link = arg;
-    const struct endpoint_events events = {link->links->base, on_server_readable,
-                                       on_server_writable, link};
+    const struct endpoint_events events = {
+        link->links->base, on_server_readable, on_server_writable, link};
 
     record_session_server(link, server);
     link->dial = NULL;
@@ -548,10 +552,10 @@ static void connect_to_next_server(struct link *link, uint64_t session)
     const struct saved_session *saved =
         session_file_find(&links->state->file, session);
 
-    link->dial =
-        saved == NULL || saved->server == 0
-            ? dial_start(links->servers, on_dial_done, link)
-            : dial_start_after(links->servers, saved->server - 1, on_dial_done, link);
+    link->dial = saved == NULL || saved->server == 0
+                     ? dial_start(links->servers, on_dial_done, link)
+                     : dial_start_after(links->servers, saved->server - 1,
+                                        on_dial_done, link);
 }
 
 /* Destroys older links for the session that the client is resuming. Otherwise,
@@ -562,7 +566,8 @@ static void drop_superseded_links(const struct link *link)
     LIST_EACH (&link->links->all, at, after) {
         struct link *older = LIST_ENTRY(at, struct link, link);
 
-        if (older->phase == LINK_CONNECTING || older->phase == LINK_AUTHENTICATING
+        if (older->phase == LINK_CONNECTING ||
+                    older->phase == LINK_AUTHENTICATING
                 ? older->requested_session == link->requested_session
                 : older->session == link->requested_session &&
                       older->client.stream.fd < 0) {
@@ -579,7 +584,7 @@ static void drop_superseded_links(const struct link *link)
  * as if the session had moved. The request proves that the program still owns
  * the session, even if the program dies before any server replies. */
 static void record_resumed_session(struct links *links,
-                          const struct zk_connect_request *request)
+                                   const struct zk_connect_request *request)
 {
     struct saved_session session = {.id = request->session_id,
                                     .timeout_ms = request->timeout};
@@ -667,13 +672,14 @@ void link_create(struct links *links, int fd)
 {
     struct link *link = allocate_link(links, LINK_NEW);
     const struct endpoint_events events = {links->base, on_client_readable,
-                                       on_client_writable, link};
+                                           on_client_writable, link};
 
     endpoint_open(&link->client, (struct stream){.fd = fd}, &events);
     timer_set(link->timer, BEGIN_MS);
 }
 
-void link_resume_and_close(struct links *links, const struct saved_session *session)
+void link_resume_and_close(struct links *links,
+                           const struct saved_session *session)
 {
     struct link *link = allocate_link(links, LINK_RESUMING);
     /* Request the minimum timeout. If the server requires authentication and

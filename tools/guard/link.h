@@ -12,17 +12,17 @@
 #include "tools/guard/login.h"
 
 enum link_phase {
-    LINK_NEW, /* reading the client's first bytes */
-    LINK_CONNECTING,  /* connecting to a server */
+    LINK_NEW,        /* reading the client's first bytes */
+    LINK_CONNECTING, /* connecting to a server */
     /* Waiting for the handshake reply and then authenticating. Used only if the
      * relay has credentials. */
     LINK_AUTHENTICATING,
-    LINK_RELAYING,  /* relaying in both directions */
-    LINK_HELD,    /* the client has left; the session is kept open */
-    LINK_PROBING_SERVER,    /* probing a server that has closed the connection */
-    LINK_RESUMING, /* resuming a session, without a client, to close it */
-    LINK_CHECKING_OWNER,   /* checking that the session has not moved */
-    LINK_CLOSING   /* waiting for the reply to closeSession */
+    LINK_RELAYING,       /* relaying in both directions */
+    LINK_HELD,           /* the client has left; the session is kept open */
+    LINK_PROBING_SERVER, /* probing a server that has closed the connection */
+    LINK_RESUMING,       /* resuming a session, without a client, to close it */
+    LINK_CHECKING_OWNER, /* checking that the session has not moved */
+    LINK_CLOSING         /* waiting for the reply to closeSession */
 };
 
 /* State that all links of a relay share. */
@@ -53,9 +53,10 @@ struct link {
     /* The client sent a four-letter command or TLS, which is relayed without
      * parsing. */
     bool raw;
-    bool is_isro;   /* the four-letter command is "isro" */
-    bool closing;     /* the client has closed the session itself */
-    uint64_t requested_session;   /* the session that the client wants to resume, or 0 */
+    bool is_isro;               /* the four-letter command is "isro" */
+    bool closing;               /* the client has closed the session itself */
+    uint64_t requested_session; /* the session that the client wants to resume,
+                                   or 0 */
     uint64_t session; /* session ID, or 0 if there is none or it is unknown */
     int32_t timeout_ms;
     struct event *timer;
@@ -69,7 +70,8 @@ void link_create(struct links *links, int fd);
 /* Resumes a session from the state file in order to close it. If no server
  * responds, the link is destroyed after a timeout and the session remains in
  * the file. */
-void link_resume_and_close(struct links *links, const struct saved_session *session);
+void link_resume_and_close(struct links *links,
+                           const struct saved_session *session);
 /* Closes the session of a link in phase LINK_HELD, unless another client has
  * taken it over. */
 void link_close_held_session(struct link *link);

@@ -31,7 +31,8 @@ struct relay_login {
     char failure[320];
 };
 
-static void finish_login(struct relay_login *login, const char *what, const char *why)
+static void finish_login(struct relay_login *login, const char *what,
+                         const char *why)
 {
     if (!login->over) {
         login->over = true;
@@ -151,7 +152,8 @@ static void handle_reply(struct relay_login *login, struct slice frame)
     } else if (sasl) {
         handle_sasl_reply(login, frame);
     } else if (header.err != ZK_OK) {
-        finish_login(login, "credentials were refused", corral_code_text(header.err));
+        finish_login(login, "credentials were refused",
+                     corral_code_text(header.err));
     } else {
         send_auth(login);
     }

@@ -67,7 +67,8 @@ static bool is_allowed_sender(const struct notify_relay *relay, uid_t user)
 
 /* Stores the file descriptors that are attached to a message. Returns true if
  * the sender is allowed. */
-static bool read_control_messages(struct notify_relay *relay, struct msghdr *header)
+static bool read_control_messages(struct notify_relay *relay,
+                                  struct msghdr *header)
 {
     bool allowed = false;
 
@@ -119,8 +120,10 @@ static bool receive_message(struct notify_relay *relay)
     if (len < 0) {
         return false;
     }
-    if (read_control_messages(relay, &header) && (header.msg_flags & MSG_TRUNC) == 0) {
-        copy_lines_except_mainpid(slice_make(text, (size_t)len), &relay->message.text);
+    if (read_control_messages(relay, &header) &&
+        (header.msg_flags & MSG_TRUNC) == 0) {
+        copy_lines_except_mainpid(slice_make(text, (size_t)len),
+                                  &relay->message.text);
     }
     relay->has_message = relay->message.text.len > 0;
     if (!relay->has_message) {
@@ -162,8 +165,8 @@ static bool send_message(struct notify_relay *relay)
  * served too. Returns false if the manager has no capacity. */
 static bool forward_messages(struct notify_relay *relay)
 {
-    for (int i = 0; i < BATCH_MAX && (relay->has_message || receive_message(relay));
-         i++) {
+    for (int i = 0;
+         i < BATCH_MAX && (relay->has_message || receive_message(relay)); i++) {
         if (relay->has_message && !send_message(relay)) {
             return false;
         }

@@ -30,7 +30,7 @@ union address {
 };
 
 static void copy_address_and_port(const union address *from, __be16 *port,
-                        __be32 address[4])
+                                  __be32 address[4])
 {
     if (from->any.sa_family == AF_INET) {
         *port = from->four.sin_port;
@@ -41,7 +41,8 @@ static void copy_address_and_port(const union address *from, __be16 *port,
     }
 }
 
-static bool query_sock_diag(const struct sock_diag_request *request, struct sock_diag_reply *reply)
+static bool query_sock_diag(const struct sock_diag_request *request,
+                            struct sock_diag_reply *reply)
 {
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
     ssize_t len = -1;
@@ -49,13 +50,11 @@ static bool query_sock_diag(const struct sock_diag_request *request, struct sock
     if (fd < 0) {
         return false;
     }
-    if (send(fd, request, sizeof(*request), 0) ==
-        (ssize_t)sizeof(*request)) {
+    if (send(fd, request, sizeof(*request), 0) == (ssize_t)sizeof(*request)) {
         len = recv(fd, reply, sizeof(*reply), 0);
     }
     (void)close(fd);
-    return len >=
-           (ssize_t)(sizeof(reply->header) + sizeof(reply->body.error));
+    return len >= (ssize_t)(sizeof(reply->header) + sizeof(reply->body.error));
 }
 
 bool peer_user_lookup(int fd, uid_t *user)
@@ -78,18 +77,17 @@ bool peer_user_lookup(int fd, uid_t *user)
      * address. */
     request.socket.sdiag_family = (__u8)theirs.any.sa_family;
     copy_address_and_port(&theirs, &request.socket.id.idiag_sport,
-                request.socket.id.idiag_src);
+                          request.socket.id.idiag_src);
     copy_address_and_port(&ours, &request.socket.id.idiag_dport,
-                request.socket.id.idiag_dst);
+                          request.socket.id.idiag_dst);
     request.socket.id.idiag_cookie[0] = INET_DIAG_NOCOOKIE;
     request.socket.id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
     if (!query_sock_diag(&request, &reply)) {
         return false;
     }
     if (reply.header.nlmsg_type != SOCK_DIAG_BY_FAMILY) {
-        errno = reply.header.nlmsg_type == NLMSG_ERROR
-                    ? -reply.body.error.error
-                    : EPROTO;
+        errno = reply.header.nlmsg_type == NLMSG_ERROR ? -reply.body.error.error
+                                                       : EPROTO;
         return false;
     }
     /* Some kernels report root as the owner of a socket that has been

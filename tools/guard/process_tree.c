@@ -55,7 +55,8 @@ static const char *read_proc_file(pid_t pid, const char *name,
     char path[2 * PATH_SIZE];
 
     (void)snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, name);
-    return is_proc_usable() && text_file_read_raw(path, FILE_SIZE_MAX, buffer) == 0
+    return is_proc_usable() &&
+                   text_file_read_raw(path, FILE_SIZE_MAX, buffer) == 0
                ? buf_text(buffer)
                : "";
 }
@@ -145,9 +146,9 @@ bool process_ignores_signal(pid_t pid, int number)
 bool process_has_name(pid_t pid, const char *name)
 {
     struct buf buffer = {0};
-    bool matches = slice_equal_text(
-        text_trim_newlines(slice_from_text(read_proc_file(pid, "comm", &buffer))),
-        name);
+    bool matches = slice_equal_text(text_trim_newlines(slice_from_text(
+                                        read_proc_file(pid, "comm", &buffer))),
+                                    name);
 
     buf_finish(&buffer);
     return matches;

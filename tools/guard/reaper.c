@@ -78,9 +78,9 @@ static bool is_lock_reaper_or_helper(pid_t pid)
 }
 
 /* Kills the children of this process. If spare is true, skips those for which
- * is_lock_reaper_or_helper() is true. Returns the number of children that were killed or
- * skipped, which excludes processes that cannot be killed because they belong
- * to other users. */
+ * is_lock_reaper_or_helper() is true. Returns the number of children that were
+ * killed or skipped, which excludes processes that cannot be killed because
+ * they belong to other users. */
 static size_t kill_children(bool spare)
 {
     struct pid_list children = {0};
@@ -90,7 +90,8 @@ static size_t kill_children(bool spare)
     for (size_t i = 0; i < children.count; i++) {
         pid_t pid = children.pids[i];
 
-        if ((spare && is_lock_reaper_or_helper(pid)) || kill(pid, SIGKILL) == 0) {
+        if ((spare && is_lock_reaper_or_helper(pid)) ||
+            kill(pid, SIGKILL) == 0) {
             count++;
         }
     }
@@ -140,15 +141,14 @@ static void signal_starter(const struct reaper_state *state, int number)
     }
 }
 
-static void report_to_starter(const struct reaper_state *state, enum reaper_event event,
-                   int value)
+static void report_to_starter(const struct reaper_state *state,
+                              enum reaper_event event, int value)
 {
     const struct reaper_report message = {event, value,
                                           state->forwarder.stop_signal};
 
     if (state->starter_fd >= 0) {
-        (void)send(state->starter_fd, &message, sizeof(message),
-                   MSG_NOSIGNAL);
+        (void)send(state->starter_fd, &message, sizeof(message), MSG_NOSIGNAL);
         signal_starter(state, SIGCHLD);
     }
 }
@@ -191,7 +191,7 @@ static void await_starter(const struct reaper_state *state)
 }
 
 static void exec_command(const struct reaper_state *state, char *const *command,
-                    sigset_t mask, int failed_fd)
+                         sigset_t mask, int failed_fd)
 {
     static const int terminal_signals[] = {SIGTTIN, SIGTTOU};
     int err;
@@ -242,7 +242,8 @@ static int start_command(struct reaper_state *state, char *const *command,
 
 /* ---- the main loop ------------------------------------------------------- */
 
-static void forward_signal(struct reaper_state *state, struct forwarded_signal signal)
+static void forward_signal(struct reaper_state *state,
+                           struct forwarded_signal signal)
 {
     /* The ID of an empty process group may have been reused. */
     if (!state->reported_empty) {
@@ -272,7 +273,7 @@ static void resolve_deferred_signal(struct reaper_state *state, bool wait)
 }
 
 static void handle_starter_request(struct reaper_state *state,
-                       const struct reaper_request *request)
+                                   const struct reaper_request *request)
 {
     switch (request->type) {
         case REAPER_SET_DEADLINE:
@@ -377,8 +378,7 @@ static void run_reaper_loop(struct reaper_state *state, int signal_fd)
                    wait_ms > ORPHANS_MS) {
             wait_ms = ORPHANS_MS;
         }
-        if ((state->kill_rest && !killed) ||
-            (state->starter_fd < 0 && !left)) {
+        if ((state->kill_rest && !killed) || (state->starter_fd < 0 && !left)) {
             return;
         }
         if (state->deferred.number != 0 && wait_ms > AGAIN_MS) {
@@ -390,7 +390,8 @@ static void run_reaper_loop(struct reaper_state *state, int signal_fd)
     }
 }
 
-static void notify_helper(const struct reaper_state *state, enum helper_message type)
+static void notify_helper(const struct reaper_state *state,
+                          enum helper_message type)
 {
     const char byte = (char)type;
 
@@ -424,7 +425,8 @@ int reaper_main(char *const *args)
     int signal_fd;
 
     if (!parse_arguments(&state, args)) {
-        (void)fputs("corral: " REAPER_SUBCOMMAND " is for corral itself\n", stderr);
+        (void)fputs("corral: " REAPER_SUBCOMMAND " is for corral itself\n",
+                    stderr);
         return 2;
     }
     CHECK(sigemptyset(&state.from_manager) == 0);
@@ -438,7 +440,7 @@ int reaper_main(char *const *args)
     CHECK(signal_fd >= 0);
     notify_helper(&state, HELPER_REAPER_STARTED);
     report_to_starter(&state, REAPER_STARTED,
-           start_command(&state, args + 3, &before));
+                      start_command(&state, args + 3, &before));
     run_reaper_loop(&state, signal_fd);
     notify_helper(&state, HELPER_REAPER_FINISHED);
     forwarder_finish(&state.forwarder);

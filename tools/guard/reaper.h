@@ -91,7 +91,7 @@ int reaper_start(const struct reaper_options *options, struct reaper *reaper);
 void reaper_extend_deadline(const struct reaper *reaper, int64_t ms);
 /* Forwards a signal, as forwarder.h describes. */
 void reaper_forward_signal(const struct reaper *reaper,
-                    struct forwarded_signal signal);
+                           struct forwarded_signal signal);
 /* Reads a report without blocking. Returns 1 if a report was read, 0 if no
  * report is available, and -1 if the reaper process has exited. The starter
  * receives SIGCHLD whenever the result may have changed. */

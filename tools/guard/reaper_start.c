@@ -40,7 +40,7 @@ const char *reaper_executable_path(char path[PATH_MAX])
 /* Spawns "corral _keep bound|free SOCKET FD COMMAND...". Returns 0 or an
  * errno. */
 static int spawn_reaper(const struct reaper_options *options, int socket_fd,
-                 pid_t *pid)
+                        pid_t *pid)
 {
     char program[] = "corral", word[] = REAPER_SUBCOMMAND, mode[8], fds[2][16];
     char *first[] = {program, word, mode, fds[0], fds[1]};
@@ -80,8 +80,8 @@ static int spawn_reaper(const struct reaper_options *options, int socket_fd,
                                                STDIN_FILENO) == 0);
     }
     if (err == 0) {
-        err = posix_spawn(pid, reaper_executable_path(path), &actions, &attributes,
-                          argv, options->env);
+        err = posix_spawn(pid, reaper_executable_path(path), &actions,
+                          &attributes, argv, options->env);
     }
     for (size_t i = 0; i < 2 && copies[i] >= 0; i++) {
         (void)close(copies[i]);
@@ -93,7 +93,7 @@ static int spawn_reaper(const struct reaper_options *options, int socket_fd,
 }
 
 static ssize_t receive_report(const struct reaper *reaper,
-                       struct reaper_report *report, int flags)
+                              struct reaper_report *report, int flags)
 {
     ssize_t n;
 
@@ -108,21 +108,24 @@ static ssize_t receive_report(const struct reaper *reaper,
 
 /* Sends a message to the reaper. Errors are ignored, because
  * reaper_read_report() detects that the reaper has died. */
-static void send_request(const struct reaper *reaper, struct reaper_request request)
+static void send_request(const struct reaper *reaper,
+                         struct reaper_request request)
 {
-    (void)send(reaper->fd, &request, sizeof(request), MSG_NOSIGNAL | MSG_DONTWAIT);
+    (void)send(reaper->fd, &request, sizeof(request),
+               MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 void reaper_extend_deadline(const struct reaper *reaper, int64_t ms)
 {
     send_request(reaper, (struct reaper_request){.type = REAPER_SET_DEADLINE,
-                                             .until_ms = ms});
+                                                 .until_ms = ms});
 }
 
-void reaper_forward_signal(const struct reaper *reaper, struct forwarded_signal signal)
+void reaper_forward_signal(const struct reaper *reaper,
+                           struct forwarded_signal signal)
 {
-    send_request(reaper,
-               (struct reaper_request){.type = REAPER_FORWARD, .signal = signal});
+    send_request(reaper, (struct reaper_request){.type = REAPER_FORWARD,
+                                                 .signal = signal});
 }
 
 int reaper_start(const struct reaper_options *options, struct reaper *reaper)
@@ -170,8 +173,8 @@ int reaper_finish(struct reaper *reaper, bool kill_rest)
     int ready, how = 0;
 
     send_request(reaper,
-               (struct reaper_request){.type = kill_rest ? REAPER_KILL_REST
-                                                       : REAPER_LEAVE_REST});
+                 (struct reaper_request){
+                     .type = kill_rest ? REAPER_KILL_REST : REAPER_LEAVE_REST});
     do {
         ready = poll(&end, 1, KILLED_MS);
     } while (ready < 0 && errno == EINTR);

@@ -189,7 +189,8 @@ static size_t close_link_sessions(struct relay *relay)
         switch (link->phase) {
             case LINK_NEW:
             case LINK_CONNECTING:
-            case LINK_AUTHENTICATING: /* its session, if any, is resumed later */
+            case LINK_AUTHENTICATING: /* its session, if any, is resumed later
+                                       */
                 link_destroy(link);
                 break;
             case LINK_RELAYING:

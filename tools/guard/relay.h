@@ -31,9 +31,9 @@ struct relay_settings {
 };
 
 /* Creates a relay that listens on 127.0.0.1 and, if available, on ::1.
- * Connections are not accepted until relay_start_accepting() is called. settings is
- * copied, but the objects that it points to must outlive the relay. On failure,
- * returns ERR_IO with the reason in *why. */
+ * Connections are not accepted until relay_start_accepting() is called.
+ * settings is copied, but the objects that it points to must outlive the relay.
+ * On failure, returns ERR_IO with the reason in *why. */
 int relay_create(const struct relay_settings *settings, struct relay **relay,
                  const char **why);
 void relay_destroy(struct relay *relay); /* accepts NULL */

@@ -71,8 +71,8 @@ static int compare_by_zxid(const void *left, const void *right)
 }
 
 static int list_files_with_prefix(const char *dir, const char *prefix,
-                      struct apache_name **names, size_t *count,
-                      char text[APACHE_TEXT_SIZE])
+                                  struct apache_name **names, size_t *count,
+                                  char text[APACHE_TEXT_SIZE])
 {
     DIR *listing = opendir(dir);
     const struct dirent *entry;
@@ -136,10 +136,10 @@ int apache_directory_read(const char *data_dir, const char *log_dir,
 
     *directory = (struct apache_directory){0};
     err = list_files_with_prefix(snapshots, "snapshot.", &directory->snapshots,
-                     &directory->snapshots_count, text);
+                                 &directory->snapshots_count, text);
     if (err == 0) {
-        err = list_files_with_prefix(logs, "log.", &directory->logs, &directory->logs_count,
-                         text);
+        err = list_files_with_prefix(logs, "log.", &directory->logs,
+                                     &directory->logs_count, text);
     }
     reverse_names(directory->snapshots, directory->snapshots_count);
     directory->epoch_accepted = read_epoch(snapshots, "acceptedEpoch");

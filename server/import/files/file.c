@@ -41,7 +41,8 @@ static bool has_suffix(const char *path, const char *end)
     return len >= strlen(end) && strcmp(path + len - strlen(end), end) == 0;
 }
 
-static int report_io_error(const struct apache_file *file, char text[APACHE_TEXT_SIZE])
+static int report_io_error(const struct apache_file *file,
+                           char text[APACHE_TEXT_SIZE])
 {
     (void)snprintf(text, APACHE_TEXT_SIZE, "%s: %s", file->path,
                    errno_text(errno));
@@ -49,7 +50,7 @@ static int report_io_error(const struct apache_file *file, char text[APACHE_TEXT
 }
 
 static int report_corruption(const struct apache_file *file, const char *what,
-                   char text[APACHE_TEXT_SIZE])
+                             char text[APACHE_TEXT_SIZE])
 {
     (void)snprintf(text, APACHE_TEXT_SIZE, "%s: offset %" PRIu64 ": %s",
                    file->path, file->at, what);
@@ -102,7 +103,7 @@ int apache_file_open(const char *path, struct apache_file **file,
     made->path = mem_copy_text(path);
     made->kind = has_suffix(path, ".gz")       ? GZIP
                  : has_suffix(path, ".snappy") ? SNAPPY
-                                            : PLAIN;
+                                               : PLAIN;
     err = open_stream(made, text);
     if (err != 0) {
         apache_file_close(made);
@@ -148,7 +149,8 @@ static int read_gzip(struct apache_file *file, char text[APACHE_TEXT_SIZE])
 
 /* Skips the rest of a snappy header whose first four bytes have been read, and
  * reads the four bytes that follow the header. */
-static int skip_snappy_header(struct apache_file *file, char text[APACHE_TEXT_SIZE])
+static int skip_snappy_header(struct apache_file *file,
+                              char text[APACHE_TEXT_SIZE])
 {
     int err = read_bytes(file, &file->packed, SNAPPY_HEADER_SIZE - 4, text);
 

@@ -63,8 +63,8 @@ const char *apache_history_torn_tails(struct apache_history *history)
 }
 
 static int report_corruption(const struct apache_history *history,
-                   const struct apache_error *error,
-                   char text[APACHE_TEXT_SIZE])
+                             const struct apache_error *error,
+                             char text[APACHE_TEXT_SIZE])
 {
     (void)snprintf(text, APACHE_TEXT_SIZE, "%s: offset %" PRIu64 ": %s",
                    history->path, error->offset, error->text);
@@ -72,7 +72,7 @@ static int report_corruption(const struct apache_history *history,
 }
 
 static int open_next_log(struct apache_history *history,
-                     char text[APACHE_TEXT_SIZE])
+                         char text[APACHE_TEXT_SIZE])
 {
     const struct apache_directory *directory = history->directory;
     int err;
@@ -89,8 +89,8 @@ static int open_next_log(struct apache_history *history,
 }
 
 static int read_next_record(struct apache_history *history,
-                       struct apache_log_record *record,
-                       char text[APACHE_TEXT_SIZE])
+                            struct apache_log_record *record,
+                            char text[APACHE_TEXT_SIZE])
 {
     struct apache_error error;
     struct slice piece = {0};

@@ -84,7 +84,8 @@ static void first_line_is(struct slice bytes, const char *wanted, int wrong)
 
     cr_assert_eq(write(fd, bytes.ptr, bytes.len), (ssize_t)bytes.len);
     (void)close(fd);
-    cr_expect_eq(text_file_read_first_line(path, &line, &why), wrong, "%s", wanted);
+    cr_expect_eq(text_file_read_first_line(path, &line, &why), wrong, "%s",
+                 wanted);
     cr_expect_str_eq((const char *)line.data, wanted);
     buf_wipe(&line);
     (void)unlink(path);

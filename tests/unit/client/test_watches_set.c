@@ -73,7 +73,7 @@ static bool leaves(struct watches *watches, int kind, char *name)
     struct corral_watch one = watch(name);
 
     return watches_others_remain(watches, slice_from_text("/n"), kind,
-                               name == NULL ? NULL : &one);
+                                 name == NULL ? NULL : &one);
 }
 
 static void take(struct watches *watches, int kind, char *name)
@@ -113,7 +113,7 @@ Test(watches_remove, would_leave_tells_of_the_others)
     cr_assert(leaves(watches, CORRAL_WATCHES_ANY, b));
     cr_assert_not(leaves(watches, CORRAL_WATCHES_ANY, NULL));
     cr_assert_not(watches_others_remain(watches, slice_from_text("/m"),
-                                      CORRAL_WATCHES_ANY, NULL));
+                                        CORRAL_WATCHES_ANY, NULL));
     watches_destroy(watches);
 }
 

@@ -314,10 +314,10 @@ static void ask_page(struct zk_history_request request)
     char id[64];
     struct zk_auth auth = {.scheme = SLICE_LITERAL("digest")};
     struct history_client_query question = {.conn_id = past.conn_id,
-                                        .auth = &auth,
-                                        .auth_count = past.user != NULL,
-                                        .now = past.now.zxid,
-                                        .administers = past.administers};
+                                            .auth = &auth,
+                                            .auth_count = past.user != NULL,
+                                            .now = past.now.zxid,
+                                            .administers = past.administers};
     struct buf frame = {0};
 
     if (past.user != NULL) {
@@ -332,7 +332,8 @@ static void ask_page(struct zk_history_request request)
     question.frame = slice_after(buf_bytes(&frame), 4);
     buf_clear(&past.packet);
     past.tries = 0;
-    for (advance(); !history_answer_query(past.history, &question, &past.packet);
+    for (advance();
+         !history_answer_query(past.history, &question, &past.packet);
          advance()) {
         cr_assert_lt(past.tries++, 1000, "%s", buf_text(&past.log));
         checkpoint();

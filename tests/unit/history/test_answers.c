@@ -137,9 +137,10 @@ Test(history_answers, recent_changes_and_older_ones_make_one_feed)
     for (zxid_t zxid = 1; zxid <= COUNT; zxid++) {
         buf_clear(&path);
         buf_printf(&path, "/%0*d", NAME_LEN - (int)zxid, (int)zxid);
-        index_add_change(index, buf_bytes(&path), (struct change_position){zxid, 0},
+        index_add_change(index, buf_bytes(&path),
+                         (struct change_position){zxid, 0},
                          &(struct historical_change){.kind = ZK_HISTORY_SET,
-                                               .time_ms = (int64_t)zxid});
+                                                     .time_ms = (int64_t)zxid});
     }
     index_flush(index);
     for (zxid_t zxid = 1; zxid <= COUNT; zxid++) {

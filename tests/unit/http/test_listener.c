@@ -103,7 +103,8 @@ static void hoard(void *arg, struct http_request *request)
 {
     (void)arg;
     kept = request;
-    http_set_handler_memory(request, strtoul(http_query(request, "q"), NULL, 10));
+    http_set_handler_memory(request,
+                            strtoul(http_query(request, "q"), NULL, 10));
     sem_post(&happened);
 }
 
@@ -137,9 +138,9 @@ static void begin_work(void *arg, struct http_request *request)
 
     (void)arg;
     for (int i = 0; i < PIECES; i++) {
-        cr_assert_eq(
-            event_base_once(http_event_base(http), -1, EV_TIMEOUT, work, NULL, &now),
-            0);
+        cr_assert_eq(event_base_once(http_event_base(http), -1, EV_TIMEOUT,
+                                     work, NULL, &now),
+                     0);
     }
     http_answer(request, 200, NULL, (struct slice){0});
 }

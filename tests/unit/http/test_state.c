@@ -13,9 +13,9 @@ Test(server_state, apaches_answers_are_read)
     struct server_state state;
 
     diagnose_parse_replies(&state, APACHE "Zxid: 0x200000010\nMode: leader\n",
-               "zk_version\t3.9.3\nzk_quorum_size\t3.0\n"
-               "zk_synced_followers\t1.0\n",
-               NULL);
+                           "zk_version\t3.9.3\nzk_quorum_size\t3.0\n"
+                           "zk_synced_followers\t1.0\n",
+                           NULL);
     cr_expect(state.answered);
     cr_expect_str_eq(state.role, "leader");
     cr_expect_str_eq(state.version, "3.9.3");
@@ -32,8 +32,10 @@ Test(server_state, a_leader_is_well_while_those_it_misses_are_known)
     struct server_state states[3];
     const char *leader = "zk_quorum_size\t3\nzk_synced_followers\t1\n";
 
-    diagnose_parse_replies(&states[0], "Zxid: 0x200000010\nMode: leader\n", leader, NULL);
-    diagnose_parse_replies(&states[1], "Zxid: 0x200000010\nMode: follower\n", NULL, NULL);
+    diagnose_parse_replies(&states[0], "Zxid: 0x200000010\nMode: leader\n",
+                           leader, NULL);
+    diagnose_parse_replies(&states[1], "Zxid: 0x200000010\nMode: follower\n",
+                           NULL, NULL);
     diagnose_parse_replies(&states[2], NULL, NULL, NULL);
     cr_expect(diagnose_ensemble(states, 3));
     cr_expect_str_eq(states[0].problem, "");
@@ -46,15 +48,20 @@ Test(server_state, problems_are_told)
 {
     struct server_state states[6];
 
-    diagnose_parse_replies(&states[0], "Zxid: 0x200000010\nMode: leader\n", NULL, NULL);
+    diagnose_parse_replies(&states[0], "Zxid: 0x200000010\nMode: leader\n",
+                           NULL, NULL);
     diagnose_parse_replies(&states[1], "Zxid: 0x20000000e\nMode: follower\n",
-               "zk_disk_low\t1\n", NULL);
-    diagnose_parse_replies(&states[2], "Zxid: 0x1ffff0000\nMode: leader\n", NULL, NULL);
-    diagnose_parse_replies(&states[3],
-               "This ZooKeeper instance is not currently serving requests\n",
-               NULL, NULL);
-    diagnose_parse_replies(&states[4], "Zxid: 0x200000001\nMode: read-only\n", NULL, NULL);
-    diagnose_parse_replies(&states[5], "Zxid: 0x200000010\nMode: observer\n", NULL, NULL);
+                           "zk_disk_low\t1\n", NULL);
+    diagnose_parse_replies(&states[2], "Zxid: 0x1ffff0000\nMode: leader\n",
+                           NULL, NULL);
+    diagnose_parse_replies(
+        &states[3],
+        "This ZooKeeper instance is not currently serving requests\n", NULL,
+        NULL);
+    diagnose_parse_replies(&states[4], "Zxid: 0x200000001\nMode: read-only\n",
+                           NULL, NULL);
+    diagnose_parse_replies(&states[5], "Zxid: 0x200000010\nMode: observer\n",
+                           NULL, NULL);
     cr_expect(diagnose_ensemble(states, 6));
     cr_expect_str_eq(states[0].problem, "");
     cr_expect_eq(states[1].lag, 2);
@@ -73,9 +80,12 @@ static bool refuses_writes(const char *leader, const char *one,
 {
     struct server_state states[3];
 
-    diagnose_parse_replies(&states[0], "Zxid: 0x200000010\nMode: leader\n", leader, NULL);
-    diagnose_parse_replies(&states[1], "Zxid: 0x200000010\nMode: follower\n", one, NULL);
-    diagnose_parse_replies(&states[2], "Zxid: 0x200000010\nMode: follower\n", other, NULL);
+    diagnose_parse_replies(&states[0], "Zxid: 0x200000010\nMode: leader\n",
+                           leader, NULL);
+    diagnose_parse_replies(&states[1], "Zxid: 0x200000010\nMode: follower\n",
+                           one, NULL);
+    diagnose_parse_replies(&states[2], "Zxid: 0x200000010\nMode: follower\n",
+                           other, NULL);
     return diagnose_writes_refused(states, 3);
 }
 
@@ -94,8 +104,10 @@ Test(server_state, old_data_are_a_problem)
 {
     struct server_state states[2];
 
-    diagnose_parse_replies(&states[0], "Zxid: 0x200005000\nMode: leader\n", NULL, NULL);
-    diagnose_parse_replies(&states[1], "Zxid: 0x200000010\nMode: follower\n", NULL, NULL);
+    diagnose_parse_replies(&states[0], "Zxid: 0x200005000\nMode: leader\n",
+                           NULL, NULL);
+    diagnose_parse_replies(&states[1], "Zxid: 0x200000010\nMode: follower\n",
+                           NULL, NULL);
     cr_expect(diagnose_ensemble(states, 2));
     cr_expect_str_eq(states[1].problem, "behind the leader: it shows old data");
 }
@@ -104,15 +116,17 @@ Test(server_state, a_server_that_waits_says_why_and_what_helps)
 {
     struct server_state states[3];
 
-    diagnose_parse_replies(&states[0], "This ZooKeeper instance is not currently serving\n",
-               NULL,
-               "server\t2\nwaits\tno quorum of the voters is connected; no "
-               "link to: 1, 3\ndisk_free_bytes\t500\ndisk_low\t0\n");
-    diagnose_parse_replies(&states[1], "Zxid: 0x100000001\nMode: follower\n", NULL,
-               "server\t1\ndisk_free_bytes\t500\ndisk_low\t0\ndamaged\t2\n");
-    diagnose_parse_replies(&states[2], "Zxid: 0x100000001\nMode: leader\n", NULL,
-               "server\t3\ndisk_free_bytes\t500\ndisk_low\t0\ndamaged\t0\n"
-               "certificate_days\t13\n");
+    diagnose_parse_replies(
+        &states[0], "This ZooKeeper instance is not currently serving\n", NULL,
+        "server\t2\nwaits\tno quorum of the voters is connected; no "
+        "link to: 1, 3\ndisk_free_bytes\t500\ndisk_low\t0\n");
+    diagnose_parse_replies(
+        &states[1], "Zxid: 0x100000001\nMode: follower\n", NULL,
+        "server\t1\ndisk_free_bytes\t500\ndisk_low\t0\ndamaged\t2\n");
+    diagnose_parse_replies(
+        &states[2], "Zxid: 0x100000001\nMode: leader\n", NULL,
+        "server\t3\ndisk_free_bytes\t500\ndisk_low\t0\ndamaged\t0\n"
+        "certificate_days\t13\n");
     cr_expect(diagnose_ensemble(states, 3));
     cr_expect_eq(states[0].number, 2);
     cr_expect_eq(states[0].disk_free_bytes, 500);
@@ -142,8 +156,8 @@ Test(server_state, certificates_that_end_are_told_in_time)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct server_state state;
 
-        diagnose_parse_replies(&state, "Zxid: 0x100000001\nMode: leader\n", NULL,
-                   cases[i][0]);
+        diagnose_parse_replies(&state, "Zxid: 0x100000001\nMode: leader\n",
+                               NULL, cases[i][0]);
         cr_expect(diagnose_ensemble(&state, 1));
         cr_expect_str_eq(state.warning, cases[i][1]);
     }
@@ -154,10 +168,10 @@ Test(server_state, an_expired_certificate_is_why_a_server_waits)
 {
     struct server_state state;
 
-    diagnose_parse_replies(&state, "This ZooKeeper instance is not currently serving\n",
-               NULL,
-               "server\t1\nwaits\tno quorum of the voters is connected\n"
-               "certificate_days\t0\ncertificate_ended\t1\n");
+    diagnose_parse_replies(
+        &state, "This ZooKeeper instance is not currently serving\n", NULL,
+        "server\t1\nwaits\tno quorum of the voters is connected\n"
+        "certificate_days\t0\ncertificate_ended\t1\n");
     cr_expect_not(diagnose_ensemble(&state, 1));
     cr_expect_str_eq(state.problem, "its certificate has expired; no quorum of "
                                     "the voters is connected");
@@ -181,8 +195,8 @@ Test(server_state, a_slow_or_restless_server_is_told)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct server_state state;
 
-        diagnose_parse_replies(&state, "Zxid: 0x100000001\nMode: follower\n", NULL,
-                   cases[i][0]);
+        diagnose_parse_replies(&state, "Zxid: 0x100000001\nMode: follower\n",
+                               NULL, cases[i][0]);
         (void)diagnose_ensemble(&state, 1);
         cr_expect_str_eq(state.warning, cases[i][1]);
         cr_expect_eq(state.advice != NULL, cases[i][1][0] != '\0');
@@ -196,7 +210,8 @@ Test(server_state, the_one_server_with_data_has_to_act)
                                "corrald --new-ensemble goes on\n";
     struct server_state states[3];
 
-    diagnose_parse_replies(&states[0], "", NULL, "waits\tonly this server has data\n");
+    diagnose_parse_replies(&states[0], "", NULL,
+                           "waits\tonly this server has data\n");
     diagnose_parse_replies(&states[1], "", NULL, lost);
     diagnose_parse_replies(&states[2], "", NULL, lost);
     cr_expect_not(diagnose_ensemble(states, 3));
@@ -215,7 +230,8 @@ Test(server_state, a_standalone_server_does_not_serve_for_an_ensemble)
 {
     struct server_state states[2];
 
-    diagnose_parse_replies(&states[0], "", NULL, "waits\tno quorum of the voters\n");
+    diagnose_parse_replies(&states[0], "", NULL,
+                           "waits\tno quorum of the voters\n");
     diagnose_parse_replies(&states[1], "Mode: standalone\n", NULL, NULL);
     cr_expect_not(diagnose_ensemble(states, 2));
     cr_expect_str_eq(states[1].problem, "it runs alone, with data of its own");
@@ -225,7 +241,8 @@ Test(server_state, a_standalone_server_does_not_serve_for_an_ensemble)
     cr_expect(diagnose_ensemble(states, 2));
     cr_expect_str_eq(states[1].problem, "it runs alone, with data of its own");
 
-    diagnose_parse_replies(&states[0], "", NULL, "waits\tno member yet: waiting\n");
+    diagnose_parse_replies(&states[0], "", NULL,
+                           "waits\tno member yet: waiting\n");
     diagnose_parse_replies(&states[1], "Mode: standalone\n", NULL, NULL);
     cr_expect(diagnose_ensemble(states, 2));
     cr_expect_str_empty(states[1].problem);

@@ -13,7 +13,8 @@ Test(digest_md5, each_item_has_a_value)
     };
 
     for (size_t i = 0; i < sizeof(good) / sizeof(*good); i++) {
-        cr_expect(digest_md5_token_is_valid(slice_from_text(good[i])), "%s", good[i]);
+        cr_expect(digest_md5_token_is_valid(slice_from_text(good[i])), "%s",
+                  good[i]);
     }
     for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++) {
         cr_expect_not(digest_md5_token_is_valid(slice_from_text(bad[i])), "%s",

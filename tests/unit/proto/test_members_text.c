@@ -21,7 +21,8 @@ static void expect_printed(const char *given, const char *printed)
 {
     struct member_list list;
     struct buf out = {0};
-    const char *wrong = members_text_parse(slice_from_text(given), arena, &list);
+    const char *wrong =
+        members_text_parse(slice_from_text(given), arena, &list);
 
     cr_assert_null(wrong, "%s", wrong);
     members_text_print(&list, 0x10000001f, &out);
@@ -81,7 +82,8 @@ static struct member member_of(const char *line)
 {
     struct member member;
 
-    cr_assert_null(members_text_parse_server(slice_from_text(line), arena, &member));
+    cr_assert_null(
+        members_text_parse_server(slice_from_text(line), arena, &member));
     return member;
 }
 
@@ -95,9 +97,12 @@ Test(proto_members_text, servers_collide_at_one_address)
     struct member items[] = {a, any, same_port};
 
     cr_expect(members_address_conflicts(&a, &(struct member_list){items, 3}));
-    cr_expect_not(members_address_conflicts(&a, &(struct member_list){items, 2}));
-    cr_expect_not(members_address_conflicts(&a, &(struct member_list){&other, 1}));
-    cr_expect_not(members_address_conflicts(&any, &(struct member_list){&any_too, 1}));
+    cr_expect_not(
+        members_address_conflicts(&a, &(struct member_list){items, 2}));
+    cr_expect_not(
+        members_address_conflicts(&a, &(struct member_list){&other, 1}));
+    cr_expect_not(
+        members_address_conflicts(&any, &(struct member_list){&any_too, 1}));
 }
 
 Test(proto_members_text, lists_stay_sorted)

@@ -135,8 +135,9 @@ Test(proto_record, every_flipped_bit_is_seen)
         list.data[bit / 8] ^= (uint8_t)(1U << bit % 8);
     }
     for (size_t len = 0; len < sealed.len; len++) {
-        cr_assert_eq(record_verify_value(key, slice_make(sealed.ptr, len), &value),
-                     ERR_CORRUPT);
+        cr_assert_eq(
+            record_verify_value(key, slice_make(sealed.ptr, len), &value),
+            ERR_CORRUPT);
     }
 }
 

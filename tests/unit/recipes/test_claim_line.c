@@ -12,9 +12,10 @@ Test(claim_line, names_of_kazoo_and_curator_are_known)
         enum lock_role role;
         int64_t number;
     } cases[] = {
-        {"0123456789abcdef0123456789abcdef__lock__0000000012", LOCK_ROLE_WRITER, 12},
-        {"0123456789abcdef0123456789abcdef__rlock__0000000013", LOCK_ROLE_READER,
-         13},
+        {"0123456789abcdef0123456789abcdef__lock__0000000012", LOCK_ROLE_WRITER,
+         12},
+        {"0123456789abcdef0123456789abcdef__rlock__0000000013",
+         LOCK_ROLE_READER, 13},
         {"_c_8b3a-lock-0000000014", LOCK_ROLE_WRITER, 14},
         {"lock-0000000014", LOCK_ROLE_WRITER, 14},
         {"_c_8b3a-latch-0000000015", LOCK_ROLE_WRITER, 15},
@@ -55,7 +56,8 @@ Test(claim_line, other_names_are_nobody)
     };
 
     for (size_t i = 0; i < COUNT(names); i++) {
-        cr_expect_eq(lock_queue_parse_name(names[i]).role, LOCK_ROLE_NONE, "%s", names[i]);
+        cr_expect_eq(lock_queue_parse_name(names[i]).role, LOCK_ROLE_NONE, "%s",
+                     names[i]);
     }
 }
 
@@ -124,12 +126,12 @@ Test(claim_line, the_line_goes_on_over_the_wrap)
         "a__lock__2147483646"};
     bool found;
 
-    cr_expect_null(
-        lock_queue_predecessor(names, COUNT(names), "a__lock__2147483646", &found));
-    cr_expect_str_eq(
-        lock_queue_predecessor(names, COUNT(names), "c__lock__-2147483648", &found),
-        "b__lock__2147483647");
-    cr_expect_str_eq(
-        lock_queue_predecessor(names, COUNT(names), "d__lock__-2147483647", &found),
-        "c__lock__-2147483648");
+    cr_expect_null(lock_queue_predecessor(names, COUNT(names),
+                                          "a__lock__2147483646", &found));
+    cr_expect_str_eq(lock_queue_predecessor(names, COUNT(names),
+                                            "c__lock__-2147483648", &found),
+                     "b__lock__2147483647");
+    cr_expect_str_eq(lock_queue_predecessor(names, COUNT(names),
+                                            "d__lock__-2147483647", &found),
+                     "c__lock__-2147483648");
 }

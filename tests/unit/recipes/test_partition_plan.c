@@ -59,9 +59,10 @@ Test(partition_plan, the_place_is_that_of_the_number)
 
     cr_assert_eq(place.before, 1);
     cr_assert_eq(place.members, 4);
-    cr_assert_eq(partition_member_rank(names, 5, "x__lock__0000000001").members, 0);
-    cr_assert_eq(
-        partition_quota((struct partition_rank){.members = 0}, SHARES), 0);
+    cr_assert_eq(partition_member_rank(names, 5, "x__lock__0000000001").members,
+                 0);
+    cr_assert_eq(partition_quota((struct partition_rank){.members = 0}, SHARES),
+                 0);
 }
 
 /* Behind the greatest number of 32 bits Apache's go on below zero. */

@@ -11,7 +11,8 @@ enum { NODES = 5000, SESSION = 77 };
 static const struct zk_acl open_acl[] = {
     {31, {SLICE_LITERAL("world"), SLICE_LITERAL("anyone")}}};
 
-static void put_node(struct snapshot_builder *copy, const char *path, uint64_t owner)
+static void put_node(struct snapshot_builder *copy, const char *path,
+                     uint64_t owner)
 {
     struct znode_record record = {.path = slice_from_text(path),
                                   .data = SLICE_LITERAL("some data"),
@@ -44,8 +45,9 @@ static struct snapshot_builder *make(void)
 }
 
 /* Loads what copy gives into another one; counts chunks. */
-static struct snapshot_builder *pass_on(struct snapshot_builder *copy, struct marker_record *marker,
-                            int *chunks)
+static struct snapshot_builder *pass_on(struct snapshot_builder *copy,
+                                        struct marker_record *marker,
+                                        int *chunks)
 {
     struct snapshot_builder *other = snapshot_builder_create(2);
     struct arena *arena = arena_create(4096);

@@ -204,13 +204,15 @@ Test(replica_feed, the_leader_answers_by_the_follower_that_asked)
     peers_lead(&peers);
     peers_forget(&peers);
     ask_through(2, 0x99, 50, request_create("/a", "", ZK_PERSISTENT));
-    cr_assert_eq(zab_last_logged_zxid(inspect_zab(rig->replica)), zxid_make(2, 1));
+    cr_assert_eq(zab_last_logged_zxid(inspect_zab(rig->replica)),
+                 zxid_make(2, 1));
     ask_through(3, 0x99, 52, remove);
     peers_expect(&peers,
                  "3 refused zxid=2.1 observer=9 code=-101 request=52\n");
     /* What was on its way through the earlier follower is void. */
     ask_through(2, 0x99, 51, request_create("/b", "", ZK_PERSISTENT));
-    cr_assert_eq(zab_last_logged_zxid(inspect_zab(rig->replica)), zxid_make(2, 1));
+    cr_assert_eq(zab_last_logged_zxid(inspect_zab(rig->replica)),
+                 zxid_make(2, 1));
     peers_expect(&peers, "");
 }
 

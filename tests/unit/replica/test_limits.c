@@ -227,7 +227,8 @@ Test(replica_limits, what_is_held_for_a_client_is_counted)
     rig_send(&rig, client, request_set("/", "", -1));
     rig_send(&rig, client, request_watch(ZK_OP_EXISTS, "/0123456789", false));
     cr_assert_geq(inspect_client_memory(rig.replica), 10);
-    cr_assert_eq(inspect_conn_memory(rig.replica, id), inspect_client_memory(rig.replica));
+    cr_assert_eq(inspect_conn_memory(rig.replica, id),
+                 inspect_client_memory(rig.replica));
     rig_settle(&rig);
     cr_assert_eq(inspect_client_memory(rig.replica), 0);
     rig_ask(&rig, client, request_watch(ZK_OP_EXISTS, "/0123456789", true));

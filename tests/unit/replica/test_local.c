@@ -252,7 +252,8 @@ Test(replica_local, the_leader_takes_writes_of_learners_sessions)
     peers_request(&peers, 2, id, 0, 51, request_create("/e", "", ZK_EPHEMERAL));
     peers_settle(&peers);
     peers_expect(&peers, "2 refused zxid=2.1 code=-120 request=51\n");
-    cr_assert_eq(zab_last_logged_zxid(inspect_zab(rig->replica)), zxid_make(2, 1));
+    cr_assert_eq(zab_last_logged_zxid(inspect_zab(rig->replica)),
+                 zxid_make(2, 1));
 }
 
 Test(replica_local, alone_every_session_is_everybodys)

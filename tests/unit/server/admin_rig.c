@@ -46,7 +46,7 @@ uint32_t loop_migration_attempt(const struct loop *loop)
     return 0;
 }
 int loop_run_migrate_command(struct loop *loop, struct slice order,
-                       char why[LOOP_WHY_SIZE])
+                             char why[LOOP_WHY_SIZE])
 {
     (void)loop;
     (void)order;

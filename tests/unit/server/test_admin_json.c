@@ -79,7 +79,8 @@ Test(server_admin_json, every_word_has_a_command_that_answers)
     for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
         char *got;
 
-        cr_assert_eq(admin_find_four_letter(words[i]), admin_find_command(words[i]));
+        cr_assert_eq(admin_find_four_letter(words[i]),
+                     admin_find_command(words[i]));
         got = answer(&(struct admin_request){.name = words[i], .address = ""},
                      200);
         cr_expect_not_null(strstr(got, "\"error\" : null\n}\n"), "%s", got);
@@ -207,8 +208,8 @@ Test(server_admin_json, metrics_have_all_of_mntr)
     struct metrics walk = {.format = METRICS_MNTR};
     struct inspect_server server;
     struct buf out = {0};
-    struct admin_job *job =
-        admin_begin_http(admin_rig_loop(), &(struct admin_request){.name = "mntr"});
+    struct admin_job *job = admin_begin_http(
+        admin_rig_loop(), &(struct admin_request){.name = "mntr"});
     char *line, *rest;
 
     fake.config.ensemble = true;

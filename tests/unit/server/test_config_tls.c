@@ -167,7 +167,8 @@ static void expect_context(const struct config *config, const char *reason)
 {
     struct tls_context *context;
     struct buf why = {0};
-    int err = config_tls_create_context(&config->client_tls, true, &context, &why);
+    int err =
+        config_tls_create_context(&config->client_tls, true, &context, &why);
 
     buf_append(&why, slice_make("", 1));
     cr_expect_str_eq((const char *)why.data, reason);

@@ -326,9 +326,10 @@ static struct member draw_member(struct prng *prng, uint64_t id, bool voter,
                    2888 + (unsigned)prng_below(prng, 2),
                    2889 + (unsigned)prng_below(prng, 2),
                    voter ? "" : ":observer", clients[prng_below(prng, 6)]);
-    cr_assert_null(members_text_parse_server(arena_copy(arena, slice_from_text(line)),
-                                       arena, &member),
-                   "%s", line);
+    cr_assert_null(
+        members_text_parse_server(arena_copy(arena, slice_from_text(line)),
+                                  arena, &member),
+        "%s", line);
     return member;
 }
 

@@ -339,7 +339,8 @@ Test(net_peer, an_ack_that_was_sent_while_the_loop_slept_is_not_sent_again)
     struct loop *one = serve(1), *two = serve(2);
     size_t at;
 
-    cr_assert_not(net_peer_lend_leader_link(two->net, &ack)); /* there is no leader */
+    cr_assert_not(
+        net_peer_lend_leader_link(two->net, &ack)); /* there is no leader */
     net_peer_connect(two->net, bit(1), NULL);
     RIG_UNTIL(&rig, rig_told(one, UP, PEER_LINK_LEARNER, 2) == 1);
     RIG_UNTIL(&rig, rig_told(two, UP, PEER_LINK_LEADER, 1) == 1);

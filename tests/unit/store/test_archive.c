@@ -209,5 +209,6 @@ Test(store_archive, it_tells_what_a_damaged_segment_has_lost)
     read_file(name, &before, &first, &last);
     cr_assert_eq(first, E1 + 1);
     cr_assert_eq(last, E1 + 2);
-    cr_assert_eq(archive_next_segment(&archive), 1); /* it does not stop there */
+    cr_assert_eq(archive_next_segment(&archive),
+                 1); /* it does not stop there */
 }

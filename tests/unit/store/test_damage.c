@@ -64,7 +64,8 @@ Test(store_damage, a_torn_last_batch_is_cut_at_every_byte)
         bench_open(&bench);
         cr_assert_geq(store_durable_state(bench.store)->zxid_last, E1 + 10);
         cr_assert_leq(store_durable_state(bench.store)->zxid_last, E1 + 15);
-        expect_log(&bench, 0, E1 + 1, store_durable_state(bench.store)->zxid_last);
+        expect_log(&bench, 0, E1 + 1,
+                   store_durable_state(bench.store)->zxid_last);
         put(&bench, E1 + 16);
         bench_close(&bench);
         bench_open(&bench);

@@ -132,7 +132,8 @@ Test(stream, ends_like_a_socket_without_a_goodbye)
     shake_hands(results);
     cr_assert_eq(shutdown(fds[0], SHUT_WR), 0);
     errno = 0;
-    cr_assert_eq(tls_recv(ends[1], &byte, 1), 0, "%s", tls_error_message(ends[1]));
+    cr_assert_eq(tls_recv(ends[1], &byte, 1), 0, "%s",
+                 tls_error_message(ends[1]));
 }
 
 Test(stream, refuses_a_certificate_for_another_name)
@@ -168,7 +169,8 @@ Test(stream, says_that_the_other_end_may_not_speak_tls)
     cr_assert_eq(tls_handshake(ends[0]), ERR_BUSY);
     cr_assert_eq(send(fds[1], http, sizeof(http), 0), sizeof(http));
     cr_expect_eq(tls_handshake(ends[0]), ERR_CLOSED);
-    cr_expect_str_eq(tls_error_message(ends[0]), "the other end does not speak TLS");
+    cr_expect_str_eq(tls_error_message(ends[0]),
+                     "the other end does not speak TLS");
 }
 
 /* A name with the dot of the root, which spares the search list. */

@@ -34,16 +34,17 @@ Test(cli_names, typing_errors_are_counted)
         cr_expect_eq(cli_edit_distance(cases[i].b, cases[i].a),
                      cases[i].distance, "%s %s", cases[i].b, cases[i].a);
     }
-    cr_expect_eq(
-        cli_edit_distance("get", "a name that is longer than any is"),
-        SIZE_MAX);
+    cr_expect_eq(cli_edit_distance("get", "a name that is longer than any is"),
+                 SIZE_MAX);
 }
 
 Test(cli_names, only_what_is_near_is_suggested)
 {
-    cr_expect_lt(cli_suggestion_distance("gte", "get"), cli_suggestion_distance("gte", "set"));
+    cr_expect_lt(cli_suggestion_distance("gte", "get"),
+                 cli_suggestion_distance("gte", "set"));
     cr_expect_neq(cli_suggestion_distance("del", "delete"), SIZE_MAX);
-    cr_expect_neq(cli_suggestion_distance("epehmerlas", "ephemerals"), SIZE_MAX);
+    cr_expect_neq(cli_suggestion_distance("epehmerlas", "ephemerals"),
+                  SIZE_MAX);
     cr_expect_eq(cli_suggestion_distance("nope", "get"), SIZE_MAX);
     cr_expect_eq(cli_suggestion_distance("x", "ls"), SIZE_MAX);
     cr_expect_eq(cli_suggestion_distance("frobnicate", "reconfig"), SIZE_MAX);
@@ -82,14 +83,14 @@ Test(cli_members, clients_connect_to_their_ports)
 {
     struct buf out = {0};
 
-    cr_expect_eq(
-        members_client_addresses("server.1=a:2888:3888:participant;2181\n"
-                        "server.2=b:2888:3888:observer;0.0.0.0:2182\r\n"
-                        "server.3=b:2888:3888;10.0.0.3:2183\n"
-                        "server.4=[::4]:2888:3888;[::]:2184\n"
-                        "version=100000000",
-                        "x:1/app", false, &out),
-        4);
+    cr_expect_eq(members_client_addresses(
+                     "server.1=a:2888:3888:participant;2181\n"
+                     "server.2=b:2888:3888:observer;0.0.0.0:2182\r\n"
+                     "server.3=b:2888:3888;10.0.0.3:2183\n"
+                     "server.4=[::4]:2888:3888;[::]:2184\n"
+                     "version=100000000",
+                     "x:1/app", false, &out),
+                 4);
     cr_expect(slice_equal_text(buf_bytes(&out),
                                "a:2181,b:2182,10.0.0.3:2183,[::4]:2184"),
               "%.*s", (int)out.len, (const char *)out.data);

@@ -33,8 +33,8 @@ Test(cli_parents, numbers_are_ten_digits_at_the_end)
     };
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        cr_expect_eq(parse_sequence_number(cases[i].name), cases[i].number, "%s",
-                     cases[i].name);
+        cr_expect_eq(parse_sequence_number(cases[i].name), cases[i].number,
+                     "%s", cases[i].name);
     }
 }
 
@@ -44,8 +44,8 @@ static void check_goal(const struct import_parents *parents, const char *path,
     const struct import_parent *parent = import_parents_find(parents, path);
 
     cr_assert_not_null(parent, "%s", path);
-    cr_expect_eq(import_parent_target_counter(parent), goal, "%s: %" PRId64, path,
-                 import_parent_target_counter(parent));
+    cr_expect_eq(import_parent_target_counter(parent), goal, "%s: %" PRId64,
+                 path, import_parent_target_counter(parent));
     cr_expect_eq(import_parent_exceeds_limit(parent), is_far, "%s", path);
 }
 
@@ -61,7 +61,8 @@ Test(cli_parents, a_parent_goes_on_where_it_was)
     import_parents_add_node(&parents, "/old", -1, true);
     import_parents_add_node(&parents, "/old/n-0000000003", -1, true);
     import_parents_add_node(&parents, "/old/n-0000000007", -1, false);
-    import_parents_add_node(&parents, "/busy", 9, true); /* as it was exported */
+    import_parents_add_node(&parents, "/busy", 9,
+                            true); /* as it was exported */
     import_parents_add_node(&parents, "/busy/n-0000000011", -1, true);
     import_parents_add_node(&parents, "/plain", -1, true);
     import_parents_add_node(&parents, "/plain/a", -1, true);

@@ -137,7 +137,8 @@ const char *cli_opt_value(const struct cli_args *args, int id)
     (void)args;
     return id == CLI_OPTION_LAST ? "sh" : NULL;
 }
-struct corral_options security_client_options(const struct security_options *access)
+struct corral_options
+security_client_options(const struct security_options *access)
 {
     (void)access;
     return (struct corral_options){0};
@@ -233,8 +234,8 @@ static void happen(size_t server)
     }
 }
 
-bool migration_send_command(struct migration *move, struct migration_server *server,
-                struct slice order)
+bool migration_send_command(struct migration *move,
+                            struct migration_server *server, struct slice order)
 {
     size_t i = (size_t)(server - move->servers);
     bool now = ++world.orders == world.event_at;
@@ -349,7 +350,8 @@ void migration_read_logs(struct migration *move)
     }
 }
 
-const struct zookeeper_host *migration_find_local_host(const struct migration *move)
+const struct zookeeper_host *
+migration_find_local_host(const struct migration *move)
 {
     (void)move;
     return NULL;

@@ -168,9 +168,10 @@ Test(zab_follower, commits_before_up_to_date_are_kept_in_mind)
     leader_sends_type(f, PEER_UP_TO_DATE, 5, Z(4, 2));
     cr_assert_eq(f->delivered, Z(5, 1));
     cr_assert_eq(zab_role(f->zab), ZAB_FOLLOWING);
-    cr_assert_geq(zab_coverage_marks(f->zab)[ZAB_MARK_SYNC_COMMIT_BEFORE_UP_TO_DATE], 3);
-    cr_assert_geq(zab_coverage_marks(f->zab)[ZAB_MARK_SYNC_PROPOSE_BEFORE_UP_TO_DATE],
-                  2);
+    cr_assert_geq(
+        zab_coverage_marks(f->zab)[ZAB_MARK_SYNC_COMMIT_BEFORE_UP_TO_DATE], 3);
+    cr_assert_geq(
+        zab_coverage_marks(f->zab)[ZAB_MARK_SYNC_PROPOSE_BEFORE_UP_TO_DATE], 2);
     fixture_finish(f);
 }
 

@@ -28,7 +28,8 @@ static void fill(uint32_t epoch, uint32_t from, uint32_t to)
 
 static zxid_t next_after(uint32_t epoch, uint32_t counter)
 {
-    size_t index = proposal_cache_index_after(&history, zxid_make(epoch, counter));
+    size_t index =
+        proposal_cache_index_after(&history, zxid_make(epoch, counter));
 
     return index == SIZE_MAX ? 0 : proposal_cache_at(&history, index)->zxid;
 }
@@ -48,7 +49,8 @@ Test(zab_history, after_a_zxid_comes_the_next_or_a_later_epochs_first)
     cr_assert_not(zxid_directly_follows(last, zxid_make(4, 0)));
     cr_assert_not(zxid_directly_follows(last, zxid_make(2, 8)));
     cr_assert_not(zxid_directly_follows(last, zxid_make(2, 1)));
-    cr_assert_not(zxid_directly_follows(zxid_make(3, UINT32_MAX), zxid_make(4, 0)));
+    cr_assert_not(
+        zxid_directly_follows(zxid_make(3, UINT32_MAX), zxid_make(4, 0)));
 }
 
 Test(zab_history, finds_what_follows_over_epochs)
@@ -163,13 +165,22 @@ Test(zab_history, bytes_between)
     fill(1, 1, 10);
     append(2, 1, 7);
     cr_assert_eq(proposal_cache_range_bytes(&history, 0, zxid_make(2, 1)), 107);
-    cr_assert_eq(proposal_cache_range_bytes(&history, zxid_make(1, 3), zxid_make(1, 5)), 20);
-    cr_assert_eq(proposal_cache_range_bytes(&history, zxid_make(1, 9), zxid_make(2, 1)), 17);
-    cr_assert_eq(proposal_cache_range_bytes(&history, zxid_make(2, 1), zxid_make(2, 1)), 0);
-    cr_assert_eq(proposal_cache_range_bytes(&history, zxid_make(1, 5), zxid_make(1, 3)), 0);
+    cr_assert_eq(
+        proposal_cache_range_bytes(&history, zxid_make(1, 3), zxid_make(1, 5)),
+        20);
+    cr_assert_eq(
+        proposal_cache_range_bytes(&history, zxid_make(1, 9), zxid_make(2, 1)),
+        17);
+    cr_assert_eq(
+        proposal_cache_range_bytes(&history, zxid_make(2, 1), zxid_make(2, 1)),
+        0);
+    cr_assert_eq(
+        proposal_cache_range_bytes(&history, zxid_make(1, 5), zxid_make(1, 3)),
+        0);
     proposal_cache_trim(&history, zxid_make(1, 5), 0);
-    cr_assert_eq(proposal_cache_range_bytes(&history, zxid_make(1, 4), zxid_make(1, 9)),
-                 SIZE_MAX);
+    cr_assert_eq(
+        proposal_cache_range_bytes(&history, zxid_make(1, 4), zxid_make(1, 9)),
+        SIZE_MAX);
     proposal_cache_finish(&history);
 }
 

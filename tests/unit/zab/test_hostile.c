@@ -341,7 +341,8 @@ static void answer_learner(uint64_t id)
 {
     const struct peer_msg *said = &c->said[id - 1][PEER_LINK_LEADER];
     bool syncing = strcmp(zab_phase_name(c->zab), "syncing") == 0;
-    struct peer_msg msg = {.epoch = c->told.epoch, .zxid = zab_last_logged_zxid(c->zab)};
+    struct peer_msg msg = {.epoch = c->told.epoch,
+                           .zxid = zab_last_logged_zxid(c->zab)};
 
     if (said->type == PEER_FOLLOWER_INFO && c->told.type == 0) {
         msg.type = PEER_NEW_EPOCH;

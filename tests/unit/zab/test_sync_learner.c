@@ -158,7 +158,8 @@ Test(zab_sync_learner, a_snapshot_takes_the_place_of_the_history)
 {
     begin_with_log();
     receive_snapshot(Z(4, 7), 3);
-    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(3, 3), "not before it is durable");
+    cr_assert_eq(zab_last_logged_zxid(f->zab), Z(3, 3),
+                 "not before it is durable");
     fixture_settle(f);
     cr_assert_eq(fixture_sent_count(f, PEER_SNAP_ACK, 0), 3);
     cr_assert_eq(fixture_message(f, PEER_SNAP_ACK)->snap.number, 3);

@@ -103,7 +103,8 @@ Test(znode_memory, that_of_deleted_nodes_goes_back_to_the_system)
 
         (void)snprintf(path, sizeof(path), "/p%d/%d", i / COUNT, i);
         apply_delete(&world, path);
-        while (i % 1000 == 0 && !tree_encode_dirty(world.tree, SIZE_MAX, &list)) {
+        while (i % 1000 == 0 &&
+               !tree_encode_dirty(world.tree, SIZE_MAX, &list)) {
             buf_clear(&list);
         }
         buf_finish(&list);

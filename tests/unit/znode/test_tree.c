@@ -192,7 +192,8 @@ Test(znode_tree, a_list_is_long_once)
 
         (void)snprintf(path, sizeof(path), "/p/%06d", i);
         apply_create(&world, path, "", 0);
-        cr_assert_eq(tree_child_list_bytes(world.tree, parent), ((size_t)i + 1) * 10);
+        cr_assert_eq(tree_child_list_bytes(world.tree, parent),
+                     ((size_t)i + 1) * 10);
         is_long = tree_long_list_next(world.tree);
         cr_assert_eq(is_long, i == 199 ? parent : NULL);
     }

@@ -49,7 +49,7 @@ static void throttle_backup(const struct backup *backup, int64_t began_ms)
  * part. Returns the exit status for local errors, and stores the client's
  * result code in *code. */
 static int write_backup_parts(struct cli *cli, struct backup *backup,
-                      struct corral_result *part, int *code)
+                              struct corral_result *part, int *code)
 {
     int64_t began_ms = clock_monotonic_ms();
     struct cli_progress progress;
@@ -112,7 +112,8 @@ int cli_backup_report_error(struct cli *cli, int code, const char *what)
 /* Writes the backup, restarting it after a connection loss or timeout. again is
  * true if the file can be truncated and rewritten. Otherwise, a restart is
  * possible only while nothing has been written. */
-static int write_backup_with_retries(struct cli *cli, struct backup *backup, bool again)
+static int write_backup_with_retries(struct cli *cli, struct backup *backup,
+                                     bool again)
 {
     for (int tries = 1;; tries++) {
         struct corral_result *part = NULL;
@@ -167,12 +168,14 @@ int cli_backup(struct cli *cli, const struct cli_args *args)
             cli, &file, cli_error(cli, CLI_USAGE, "backup: not to a terminal"));
     }
     backup.file = file.file;
-    return atomic_file_finish(cli, &file, write_backup_with_retries(cli, &backup, file.part != NULL));
+    return atomic_file_finish(
+        cli, &file, write_backup_with_retries(cli, &backup, file.part != NULL));
 }
 
 /* ---- verify -------------------------------------------------------------- */
 
-static void print_backup_summary(const struct cli *cli, const struct backup_file *file)
+static void print_backup_summary(const struct cli *cli,
+                                 const struct backup_file *file)
 {
     const struct backup_contents *contents = &file->contents;
     bool tree = file->head.kind == BACKUP_TREE;

@@ -13,8 +13,9 @@
  * from causing a huge allocation. */
 #define READ_CHUNK_SIZE ((size_t)1 << 20)
 
-int backup_file_report_corruption(const struct cli *cli, const struct backup_file *file,
-                        const char *why)
+int backup_file_report_corruption(const struct cli *cli,
+                                  const struct backup_file *file,
+                                  const char *why)
 {
     return cli_error(
         cli, CLI_FAILED,
@@ -72,7 +73,8 @@ int backup_file_open(const struct cli *cli, const char *name,
     if (err == ERR_INVALID) {
         return cli_error(cli, CLI_USAGE, "%.512s: of a later release", name);
     }
-    return err != 0 ? backup_file_report_corruption(cli, file, "its head") : CLI_OK;
+    return err != 0 ? backup_file_report_corruption(cli, file, "its head")
+                    : CLI_OK;
 }
 
 static int count_tree_record(const struct record_entry *entry,
@@ -86,8 +88,8 @@ static int count_tree_record(const struct record_entry *entry,
 
     if (entry->key.len == 0 || slice_is_absent(entry->value) ||
         record_verify_value(entry->key,
-                    slice_make(entry->value.ptr, entry->value.len + 4),
-                    &value) != 0) {
+                            slice_make(entry->value.ptr, entry->value.len + 4),
+                            &value) != 0) {
         return ERR_CORRUPT;
     }
     switch (entry->key.ptr[0]) {
@@ -144,7 +146,8 @@ static int count_records(const struct cli *cli, struct backup_file *file,
         err = err == ERR_NOT_FOUND ? 0 : err;
     }
     arena_destroy(arena);
-    return err == 0 ? CLI_OK : backup_file_report_corruption(cli, file, "not a record");
+    return err == 0 ? CLI_OK
+                    : backup_file_report_corruption(cli, file, "not a record");
 }
 
 /* Returns true if the records read from a tree backup match the zxid in its
@@ -191,11 +194,12 @@ int backup_file_next(const struct cli *cli, struct backup_file *file,
         return count_records(cli, file, *records);
     }
     if (fgetc(file->file) != EOF) {
-        return backup_file_report_corruption(cli, file, "something follows its end");
+        return backup_file_report_corruption(cli, file,
+                                             "something follows its end");
     }
-    return has_all_records(file)
-               ? CLI_OK
-               : backup_file_report_corruption(cli, file, "records are missing");
+    return has_all_records(file) ? CLI_OK
+                                 : backup_file_report_corruption(
+                                       cli, file, "records are missing");
 }
 
 void backup_file_close(struct backup_file *file)

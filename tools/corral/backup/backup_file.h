@@ -39,7 +39,8 @@ int backup_file_next(const struct cli *cli, struct backup_file *file,
 void backup_file_close(struct backup_file *file);
 /* Reports that the most recently read block is corrupt. Returns the exit
  * status. */
-int backup_file_report_corruption(const struct cli *cli, const struct backup_file *file,
-                        const char *why);
+int backup_file_report_corruption(const struct cli *cli,
+                                  const struct backup_file *file,
+                                  const char *why);
 
 #endif

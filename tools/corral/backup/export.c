@@ -93,7 +93,8 @@ static void warn_fences_not_exported(struct cli *cli, const char *path)
     if (cli_fences_read(cli, path, &list) == CORRAL_OK) {
         for (size_t i = 0; i < list.count; i++) {
             if (list.items[i].kind == FENCE_ENFORCED) {
-                warn_fence_not_exported(cli, slice_from_text(list.items[i].path));
+                warn_fence_not_exported(cli,
+                                        slice_from_text(list.items[i].path));
             }
         }
     }
@@ -136,13 +137,13 @@ static void write_historical_node(void *arg, const struct corral_entry *node)
 }
 
 static int export_from_history(struct cli *cli, const struct cli_args *args,
-                       struct export *export)
+                               struct export *export)
 {
     const char *path = args->words[0];
-    struct historical_export job = {.cli = cli,
-                              .export = export,
-                              .without_system = strcmp(path, "/") == 0 &&
-                                                cli_chroot(cli)[0] == '\0'};
+    struct historical_export job = {
+        .cli = cli,
+        .export = export,
+        .without_system = strcmp(path, "/") == 0 && cli_chroot(cli)[0] == '\0'};
     const struct cli_read_at_walk walk = {
         CORRAL_ALL_DEPTHS, CORRAL_HISTORY_VALUES | CORRAL_HISTORY_EXACT_ACLS,
         write_historical_node, &job};
@@ -164,7 +165,7 @@ static int export_from_history(struct cli *cli, const struct cli_args *args,
 /* ---- export -------------------------------------------------------------- */
 
 static int export_to_file(struct cli *cli, struct corral *client,
-                     const struct cli_args *args, FILE *file)
+                          const struct cli_args *args, FILE *file)
 {
     const char *path = args->words[0];
     struct export export = {.file = file,
@@ -207,8 +208,9 @@ static int run_export(struct cli *cli, const struct cli_args *args)
 
     return status != CLI_OK
                ? status
-               : atomic_file_finish(cli, &file,
-                                export_to_file(cli, cli->client, args, file.file));
+               : atomic_file_finish(
+                     cli, &file,
+                     export_to_file(cli, cli->client, args, file.file));
 }
 
 /* ---- from a backup --------------------------------------------------------
@@ -340,8 +342,8 @@ static int run_backup_export(struct cli *cli, const struct cli_args *args)
                                   0666, &file);
     }
     if (status == CLI_OK) {
-        status = atomic_file_finish(cli, &file,
-                                export_backup(cli, &backup, args, file.file));
+        status = atomic_file_finish(
+            cli, &file, export_backup(cli, &backup, args, file.file));
     }
     backup_file_close(&backup);
     return status;

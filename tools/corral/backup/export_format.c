@@ -66,7 +66,8 @@ static void parse_line_object(struct export_line *node, struct buf *why)
         if (input_validate_object(json, EXPORT_END, "", why)) {
             node->nodes = input_number(json, EXPORT_END, 0);
         }
-    } else if (input_validate_object(json, "path data", "acl kind sequence stat", why)) {
+    } else if (input_validate_object(json, "path data",
+                                     "acl kind sequence stat", why)) {
         reason = parse_node(node, why);
     }
     buf_append_text(why, reason == NULL ? "" : reason);
@@ -81,7 +82,7 @@ void export_line_finish(struct export_line *node)
 }
 
 int export_line_parse(const char *line, size_t len, struct export_line *node,
-               struct buf *why)
+                      struct buf *why)
 {
     const char *reason = NULL;
 

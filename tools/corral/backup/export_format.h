@@ -24,10 +24,11 @@ struct export_line {
     /* The znode's ACL; an empty list means the open ACL. */
     struct corral_acl_list acl;
 };
-/* Parses one line into node, which the caller must release with export_line_finish().
- * Returns 0, or ERR_MALFORMED after appending the reason to why. */
+/* Parses one line into node, which the caller must release with
+ * export_line_finish(). Returns 0, or ERR_MALFORMED after appending the reason
+ * to why. */
 int export_line_parse(const char *line, size_t len, struct export_line *node,
-               struct buf *why);
+                      struct buf *why);
 void export_line_finish(struct export_line *node);
 
 extern const struct cli_option cli_import_options[];

@@ -111,16 +111,17 @@ static int check_line(struct import *import, const struct export_line *line,
     }
     import->nodes++;
     if (!cli_path_is_within(line->path, import->root)) {
-        return report_bad_line(import, import->headless
-                                    ? "a path that is not below the first one, "
-                                      "which --to moves"
-                                    : "a path that is not below the root");
+        return report_bad_line(import,
+                               import->headless
+                                   ? "a path that is not below the first one, "
+                                     "which --to moves"
+                                   : "a path that is not below the root");
     }
     /* With --to, the root of the subtree gets a different parent, so do not
      * count it as a child of its original parent. */
     is_top = import->to != NULL && strcmp(line->path, import->root) == 0;
     import_parents_add_node(&import->parents, line->path, line->sequence,
-                     !line->ephemeral && !is_top);
+                            !line->ephemeral && !is_top);
     *take = true;
     return CLI_OK;
 }
@@ -232,7 +233,8 @@ static int import_file(struct import *import, FILE *file)
     import->pipe.total = total;
     status = for_each_line(import, file, import_line);
     failed = cli_pipeline_finish(&import->pipe);
-    status = import_complete_parents(import, failed != CLI_OK ? failed : status);
+    status =
+        import_complete_parents(import, failed != CLI_OK ? failed : status);
     print_summary(import);
     return status;
 }

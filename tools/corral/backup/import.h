@@ -63,8 +63,8 @@ int import_check_parents(struct import *import);
  * prevent this client from creating its children, returns a temporary ACL that
  * allows only this client, and sets node->acl_last. On failure, reports the
  * error, sets *status and returns NULL. */
-const struct corral_acl_list *import_choose_acl(struct import *import,
-                                         struct import_node *node, int *status);
+const struct corral_acl_list *
+import_choose_acl(struct import *import, struct import_node *node, int *status);
 /* Advances the parents' sequence counters to their exported values and sets the
  * deferred ACLs. Call this function after all znodes exist. status is the exit
  * status so far, and the updated status is returned. */

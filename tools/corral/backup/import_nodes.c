@@ -108,8 +108,9 @@ static void handle_create_result(struct import_node *node, int code)
         node->version = 0;
     }
     if (code == CORRAL_NODE_EXISTS && write) {
-        code = corral_set(import->client, node->path, node->line.data,
-                          node->line.len, node->version, on_set_data_reply, node);
+        code =
+            corral_set(import->client, node->path, node->line.data,
+                       node->line.len, node->version, on_set_data_reply, node);
         if (code == CORRAL_OK) {
             return;
         }
@@ -128,7 +129,7 @@ static void on_exists_reply(void *arg, const struct corral_result *result)
     struct import_node *node = arg;
 
     handle_create_result(node, result->code == CORRAL_OK ? CORRAL_NODE_EXISTS
-                                                 : CORRAL_NO_AUTH);
+                                                         : CORRAL_NO_AUTH);
 }
 
 static void on_create_reply(void *arg, const struct corral_result *result)

@@ -50,7 +50,8 @@ static bool permits_create(const struct import *import, const char *path,
                            const struct corral_acl_list *acl)
 {
     char *node = make_sibling_path(path, "/" TEMP_NODE_NAME);
-    char *child = make_sibling_path(path, "/" TEMP_NODE_NAME "/" TEMP_NODE_NAME);
+    char *child =
+        make_sibling_path(path, "/" TEMP_NODE_NAME "/" TEMP_NODE_NAME);
     struct corral_result *result = NULL;
     const struct corral_op ops[] = {
         {.type = CORRAL_OP_CREATE, .path = node, .create.acl = acl},
@@ -73,8 +74,9 @@ static bool permits_create(const struct import *import, const char *path,
     return let;
 }
 
-static struct known_acl *lookup_or_probe_acl(struct import *import, const char *path,
-                                  const struct corral_acl_list *acl)
+static struct known_acl *lookup_or_probe_acl(struct import *import,
+                                             const char *path,
+                                             const struct corral_acl_list *acl)
 {
     struct map_link *link;
     struct known_acl *known;
@@ -126,8 +128,8 @@ static bool build_own_acl(struct import *import)
     return false;
 }
 
-const struct corral_acl_list *import_choose_acl(struct import *import,
-                                         struct import_node *node, int *status)
+const struct corral_acl_list *
+import_choose_acl(struct import *import, struct import_node *node, int *status)
 {
     const struct corral_acl_list *acl = &node->line.acl;
 
@@ -249,8 +251,10 @@ static int read_parent_counters(struct import *import)
             break;
         }
         query = MEM_NEW(struct counter_query);
-        *query = (struct counter_query){&pipe, parent, import_destination_path(import, parent->path)};
-        code = corral_exists(import->client, query->path, NULL, on_parent_stat_reply, query);
+        *query = (struct counter_query){
+            &pipe, parent, import_destination_path(import, parent->path)};
+        code = corral_exists(import->client, query->path, NULL,
+                             on_parent_stat_reply, query);
         if (code != CORRAL_OK) {
             on_parent_stat_reply(query, &(struct corral_result){.code = code});
         }
@@ -259,7 +263,7 @@ static int read_parent_counters(struct import *import)
 }
 
 static bool exceeds_create_limit(const struct import *import,
-                       const struct import_parent *parent)
+                                 const struct import_parent *parent)
 {
     return !import->keep_numbers && import_parent_exceeds_limit(parent);
 }
@@ -311,7 +315,8 @@ static void on_advance_reply(void *arg, const struct corral_result *result)
 {
     const struct counter_advance *advance = arg;
 
-    cli_pipeline_complete(advance->pipe, result->code, advance->path, REQUEST_COST);
+    cli_pipeline_complete(advance->pipe, result->code, advance->path,
+                          REQUEST_COST);
 }
 
 /* Advances a parent's sequence counter to its target value by repeatedly
@@ -341,8 +346,8 @@ static int advance_counter(struct import *import, struct import_parent *parent)
     pipe.total = ((uint64_t)missing + most - 1) / most;
     while (missing > 0 && cli_pipeline_reserve(&pipe, REQUEST_COST)) {
         size_t count = (uint64_t)missing < most ? (size_t)missing : most;
-        int code =
-            corral_multi(import->client, ops, 2 * count, on_advance_reply, &advance);
+        int code = corral_multi(import->client, ops, 2 * count,
+                                on_advance_reply, &advance);
 
         if (code != CORRAL_OK) {
             on_advance_reply(&advance, &(struct corral_result){.code = code});

@@ -67,7 +67,7 @@ void import_parents_init(struct import_parents *parents)
 }
 
 struct import_parent *import_parents_next(const struct import_parents *parents,
-                                      const struct import_parent *parent)
+                                          const struct import_parent *parent)
 {
     struct map_link *link = parent == NULL
                                 ? map_first(&parents->map)
@@ -89,7 +89,7 @@ void import_parents_finish(struct import_parents *parents)
 }
 
 static struct import_parent *find_parent(const struct import_parents *parents,
-                                struct slice path)
+                                         struct slice path)
 {
     struct map_link *link = map_find_bytes(&parents->map, path);
 
@@ -97,7 +97,7 @@ static struct import_parent *find_parent(const struct import_parents *parents,
 }
 
 static struct import_parent *find_or_add_parent(struct import_parents *parents,
-                                       struct slice path)
+                                                struct slice path)
 {
     struct import_parent *parent = find_parent(parents, path);
 
@@ -119,7 +119,8 @@ static struct slice parent_path(const char *path, const char *slash)
 }
 
 /* Returns true if the parent's counter can have generated the number. */
-static bool is_server_generated(const struct import_parent *parent, int64_t number)
+static bool is_server_generated(const struct import_parent *parent,
+                                int64_t number)
 {
     return number <
            (parent->next >= 0 ? parent->next + LATE_CREATES : COUNTER_MODULUS);
@@ -128,7 +129,8 @@ static bool is_server_generated(const struct import_parent *parent, int64_t numb
 /* Returns true if the number actually consists of digits from the name prefix
  * followed by a ten-digit sequence number of this parent, as in "job7" followed
  * by "0000000012". */
-static bool has_numeric_prefix(const struct import_parent *parent, int64_t number)
+static bool has_numeric_prefix(const struct import_parent *parent,
+                               int64_t number)
 {
     int64_t lead = parent->next - number % TEN_DIGITS_END;
 
@@ -137,7 +139,7 @@ static bool has_numeric_prefix(const struct import_parent *parent, int64_t numbe
 }
 
 void import_parents_add_node(struct import_parents *parents, const char *path,
-                      int64_t next, bool is_child)
+                             int64_t next, bool is_child)
 {
     const char *slash = strrchr(path, '/');
     struct import_parent *parent;
@@ -190,7 +192,8 @@ static void unwrap_counter(struct import_parent *parent)
     }
     counter = recorded + (distance / COUNTER_MODULUS + 1) * COUNTER_MODULUS;
     if (imaxabs(counter - parent->highest_seen) <=
-        (counter_differs_from_children(parent) ? WRAPPED_LEAD_MAX : UNLIKELY_LEAD_MAX)) {
+        (counter_differs_from_children(parent) ? WRAPPED_LEAD_MAX
+                                               : UNLIKELY_LEAD_MAX)) {
         parent->next = counter;
         parent->highest = parent->highest_seen;
     }
@@ -207,7 +210,8 @@ void import_parents_unwrap_counters(struct import_parents *parents)
 
 bool import_parent_may_have_wrapped(const struct import_parent *parent)
 {
-    return parent->highest_seen > parent->highest && counter_differs_from_children(parent);
+    return parent->highest_seen > parent->highest &&
+           counter_differs_from_children(parent);
 }
 
 void import_parents_begin_second_pass(struct import_parents *parents)
@@ -221,7 +225,7 @@ void import_parents_begin_second_pass(struct import_parents *parents)
 }
 
 struct import_parent *import_parents_find(const struct import_parents *parents,
-                                      const char *path)
+                                          const char *path)
 {
     return find_parent(parents, slice_from_text(path));
 }
@@ -267,15 +271,16 @@ void import_parent_renumber(struct import_parent *parent)
     }
     /* Do not renumber children whose numbers were chosen by a user. */
     while (parent->numbers_count > 0 &&
-           !is_server_generated(parent, parent->numbers[parent->numbers_count - 1])) {
+           !is_server_generated(parent,
+                                parent->numbers[parent->numbers_count - 1])) {
         parent->numbers_count--;
     }
     parent->renumbered = true;
 }
 
 /* Appends the name of a child of parent, with its new number if it has one. */
-static void append_renumbered_name(const struct import_parent *parent, struct slice name,
-                     struct buf *out)
+static void append_renumbered_name(const struct import_parent *parent,
+                                   struct slice name, struct buf *out)
 {
     int64_t number = parse_sequence_suffix(name);
     const int64_t *place = NULL;
@@ -292,7 +297,8 @@ static void append_renumbered_name(const struct import_parent *parent, struct sl
     buf_printf(out, "%0*" PRId64, DIGITS, (int64_t)(place - parent->numbers));
 }
 
-char *import_parents_renumber_path(const struct import_parents *parents, const char *path)
+char *import_parents_renumber_path(const struct import_parents *parents,
+                                   const char *path)
 {
     struct buf renamed = {0};
 
@@ -300,7 +306,8 @@ char *import_parents_renumber_path(const struct import_parents *parents, const c
         struct slice name = slice_make(slash + 1, strcspn(slash + 1, "/"));
 
         buf_append_text(&renamed, "/");
-        append_renumbered_name(find_parent(parents, parent_path(path, slash)), name, &renamed);
+        append_renumbered_name(find_parent(parents, parent_path(path, slash)),
+                               name, &renamed);
         slash += 1 + name.len;
     }
     return buf_text(&renamed);

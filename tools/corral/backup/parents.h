@@ -54,7 +54,7 @@ void import_parents_finish(struct import_parents *parents);
  * file. Recording a znode again changes only the child counts; see
  * import_parents_begin_second_pass(). */
 void import_parents_add_node(struct import_parents *parents, const char *path,
-                      int64_t next, bool is_child);
+                             int64_t next, bool is_child);
 /* Corrects the counters that the export recorded modulo 2^31. Call this
  * function after the first pass over the file. */
 void import_parents_unwrap_counters(struct import_parents *parents);
@@ -65,11 +65,11 @@ bool import_parent_may_have_wrapped(const struct import_parent *parent);
  * are not collected again. */
 void import_parents_begin_second_pass(struct import_parents *parents);
 struct import_parent *import_parents_find(const struct import_parents *parents,
-                                      const char *path);
+                                          const char *path);
 /* Returns the parent after the given one in file order, or the first if parent
  * is NULL. Returns NULL after the last. */
 struct import_parent *import_parents_next(const struct import_parents *parents,
-                                      const struct import_parent *parent);
+                                          const struct import_parent *parent);
 
 /* Returns the minimum value that the parent's sequence counter must reach, or 0
  * if any value is acceptable. */
@@ -81,6 +81,7 @@ bool import_parent_exceeds_limit(const struct import_parent *parent);
 void import_parent_renumber(struct import_parent *parent);
 /* Returns a copy of path in which renumbered znodes have their new numbers. The
  * caller must free the result. */
-char *import_parents_renumber_path(const struct import_parents *parents, const char *path);
+char *import_parents_renumber_path(const struct import_parents *parents,
+                                   const char *path);
 
 #endif

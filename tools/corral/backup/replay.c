@@ -70,7 +70,8 @@ static int load_backup_tree(struct replay *replay, struct backup_file *file)
             if (entry.key.ptr[0] == 'n' &&
                 (record_get_znode(&entry, replay->arena, &znode) != 0 ||
                  tree_load(replay->tree, &znode) != 0)) {
-                return backup_file_report_corruption(replay->cli, file, "not a tree");
+                return backup_file_report_corruption(replay->cli, file,
+                                                     "not a tree");
             }
         }
     } while (records.len > 0);
@@ -91,8 +92,8 @@ static int compare_archive_files(const void *a, const void *b)
     return (left->last < right->last) - (left->last > right->last);
 }
 
-static int list_archive_files(const struct replay *replay, struct archive_file **pieces,
-                       size_t *count)
+static int list_archive_files(const struct replay *replay,
+                              struct archive_file **pieces, size_t *count)
 {
     DIR *dir = opendir(replay->archive);
     const struct dirent *entry;
@@ -122,7 +123,7 @@ static int list_archive_files(const struct replay *replay, struct archive_file *
 }
 
 static int replay_records(struct replay *replay, const struct backup_file *file,
-                        struct slice records)
+                          struct slice records)
 {
     const struct replay_target *end = replay->end;
     struct slice payload;
@@ -136,7 +137,8 @@ static int replay_records(struct replay *replay, const struct backup_file *file,
         }
         arena_reset(replay->arena);
         if (txn_decode(payload, replay->arena, &txn) != 0) {
-            return backup_file_report_corruption(replay->cli, file, "no transaction");
+            return backup_file_report_corruption(replay->cli, file,
+                                                 "no transaction");
         }
         if (end->zxid != 0 ? zxid > end->zxid : txn.time_ms > end->time_ms) {
             replay->reached = true;
@@ -150,9 +152,9 @@ static int replay_records(struct replay *replay, const struct backup_file *file,
             return CLI_OK;
         }
     }
-    return err == ERR_NOT_FOUND
-               ? CLI_OK
-               : backup_file_report_corruption(replay->cli, file, "not a record");
+    return err == ERR_NOT_FOUND ? CLI_OK
+                                : backup_file_report_corruption(
+                                      replay->cli, file, "not a record");
 }
 
 /* Notes that a file from another ensemble was skipped, taking ownership of
@@ -175,7 +177,8 @@ static int report_foreign_archive(const struct replay *replay)
                      replay->foreign, replay->zxid);
 }
 
-static int replay_archive_file(struct replay *replay, const struct archive_file *piece)
+static int replay_archive_file(struct replay *replay,
+                               const struct archive_file *piece)
 {
     struct cli *cli = replay->cli;
     size_t size = strlen(replay->archive) + 64;
@@ -230,8 +233,9 @@ static int report_target_not_reached(const struct replay *replay)
                      replay->zxid, time);
 }
 
-int replay_archive(struct cli *cli, struct backup_file *file, const char *archive,
-           const struct replay_target *end, struct tree **tree)
+int replay_archive(struct cli *cli, struct backup_file *file,
+                   const char *archive, const struct replay_target *end,
+                   struct tree **tree)
 {
     struct replay replay = {.cli = cli,
                             .backup = file,

@@ -24,8 +24,9 @@
 #define CONFIG_PATH "/zookeeper/config"
 
 enum {
-    CHUNK_SIZE = 128 * 1024,  /* Maximum bytes of records in one request. */
-    POLL_INTERVAL_MS = 200, /* Polling interval while waiting for the new tree. */
+    CHUNK_SIZE = 128 * 1024, /* Maximum bytes of records in one request. */
+    POLL_INTERVAL_MS =
+        200, /* Polling interval while waiting for the new tree. */
     RESULT_TIMEOUT_MS = 600000,
     MEGABYTE = 1000000,
 };
@@ -70,7 +71,8 @@ const struct cli_option cli_restore_options[] = {
  * zxid is sent as the mzxid of the config znode. The leader does not restore
  * that znode, but issues only higher zxids afterward. */
 static int append_last_zxid_record(struct cli *cli, const struct cli_args *args,
-                         const struct backup_file *file, struct buf *records)
+                                   const struct backup_file *file,
+                                   struct buf *records)
 {
     const char *text = cli_opt_value(args, OPTION_MIN_ZXID);
     struct znode_record record = {.path = SLICE_LITERAL(CONFIG_PATH)};
@@ -91,7 +93,7 @@ static int append_last_zxid_record(struct cli *cli, const struct cli_args *args,
 /* Builds the tree as of --at from the backup and the archive. Without --at,
  * leaves *tree NULL, because the file's records can be sent directly. */
 static int replay_if_requested(struct cli *cli, const struct cli_args *args,
-                     struct backup_file *file, struct tree **tree)
+                               struct backup_file *file, struct tree **tree)
 {
     const char *at = cli_opt_value(args, CLI_OPTION_AT);
     const char *archive = cli_opt_value(args, OPTION_ARCHIVE);
@@ -126,7 +128,7 @@ static int read_fences(struct cli *cli, struct fence_list *fences)
 }
 
 static int confirm_restore(struct cli *cli, const char *name,
-                   const struct backup_file *file)
+                           const struct backup_file *file)
 {
     struct fence_list fences = {0};
     char time[40], text[1024];
@@ -134,8 +136,9 @@ static int confirm_restore(struct cli *cli, const char *name,
     struct corral *client = cli_root_client(cli, &status);
 
     if (client != NULL) {
-        status = cli_fail(cli, corral_count_wait(client, "/", cli_result_slot(cli)),
-                          "restore", NULL);
+        status =
+            cli_fail(cli, corral_count_wait(client, "/", cli_result_slot(cli)),
+                     "restore", NULL);
     }
     if (status != CLI_OK) {
         return status;
@@ -165,10 +168,10 @@ static int report_leader_lost(const struct cli *cli)
 }
 
 static int send_restore_step(struct cli *cli, struct restore *restore,
-               enum zk_restore_step step, struct slice records)
+                             enum zk_restore_step step, struct slice records)
 {
-    int code =
-        client_restore_wait(restore->client, step, records, cli_result_slot(cli));
+    int code = client_restore_wait(restore->client, step, records,
+                                   cli_result_slot(cli));
 
     if (code == CORRAL_OK) {
         restore->leads = cli->answer->number == -1;
@@ -185,7 +188,8 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
                                    "restore: the leader has changed, nothing "
                                    "was replaced: begin anew");
         case CORRAL_CONNECTION_LOSS:
-            /* The restore may have succeeded; wait_for_restore_result() finds out. */
+            /* The restore may have succeeded; wait_for_restore_result() finds
+             * out. */
             return step == ZK_RESTORE_END ? CLI_OK : report_leader_lost(cli);
         case CORRAL_QUOTA_EXCEEDED:
             return cli_error(cli, CLI_FAILED,
@@ -203,8 +207,8 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
 
 /* Connects to each of the hosts in turn and asks it to begin the restore, until
  * one replies as the leader. cli->hosts points into hosts afterward. */
-static int find_leader_among_hosts(struct cli *cli, struct restore *restore, char *hosts,
-                     bool *found)
+static int find_leader_among_hosts(struct cli *cli, struct restore *restore,
+                                   char *hosts, bool *found)
 {
     char *rest = hosts;
     char *host;
@@ -223,7 +227,8 @@ static int find_leader_among_hosts(struct cli *cli, struct restore *restore, cha
         }
         /* Skip an unreachable server, since another one may be the leader. */
         if (restore->client != NULL) {
-            status = send_restore_step(cli, restore, ZK_RESTORE_BEGIN, (struct slice){0});
+            status = send_restore_step(cli, restore, ZK_RESTORE_BEGIN,
+                                       (struct slice){0});
             if (status != CLI_OK) {
                 return status;
             }
@@ -252,15 +257,17 @@ static int find_leader(struct cli *cli, struct restore *restore)
     }
     buf_clear(&restore->members);
     (void)members_client_addresses(buf_text(&text), given,
-                          security_client_options(&cli->access).tls != CORRAL_TLS_OFF,
-                          &restore->members);
+                                   security_client_options(&cli->access).tls !=
+                                       CORRAL_TLS_OFF,
+                                   &restore->members);
     buf_append(&restore->members, slice_make("", 1));
     buf_finish(&text);
     mem_free(restore->given);
     restore->given = mem_copy_text(given);
     status = find_leader_among_hosts(cli, restore, restore->given, &found);
     if (status == CLI_OK && !found) {
-        status = find_leader_among_hosts(cli, restore, (char *)restore->members.data, &found);
+        status = find_leader_among_hosts(cli, restore,
+                                         (char *)restore->members.data, &found);
     }
     if (status == CLI_OK && !found && restore->again) {
         status = CLI_UNREACHABLE;
@@ -277,7 +284,7 @@ static int find_leader(struct cli *cli, struct restore *restore)
 /* Appends the znode records of one block to the send buffer. Omits sessions and
  * ephemeral znodes, because a restore closes all sessions. */
 static int buffer_znode_records(struct restore *restore, struct slice records,
-                struct arena *arena)
+                                struct arena *arena)
 {
     struct record_entry entry;
     struct znode_record znode;
@@ -312,8 +319,8 @@ static int send_chunk(struct cli *cli, struct restore *restore)
 {
     struct buf *piece = &restore->piece;
     size_t len = min_size(piece->len, CHUNK_SIZE);
-    int status =
-        send_restore_step(cli, restore, ZK_RESTORE_RECORDS, slice_make(piece->data, len));
+    int status = send_restore_step(cli, restore, ZK_RESTORE_RECORDS,
+                                   slice_make(piece->data, len));
 
     piece->len -= len;
     memmove(piece->data, piece->data + len, piece->len);
@@ -323,7 +330,7 @@ static int send_chunk(struct cli *cli, struct restore *restore)
 }
 
 static int send_backup_file(struct cli *cli, struct restore *restore,
-                    struct backup_file *file)
+                            struct backup_file *file)
 {
     struct arena *arena = arena_create(4096);
     struct slice records = {0};
@@ -331,11 +338,13 @@ static int send_backup_file(struct cli *cli, struct restore *restore,
 
     do {
         status = backup_file_next(cli, file, &records);
-        if (status == CLI_OK && buffer_znode_records(restore, records, arena) != 0) {
+        if (status == CLI_OK &&
+            buffer_znode_records(restore, records, arena) != 0) {
             status = backup_file_report_corruption(cli, file, "not a record");
         }
         while (status == CLI_OK &&
-               restore->piece.len > (records.len > 0 ? (size_t)CHUNK_SIZE : 0)) {
+               restore->piece.len >
+                   (records.len > 0 ? (size_t)CHUNK_SIZE : 0)) {
             status = send_chunk(cli, restore);
         }
         if (status == CLI_OK && cli_interrupted(cli)) {
@@ -347,7 +356,7 @@ static int send_backup_file(struct cli *cli, struct restore *restore,
 }
 
 static void buffer_znode(struct restore *restore, const struct tree *tree,
-                      const struct znode *node, struct arena *arena)
+                         const struct znode *node, struct arena *arena)
 {
     struct znode_record record = {.path = znode_path(node, arena),
                                   .data = znode_data(node),
@@ -395,11 +404,13 @@ static int send_tree(struct cli *cli, struct restore *restore,
     return status;
 }
 
-static int64_t read_config_czxid(struct cli *cli, struct corral *client, int *code)
+static int64_t read_config_czxid(struct cli *cli, struct corral *client,
+                                 int *code)
 {
     *code = corral_sync_wait(client, "/");
     if (*code == CORRAL_OK) {
-        *code = corral_exists_wait(client, CONFIG_PATH, NULL, cli_result_slot(cli));
+        *code =
+            corral_exists_wait(client, CONFIG_PATH, NULL, cli_result_slot(cli));
     }
     return *code == CORRAL_OK ? cli->answer->stat->czxid : 0;
 }
@@ -430,7 +441,8 @@ static void print_restored(const struct cli *cli, const struct restore *restore,
 
 /* Warns about each enforced fence (subtree ACL) that the restore removed
  * because the backup does not contain it. */
-static void warn_about_removed_fences(struct cli *cli, const struct restore *restore)
+static void warn_about_removed_fences(struct cli *cli,
+                                      const struct restore *restore)
 {
     const struct fence_list *before = &restore->fences;
     struct fence_list now = {0};
@@ -465,10 +477,12 @@ static int wait_for_restore_result(struct cli *cli, struct restore *restore)
         /* If the reply to the final request was lost, the request may still be
          * in flight. A leader that lets this client begin a new restore has
          * discarded that request. */
-        bool sure = restore->zxid != 0 || confirm_request_discarded(cli, restore);
+        bool sure =
+            restore->zxid != 0 || confirm_request_discarded(cli, restore);
         struct corral *client = cli_root_client(cli, &status);
         int code = CORRAL_CONNECTION_LOSS;
-        int64_t czxid = client == NULL ? 0 : read_config_czxid(cli, client, &code);
+        int64_t czxid =
+            client == NULL ? 0 : read_config_czxid(cli, client, &code);
 
         if (code == CORRAL_OK && czxid != restore->before &&
             (restore->zxid == 0 || czxid == restore->zxid)) {
@@ -529,7 +543,8 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
         restore.before = read_config_czxid(cli, restore.client, &code);
         restore.zxid = 0;
         status = code == CORRAL_OK
-                     ? send_restore_step(cli, &restore, ZK_RESTORE_END, (struct slice){0})
+                     ? send_restore_step(cli, &restore, ZK_RESTORE_END,
+                                         (struct slice){0})
                      : report_leader_lost(cli);
     }
     /* The client's session does not survive the restore. */

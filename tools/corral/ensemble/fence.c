@@ -44,7 +44,7 @@ int cli_fences_read(struct cli *cli, const char *path, struct fence_list *list)
 }
 
 bool cli_parse_fence_node(struct slice node, struct arena *arena,
-                       struct slice *fenced)
+                          struct slice *fenced)
 {
     struct slice parent = SLICE_LITERAL(FENCES_PATH "/");
     enum fence_kind kind;
@@ -55,8 +55,9 @@ bool cli_parse_fence_node(struct slice node, struct arena *arena,
            kind == FENCE_ENFORCED;
 }
 
-static int report_fence_error(const struct cli *cli, const struct cli_args *args, int code,
-                const char *why)
+static int report_fence_error(const struct cli *cli,
+                              const struct cli_args *args, int code,
+                              const char *why)
 {
     char *text;
     int status;
@@ -77,8 +78,8 @@ static int report_fence_error(const struct cli *cli, const struct cli_args *args
 
 /* Parses the arguments after the path into one ACL. Each argument holds one or
  * more entries. Returns CLI_USAGE after reporting an error. */
-static int parse_acl_arguments(const struct cli *cli, const struct cli_args *args,
-                    struct cli_acl *acl)
+static int parse_acl_arguments(const struct cli *cli,
+                               const struct cli_args *args, struct cli_acl *acl)
 {
     struct buf all = {0};
     int status = CLI_OK;
@@ -130,8 +131,9 @@ static const char *describe_fence_change(const struct fence_change *change)
                                       : "the fence is removed";
 }
 
-static void print_fence_change(struct cli *cli, struct corral *client, const char *path,
-                       const struct fence_change *change)
+static void print_fence_change(struct cli *cli, struct corral *client,
+                               const char *path,
+                               const struct fence_change *change)
 {
     if (cli->json) {
         struct json json = cli_json_begin("path", path);
@@ -155,7 +157,8 @@ static int run_change(struct cli *cli, const struct cli_args *args,
                       enum fence_action action)
 {
     const char *path = args->words[0];
-    char *whole = path[0] == '/' ? prepend_chroot(cli, path) : mem_copy_text(path);
+    char *whole =
+        path[0] == '/' ? prepend_chroot(cli, path) : mem_copy_text(path);
     const char *problem = fence_validate_path(whole);
     struct corral *client = NULL;
     struct cli_acl acl = {0};
@@ -196,12 +199,13 @@ static int run_remove(struct cli *cli, const struct cli_args *args)
 {
     return run_change(cli, args,
                       cli_has_opt(args, OPTION_TRIAL) ? FENCE_REMOVE_TRIAL
-                                                  : FENCE_REMOVE);
+                                                      : FENCE_REMOVE);
 }
 
 /* ---- list ---------------------------------------------------------------- */
 
-static void print_denied_requests(const struct cli *cli, const struct listed_fence *fence)
+static void print_denied_requests(const struct cli *cli,
+                                  const struct listed_fence *fence)
 {
     const char *verb =
         fence->kind == FENCE_TRIAL ? "would have refused" : "has refused";
@@ -225,7 +229,7 @@ static void print_denied_requests(const struct cli *cli, const struct listed_fen
 
 /* Prints a fence with its ACL in the argument syntax of "corral fence set". */
 static void print_fence(const struct cli *cli, const char *path,
-                      const struct listed_fence *fence)
+                        const struct listed_fence *fence)
 {
     struct buf words = {0};
 
@@ -243,9 +247,10 @@ static void print_fence(const struct cli *cli, const char *path,
     (void)fputs(fence->kind == FENCE_TRIAL ? "  trial " : "  fence ", stdout);
     cli_println(cli, CLI_PLAIN, buf_text(&words));
     if (listed_fence_is_closed(fence)) {
-        cli_println(cli, CLI_RED,
-                 "    closed to all but the superuser, as a newer release has "
-                 "made it: set it again");
+        cli_println(
+            cli, CLI_RED,
+            "    closed to all but the superuser, as a newer release has "
+            "made it: set it again");
     }
     print_denied_requests(cli, fence);
     buf_finish(&words);
@@ -307,12 +312,13 @@ static int run_list(struct cli *cli, const struct cli_args *args)
     }
     code = cli_fences_read(cli, path, &list);
     if (code != CORRAL_OK) {
-        status = report_fence_error(cli, args, code, fence_list_explain_error(code));
+        status =
+            report_fence_error(cli, args, code, fence_list_explain_error(code));
     } else if (list.count > 0) {
         status = print_fences_with_counts(cli, &list);
     } else if (strcmp(path, "/") != 0) {
-        status = cli_fail_with_text(cli, CORRAL_NO_NODE,
-                             "there is no fence above, at or below", path);
+        status = cli_fail_with_text(
+            cli, CORRAL_NO_NODE, "there is no fence above, at or below", path);
     } else if (!cli->json) {
         cli_notice(cli, "there are no fences");
     }

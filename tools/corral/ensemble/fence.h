@@ -13,6 +13,6 @@ int cli_fences_read(struct cli *cli, const char *path, struct fence_list *list);
 /* Returns true if node is the path of a znode that defines an enforced fence.
  * If so, sets *fenced to the protected path, which is allocated in arena. */
 bool cli_parse_fence_node(struct slice node, struct arena *arena,
-                       struct slice *fenced);
+                          struct slice *fenced);
 
 #endif

@@ -44,7 +44,7 @@ struct membership_change {
 /* ---- current membership ---- */
 
 static void begin_change(struct cli *cli, const struct cli_args *args,
-                  struct membership_change *change)
+                         struct membership_change *change)
 {
     int64_t now_ms = clock_monotonic_ms();
 
@@ -89,7 +89,7 @@ static int read_members(struct membership_change *change)
      * dynamic. */
     change->records = answer->stat != NULL && answer->stat->version == -1;
     wrong = members_text_parse(slice_make(answer->data, answer->data_len),
-                              change->arena, &change->list);
+                               change->arena, &change->list);
     return wrong == NULL ? CLI_OK
                          : cli_error(cli, CLI_FAILED, "%s: %s has %s",
                                      change->what, CONFIG_PATH, wrong);
@@ -114,7 +114,8 @@ static bool is_server_number(struct slice text)
            parse_uint(text, 10, SERVER_NUMBER_MAX, &(uint64_t){0});
 }
 
-static void append_parse_error(struct slice part, const char *wrong, struct buf *why)
+static void append_parse_error(struct slice part, const char *wrong,
+                               struct buf *why)
 {
     buf_printf(why, "%.*s: %s", (int)part.len, (const char *)part.ptr, wrong);
 }
@@ -122,7 +123,7 @@ static void append_parse_error(struct slice part, const char *wrong, struct buf 
 /* Appends to why the error for the first server in the list that cannot be
  * parsed. If joins is true, each server must also have a client port. */
 static void explain_invalid_servers(const char *servers, bool joins,
-                            struct arena *arena, struct buf *why)
+                                    struct arena *arena, struct buf *why)
 {
     while (servers != NULL && *servers != '\0' && why->len == 0) {
         struct slice part = next_list_item(&servers);
@@ -143,8 +144,8 @@ static void explain_invalid_servers(const char *servers, bool joins,
     }
 }
 
-static void explain_invalid_member_list(const char *members, struct arena *arena,
-                         struct buf *why)
+static void explain_invalid_member_list(const char *members,
+                                        struct arena *arena, struct buf *why)
 {
     struct member_list list;
     const char *wrong =
@@ -226,7 +227,7 @@ void cli_reconfig_explain(const struct corral_reconfig *change, int code,
 /* ---- membership requests ---- */
 
 static int report_change_error(const struct membership_change *change,
-                   enum corral_members_action action, int code)
+                               enum corral_members_action action, int code)
 {
     switch (code) {
         case CORRAL_NO_AUTH:
@@ -261,7 +262,8 @@ static int report_change_error(const struct membership_change *change,
 
 /* Waits before a retry and periodically prints why. Returns CLI_OK if the
  * caller should retry, or the exit status after a timeout or signal. */
-static int wait_before_retry(struct membership_change *change, uint64_t number, const char *why)
+static int wait_before_retry(struct membership_change *change, uint64_t number,
+                             const char *why)
 {
     int64_t now_ms = clock_monotonic_ms();
 
@@ -291,8 +293,9 @@ static bool is_transient_error(int code)
 /* Sends a membership change and retries it until the result is final. Removing
  * a server that is not in the ensemble succeeds and sets change->absent.
  * Returns the exit status. */
-static int request_change(struct membership_change *change, enum corral_members_action action,
-               const char *servers, uint64_t number)
+static int request_change(struct membership_change *change,
+                          enum corral_members_action action,
+                          const char *servers, uint64_t number)
 {
     for (bool again = false;; again = true) {
         int status, code;
@@ -313,14 +316,15 @@ static int request_change(struct membership_change *change, enum corral_members_
             return CLI_OK;
         }
         if (code == CORRAL_NEW_CONFIG_NO_QUORUM) {
-            status =
-                wait_before_retry(change, number,
-                          action == CORRAL_MEMBERS_REMOVE
-                              ? "the others are no quorum without it"
-                              : "it is not up to date yet: 'corral status' "
-                                "says how it is");
+            status = wait_before_retry(
+                change, number,
+                action == CORRAL_MEMBERS_REMOVE
+                    ? "the others are no quorum without it"
+                    : "it is not up to date yet: 'corral status' "
+                      "says how it is");
         } else if (is_transient_error(code)) {
-            status = wait_before_retry(change, number, "waiting for the leader");
+            status =
+                wait_before_retry(change, number, "waiting for the leader");
         } else {
             return report_change_error(change, action, code);
         }
@@ -332,7 +336,8 @@ static int request_change(struct membership_change *change, enum corral_members_
 
 /* ---- servers ---- */
 
-static int parse_server_id(const struct cli *cli, const char *text, uint64_t *id)
+static int parse_server_id(const struct cli *cli, const char *text,
+                           uint64_t *id)
 {
     int64_t number;
 
@@ -345,8 +350,8 @@ static int parse_server_id(const struct cli *cli, const char *text, uint64_t *id
 
 /* Formats the server's "server.N=..." line with the given role. The caller must
  * free the result. */
-static char *format_server_line(const struct membership_change *change, struct member member,
-                     bool observer)
+static char *format_server_line(const struct membership_change *change,
+                                struct member member, bool observer)
 {
     members_text_set_role(&member, observer, change->arena);
     return text_printf("server.%" PRIu64 "=%.*s", server_number(member.id),
@@ -354,12 +359,12 @@ static char *format_server_line(const struct membership_change *change, struct m
                        (const char *)member.address.ptr);
 }
 
-static int set_role(struct membership_change *change, const struct member *member,
-                    bool observer)
+static int set_role(struct membership_change *change,
+                    const struct member *member, bool observer)
 {
     char *line = format_server_line(change, *member, observer);
-    int status =
-        request_change(change, CORRAL_MEMBERS_ADD, line, server_number(member->id));
+    int status = request_change(change, CORRAL_MEMBERS_ADD, line,
+                                server_number(member->id));
 
     mem_free(line);
     return status;
@@ -386,8 +391,8 @@ static void print_done(const struct membership_change *change, uint64_t id,
 /* Adds a server as an observer and then promotes it if it is to be a voter. If
  * fresh is true, the machine has no data yet, even if a server with this number
  * is already configured. */
-static int add_member(struct membership_change *change, const struct member *member,
-                      bool fresh)
+static int add_member(struct membership_change *change,
+                      const struct member *member, bool fresh)
 {
     const struct member *before = members_find(&change->list, member->id);
     bool observer = member->weight == 0;
@@ -412,8 +417,8 @@ static int add_member(struct membership_change *change, const struct member *mem
 
 /* Adds all given servers as observers in one request. This is needed for a
  * standalone server, which must learn its own address first. */
-static int bootstrap_from_standalone(struct membership_change *change, const struct member *members,
-                   size_t count)
+static int bootstrap_from_standalone(struct membership_change *change,
+                                     const struct member *members, size_t count)
 {
     struct buf all = {0};
     int status;
@@ -429,8 +434,8 @@ static int bootstrap_from_standalone(struct membership_change *change, const str
     return status == CLI_OK ? read_members(change) : status;
 }
 
-static int parse_member(const struct membership_change *change, const char *word,
-                        struct member *member)
+static int parse_member(const struct membership_change *change,
+                        const char *word, struct member *member)
 {
     const char *wrong =
         members_text_parse_server(slice_from_text(word), change->arena, member);
@@ -457,7 +462,8 @@ static int run_add(struct cli *cli, const struct cli_args *args)
         status = read_members(&change);
     }
     if (status == CLI_OK && change.list.count == 0 && args->count > 1) {
-        status = bootstrap_from_standalone(&change, members, (size_t)args->count);
+        status =
+            bootstrap_from_standalone(&change, members, (size_t)args->count);
     }
     for (int i = 0; i < args->count && status == CLI_OK; i++) {
         status = add_member(&change, &members[i], false);
@@ -487,13 +493,13 @@ static int run_remove(struct cli *cli, const struct cli_args *args)
     }
     if (status == CLI_OK) {
         status = request_change(&change, CORRAL_MEMBERS_REMOVE, buf_text(&all),
-                     server_number(ids[0]));
+                                server_number(ids[0]));
     }
     done = !change.absent;
     for (int i = 0; i < args->count && status == CLI_OK; i++) {
         if (!done && args->count > 1) {
-            status = request_change(&change, CORRAL_MEMBERS_REMOVE, args->words[i],
-                         server_number(ids[i]));
+            status = request_change(&change, CORRAL_MEMBERS_REMOVE,
+                                    args->words[i], server_number(ids[i]));
         }
         if (status == CLI_OK) {
             /* If the server is absent after a retry, an earlier attempt may
@@ -510,8 +516,9 @@ static int run_remove(struct cli *cli, const struct cli_args *args)
 
 /* Reads the membership and finds the server whose number is given in word.
  * Reports any error and returns the exit status. */
-static int find_member_by_argument(struct membership_change *change, const char *word,
-                const struct member **member)
+static int find_member_by_argument(struct membership_change *change,
+                                   const char *word,
+                                   const struct member **member)
 {
     uint64_t id = 0;
     int status = parse_server_id(change->cli, word, &id);
@@ -551,7 +558,8 @@ static int run_promote_or_demote(struct cli *cli, const struct cli_args *args)
 /* Replaces a voter with a new machine, which takes over its vote, weight and
  * group after synchronizing. A changed address is announced to the other
  * servers first, because the new machine may not know the leader. */
-static int replace_voter(struct membership_change *change, const struct member *member)
+static int replace_voter(struct membership_change *change,
+                         const struct member *member)
 {
     const struct member *before = members_find(&change->list, member->id);
     uint64_t number = server_number(member->id);
@@ -655,7 +663,7 @@ static int run_leader_move(struct cli *cli, const struct cli_args *args)
     }
     if (status == CLI_OK) {
         status = request_change(&change, CORRAL_MEMBERS_LEAD, args->words[0],
-                     server_number(member->id));
+                                server_number(member->id));
     }
     if (status == CLI_OK) {
         print_done(&change, member->id, "is to take over: see corral status");
@@ -676,12 +684,13 @@ static int run_upgrade_status(struct cli *cli, const struct cli_args *args)
         json_bool(&json, "finished", change.records);
         cli_print_json(&json);
     } else if (status == CLI_OK) {
-        cli_println(cli, change.records ? CLI_GREEN : CLI_YELLOW,
-                 change.records
-                     ? "finished: servers of release 0.1.0 cannot come back"
-                     : "open: servers of release 0.1.0 may still come back. "
-                       "When all have been upgraded for good: corral upgrade "
-                       "finish");
+        cli_println(
+            cli, change.records ? CLI_GREEN : CLI_YELLOW,
+            change.records
+                ? "finished: servers of release 0.1.0 cannot come back"
+                : "open: servers of release 0.1.0 may still come back. "
+                  "When all have been upgraded for good: corral upgrade "
+                  "finish");
     }
     return change_end(&change, status);
 }

@@ -73,8 +73,8 @@ static int read_quota(struct cli *cli, struct corral *client, const char *node,
 }
 
 /* Reports the failure of a change. */
-static int report_change_result(const struct cli *cli, const struct cli_args *args,
-                       int code)
+static int report_change_result(const struct cli *cli,
+                                const struct cli_args *args, int code)
 {
     int status;
 
@@ -117,12 +117,15 @@ static bool server_supports_fences(struct cli *cli, struct corral *client)
 /* Rejects a quota that is nested above or below another one if the servers do
  * not support fences (subtree ACLs). Such servers check only the nearest quota,
  * so they would not enforce both. */
-static int check_no_nested_quota(struct cli *cli, struct corral *client, const char *node)
+static int check_no_nested_quota(struct cli *cli, struct corral *client,
+                                 const char *node)
 {
     char *own = text_printf("%s" QUOTA_LIMITS, node);
     struct limits_below below = {.own = own};
-    const struct cli_walk walk = {
-        .path = node, .what = "quota", .visit = find_nested_limits, .arg = &below};
+    const struct cli_walk walk = {.path = node,
+                                  .what = "quota",
+                                  .visit = find_nested_limits,
+                                  .arg = &below};
     char *above = mem_copy_text(node);
     int code = CORRAL_NO_NODE;
     int status = CLI_OK;
@@ -159,8 +162,8 @@ static int check_no_nested_quota(struct cli *cli, struct corral *client, const c
 /* Returns true if the command line names at least one limit. */
 static bool has_limit_option(const struct cli_args *args)
 {
-    return cli_has_opt(args, 'n') || cli_has_opt(args, 'b') || cli_has_opt(args, 'N') ||
-           cli_has_opt(args, 'B');
+    return cli_has_opt(args, 'n') || cli_has_opt(args, 'b') ||
+           cli_has_opt(args, 'N') || cli_has_opt(args, 'B');
 }
 
 /* Creates the limits znode and the usage znode in one multi, because servers
@@ -300,7 +303,8 @@ static int print_quota(struct cli *cli, struct corral *client, const char *node)
 
 /* Prints a notice for each quota on an ancestor, because any of them can cause
  * a write to be rejected. */
-static void print_ancestor_quotas(struct cli *cli, struct corral *client, char *node)
+static void print_ancestor_quotas(struct cli *cli, struct corral *client,
+                                  char *node)
 {
     size_t top = strlen(QUOTA_ROOT) + strlen(cli_chroot(cli));
     struct quota limit;
@@ -398,8 +402,9 @@ static int delete_all_limits(struct cli *cli, const struct cli_args *args)
         };
 
         code = corral_multi_wait(client, ops, 2, NULL);
-        status = code == CORRAL_NO_NODE ? report_quota_error(cli, code, args->words[0])
-                                        : report_change_result(cli, args, code);
+        status = code == CORRAL_NO_NODE
+                     ? report_quota_error(cli, code, args->words[0])
+                     : report_change_result(cli, args, code);
         mem_free(limits);
         mem_free(stats);
         /* Delete the quota's znode and its ancestors, up to the first that is
@@ -415,5 +420,6 @@ static int delete_all_limits(struct cli *cli, const struct cli_args *args)
 
 int cli_quota_delete(struct cli *cli, const struct cli_args *args)
 {
-    return has_limit_option(args) ? delete_named_limits(cli, args) : delete_all_limits(cli, args);
+    return has_limit_option(args) ? delete_named_limits(cli, args)
+                                  : delete_all_limits(cli, args);
 }

@@ -21,8 +21,8 @@ static struct server_login *make_credentials(const struct cli *cli)
     return logins;
 }
 
-static struct server_access make_server_access(struct cli *cli,
-                                        const struct server_login *logins)
+static struct server_access
+make_server_access(struct cli *cli, const struct server_login *logins)
 {
     struct server_access access = {.logins = logins,
                                    .logins_count = cli->auths_count,
@@ -37,8 +37,8 @@ static struct server_access make_server_access(struct cli *cli,
     return access;
 }
 
-/* Reports the error that servers_query_status() or a similar function returned in err
- * and why, if any. Returns the exit status. */
+/* Reports the error that servers_query_status() or a similar function returned
+ * in err and why, if any. Returns the exit status. */
 static int report_query_error(const struct cli *cli, int err, const char *why)
 {
     return err == 0        ? CLI_OK
@@ -58,7 +58,7 @@ int cli_query_server_states(struct cli *cli, struct servers *servers)
 }
 
 int cli_fetch_reports(struct cli *cli, enum zk_op op, const char *query,
-                    struct reports *reports)
+                      struct reports *reports)
 {
     struct server_login *logins = make_credentials(cli);
     struct server_access access = make_server_access(cli, logins);
@@ -69,8 +69,9 @@ int cli_fetch_reports(struct cli *cli, enum zk_op op, const char *query,
     return report_query_error(cli, err, why);
 }
 
-int cli_redact_on_all_servers(struct cli *cli, const struct forget_request *request,
-                          struct reports *reports)
+int cli_redact_on_all_servers(struct cli *cli,
+                              const struct forget_request *request,
+                              struct reports *reports)
 {
     struct server_login *logins = make_credentials(cli);
     struct server_access access = make_server_access(cli, logins);
@@ -94,7 +95,7 @@ bool cli_server_open(struct cli *cli, const char *hosts,
 }
 
 int cli_check_reports(const struct cli *cli, const char *what,
-                       const struct reports *reports)
+                      const struct reports *reports)
 {
     size_t answers = 0, refused = 0;
     int status = CLI_OK;

@@ -13,9 +13,10 @@
  * CLI_USAGE, the error has been reported and the result needs no cleanup. */
 int cli_query_server_states(struct cli *cli, struct servers *servers);
 int cli_fetch_reports(struct cli *cli, enum zk_op op, const char *query,
-                    struct reports *reports);
-int cli_redact_on_all_servers(struct cli *cli, const struct forget_request *request,
-                          struct reports *reports);
+                      struct reports *reports);
+int cli_redact_on_all_servers(struct cli *cli,
+                              const struct forget_request *request,
+                              struct reports *reports);
 /* Connects to the given hosts instead of those from the command line. Returns
  * true on success. The caller must close opened even after a failure. */
 bool cli_server_open(struct cli *cli, const char *hosts,
@@ -24,6 +25,6 @@ bool cli_server_open(struct cli *cli, const char *hosts,
  * command name. Returns CLI_OK if all servers replied, CLI_FAILED if only some
  * did, and another error status if none did. */
 int cli_check_reports(const struct cli *cli, const char *what,
-                       const struct reports *reports);
+                      const struct reports *reports);
 
 #endif

@@ -21,8 +21,9 @@
 
 static int run_whoami(struct cli *cli, const struct cli_args *args)
 {
-    int status = cli_fail(cli, corral_whoami_wait(cli->client, cli_result_slot(cli)),
-                          "whoami", NULL);
+    int status =
+        cli_fail(cli, corral_whoami_wait(cli->client, cli_result_slot(cli)),
+                 "whoami", NULL);
     const struct corral_result *answer = cli->answer;
     bool digest = false;
 
@@ -78,7 +79,7 @@ static const struct cli_option reconfig_options[] = {
 
 /* Prints the lines "server.1=..." and "version=...". */
 static void print_config(const struct cli *cli,
-                       const struct corral_result *result, bool with_stat)
+                         const struct corral_result *result, bool with_stat)
 {
     struct slice text = slice_make(result->data, result->data_len);
     struct json json = cli_json_begin(NULL, NULL);
@@ -116,7 +117,7 @@ static void print_config(const struct cli *cli,
 }
 
 static int print_connect_string(const struct cli *cli,
-                       const struct corral_result *config)
+                                const struct corral_result *config)
 {
     struct buf text = {0}, clients = {0};
     int status = CLI_OK;
@@ -148,11 +149,11 @@ static int run_config(struct cli *cli, const struct cli_args *args)
     struct corral *client = cli_root_client(cli, &status);
 
     if (client != NULL) {
-        status =
-            cli_fail(cli,
-                     corral_get_wait(client, CONFIG_PATH,
-                                     watches ? &watch : NULL, cli_result_slot(cli)),
-                     "config", CONFIG_PATH);
+        status = cli_fail(cli,
+                          corral_get_wait(client, CONFIG_PATH,
+                                          watches ? &watch : NULL,
+                                          cli_result_slot(cli)),
+                          "config", CONFIG_PATH);
     }
     if (status == CLI_OK && cli_has_opt(args, 'c')) {
         status = print_connect_string(cli, cli->answer);
@@ -232,7 +233,8 @@ static int run_reconfig(struct cli *cli, const struct cli_args *args)
                                "reconfig: two servers have one number",
                                change.joining);
     }
-    status = is_empty_server_list(change.joining) && is_empty_server_list(change.leaving) &&
+    status = is_empty_server_list(change.joining) &&
+                     is_empty_server_list(change.leaving) &&
                      is_empty_server_list(change.members)
                  ? cli_error(cli, CLI_USAGE, "reconfig: no server is named")
                  : reconfigure(cli, &change);
@@ -243,7 +245,7 @@ static int run_reconfig(struct cli *cli, const struct cli_args *args)
 /* ---- four-letter commands ------------------------------------------------ */
 
 static void print_4lw_reply(const struct cli *cli, const char *server,
-                       const char *word, struct slice answer)
+                            const char *word, struct slice answer)
 {
     if (cli->json) {
         struct json json = cli_json_begin("server", server);
@@ -284,7 +286,7 @@ static const char *find_rejection_reason(struct slice answer)
 }
 
 static int send_4lw_to_all_hosts(struct cli *cli, const struct hosts *hosts,
-                   const struct secure *secure, const char *word)
+                                 const struct secure *secure, const char *word)
 {
     size_t count;
     const struct host_name *names = hosts_names(hosts, &count);
@@ -298,8 +300,8 @@ static int send_4lw_to_all_hosts(struct cli *cli, const struct hosts *hosts,
         buf_init(&answer);
         (void)snprintf(server, sizeof(server), "%s:%u", names[i].name,
                        (unsigned)names[i].port);
-        (void)four_letter_send_to_host(&names[i], secure, word, cli->timeout_ms, &answer,
-                            &failure);
+        (void)four_letter_send_to_host(&names[i], secure, word, cli->timeout_ms,
+                                       &answer, &failure);
         if (count > 1 && !cli->json) {
             cli_println(cli, CLI_BLUE, server);
         }
@@ -363,8 +365,8 @@ static const struct cli_option web_options[] = {
 
 static int run_web(struct cli *cli, const struct cli_args *args)
 {
-    return cli_serve_web(cli, cli_opt_value(args, 'l'), cli_opt_value(args, 'N'), args->words,
-                   args->count);
+    return cli_serve_web(cli, cli_opt_value(args, 'l'),
+                         cli_opt_value(args, 'N'), args->words, args->count);
 }
 
 const struct cli_command cli_admin_commands[] = {

@@ -38,7 +38,7 @@ struct session_filter {
 };
 
 static bool matches_filter(const struct session_filter *filter,
-                      const struct listed_session *session)
+                           const struct listed_session *session)
 {
     bool named = filter->ids_count == 0;
 
@@ -54,7 +54,7 @@ static bool matches_filter(const struct session_filter *filter,
 }
 
 static int64_t column_value(const struct listed_session *session,
-                        enum column column)
+                            enum column column)
 {
     switch (column) {
         case EPHEMERALS:
@@ -90,7 +90,8 @@ static void format_number(int64_t value, char text[24])
 
 /* Formats the client address as "10.0.0.7:40312" or "[2001:db8::7]:40312", or
  * as "-" if it is unknown. */
-static void format_client_address(const struct listed_session *session, char text[80])
+static void format_client_address(const struct listed_session *session,
+                                  char text[80])
 {
     const char *address = session->address;
 
@@ -106,7 +107,8 @@ static void format_client_address(const struct listed_session *session, char tex
 
 /* Formats the server that the session is connected to, or the reason why none
  * is known. */
-static void format_session_server(const struct listed_session *session, char text[320])
+static void format_session_server(const struct listed_session *session,
+                                  char text[320])
 {
     char left[24];
 
@@ -120,7 +122,8 @@ static void format_session_server(const struct listed_session *session, char tex
     }
 }
 
-static void print_session_row(const struct cli *cli, const struct listed_session *session)
+static void print_session_row(const struct cli *cli,
+                              const struct listed_session *session)
 {
     char ephemerals[24], watches[24], age[24], silent[24], place[320];
     char address[80];
@@ -150,13 +153,14 @@ static void print_session_json(const struct listed_session *session)
     buf_finish(&text);
 }
 
-static void print_sessions(const struct cli *cli, const struct listed_session *items,
-                     size_t count, size_t shown)
+static void print_sessions(const struct cli *cli,
+                           const struct listed_session *items, size_t count,
+                           size_t shown)
 {
     if (!cli->json && count > 0) {
         cli_println(cli, CLI_DIM,
-                 "SESSION            EPHEMERALS WATCHES     AGE  SILENT  "
-                 "ADDRESS               SERVER, IDENTITIES");
+                    "SESSION            EPHEMERALS WATCHES     AGE  SILENT  "
+                    "ADDRESS               SERVER, IDENTITIES");
     }
     for (size_t i = 0; i < count && i < shown; i++) {
         if (cli->json) {
@@ -175,7 +179,7 @@ struct group {
 };
 
 static const char *session_group_name(const struct listed_session *session,
-                            enum group_by by)
+                                      enum group_by by)
 {
     const char *name = by == BY_ADDRESS  ? session->address
                        : by == BY_SERVER ? session->server
@@ -221,7 +225,7 @@ static size_t merge_groups(struct group *items, size_t count)
 }
 
 static void print_group(const struct cli *cli, const struct group *group,
-                      enum group_by by)
+                        enum group_by by)
 {
     char line[1024];
 
@@ -243,8 +247,8 @@ static void print_group(const struct cli *cli, const struct group *group,
 /* Prints the sessions grouped by address, server or principal. Returns the
  * total number of groups. */
 static size_t print_groups(const struct cli *cli,
-                         const struct listed_session *sessions, size_t count,
-                         size_t shown, enum group_by by)
+                           const struct listed_session *sessions, size_t count,
+                           size_t shown, enum group_by by)
 {
     struct group *groups = MEM_ARRAY(struct group, count + 1);
     size_t groups_count;
@@ -257,9 +261,10 @@ static size_t print_groups(const struct cli *cli,
     groups_count = merge_groups(groups, count);
     if (!cli->json && count > 0) {
         cli_println(cli, CLI_DIM,
-                 by == BY_ADDRESS  ? "SESSIONS EPHEMERALS WATCHES  ADDRESS"
-                 : by == BY_SERVER ? "SESSIONS EPHEMERALS WATCHES  SERVER"
-                                   : "SESSIONS EPHEMERALS WATCHES  IDENTITIES");
+                    by == BY_ADDRESS ? "SESSIONS EPHEMERALS WATCHES  ADDRESS"
+                    : by == BY_SERVER
+                        ? "SESSIONS EPHEMERALS WATCHES  SERVER"
+                        : "SESSIONS EPHEMERALS WATCHES  IDENTITIES");
     }
     for (size_t i = 0; i < groups_count && i < shown; i++) {
         print_group(cli, &groups[i], by);
@@ -270,7 +275,8 @@ static size_t print_groups(const struct cli *cli,
 
 /* ---- the command --------------------------------------------------------- */
 
-static size_t filter_sessions(struct session_list *list, const struct session_filter *filter)
+static size_t filter_sessions(struct session_list *list,
+                              const struct session_filter *filter)
 {
     size_t kept = 0;
 
@@ -285,8 +291,9 @@ static size_t filter_sessions(struct session_list *list, const struct session_fi
     return kept;
 }
 
-static void print_summary(const struct cli *cli, const struct session_list *list,
-                    size_t chosen, size_t lines, size_t shown, bool asked)
+static void print_summary(const struct cli *cli,
+                          const struct session_list *list, size_t chosen,
+                          size_t lines, size_t shown, bool asked)
 {
     size_t away = 0;
 
@@ -310,7 +317,8 @@ static void print_summary(const struct cli *cli, const struct session_list *list
 
 /* Parses the arguments as session IDs into *ids, which the caller must free on
  * success. Returns CLI_USAGE after reporting an invalid ID. */
-static int parse_session_ids(struct cli *cli, const struct cli_args *args, int64_t **ids)
+static int parse_session_ids(struct cli *cli, const struct cli_args *args,
+                             int64_t **ids)
 {
     *ids = MEM_ARRAY(int64_t, (size_t)args->count + 1);
     for (int i = 0; i < args->count; i++) {
@@ -325,12 +333,13 @@ static int parse_session_ids(struct cli *cli, const struct cli_args *args, int64
 
 static int run_sessions(struct cli *cli, const struct cli_args *args)
 {
-    int64_t by = cli_opt_number(args, OPTION_BY, -1); /* -1 means no grouping. */
-    struct session_filter filter = {.address = cli_opt_value(args, OPTION_ADDRESS),
-                            .who = cli_opt_value(args, OPTION_WHO),
-                            .ephemerals =
-                                cli_opt_number(args, OPTION_EPHEMERALS, 0),
-                            .ids_count = args->count};
+    int64_t by =
+        cli_opt_number(args, OPTION_BY, -1); /* -1 means no grouping. */
+    struct session_filter filter = {
+        .address = cli_opt_value(args, OPTION_ADDRESS),
+        .who = cli_opt_value(args, OPTION_WHO),
+        .ephemerals = cli_opt_number(args, OPTION_EPHEMERALS, 0),
+        .ids_count = args->count};
     int64_t most = cli_opt_number(args, 'n', cli->json ? 0 : DEFAULT_ROWS);
     struct session_list list;
     struct reports reports;
@@ -355,7 +364,8 @@ static int run_sessions(struct cli *cli, const struct cli_args *args)
         enum column column =
             (enum column)cli_opt_number(args, OPTION_SORT, EPHEMERALS);
 
-        qsort_r(list.items, count, sizeof(*list.items), compare_by_column, &column);
+        qsort_r(list.items, count, sizeof(*list.items), compare_by_column,
+                &column);
         lines = count;
         print_sessions(cli, list.items, count, shown);
     }

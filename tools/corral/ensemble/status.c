@@ -23,7 +23,8 @@ static void format_number(int64_t value, char text[32])
     }
 }
 
-static void format_free_disk_space(const struct server_state *state, char text[32])
+static void format_free_disk_space(const struct server_state *state,
+                                   char text[32])
 {
     double megabytes = (double)state->disk_free_bytes / 1e6;
 
@@ -50,7 +51,8 @@ static const char *display_version(const struct server_state *state)
 
 /* Formats the server's number and address, as in "2 zk2.example:2181". Returns
  * the length. */
-static int format_server_name(const struct server *server, char *text, size_t size)
+static int format_server_name(const struct server *server, char *text,
+                              size_t size)
 {
     if (server->state.number == 0) {
         return snprintf(text, size, "%s", server->address);
@@ -62,7 +64,7 @@ static int format_server_name(const struct server *server, char *text, size_t si
 /* Prints text and a newline, starting at the given column of the current line.
  * Text that does not fit wraps onto indented lines. */
 static void print_wrapped(const struct cli *cli, enum cli_color color,
-                     const char *text, size_t column)
+                          const char *text, size_t column)
 {
     size_t indent = column > COLUMNS - 40 ? 4 : column;
 
@@ -85,8 +87,8 @@ static void print_wrapped(const struct cli *cli, enum cli_color color,
     cli_println(cli, color, text);
 }
 
-static void print_health(const struct cli *cli, const struct server_state *state,
-                       size_t column)
+static void print_health(const struct cli *cli,
+                         const struct server_state *state, size_t column)
 {
     if (state->problem[0] != '\0') {
         print_wrapped(cli, CLI_RED, state->problem, column);
@@ -97,7 +99,8 @@ static void print_health(const struct cli *cli, const struct server_state *state
     }
 }
 
-static void print_server_table(const struct cli *cli, const struct servers *servers)
+static void print_server_table(const struct cli *cli,
+                               const struct servers *servers)
 {
     int width = 6; /* At least the length of the heading "SERVER". */
     char line[1024], name[400];
@@ -142,7 +145,8 @@ static size_t count_responding_servers(const struct servers *servers)
 
 /* Prints whether the ensemble is available and how many more voter failures it
  * can tolerate. */
-static void print_quorum_summary(const struct cli *cli, const struct servers *servers)
+static void print_quorum_summary(const struct cli *cli,
+                                 const struct servers *servers)
 {
     size_t quorum = servers->voters / 2 + 1, up = servers->voters_up;
     size_t answers = count_responding_servers(servers);
@@ -150,21 +154,22 @@ static void print_quorum_summary(const struct cli *cli, const struct servers *se
 
     if (servers->refuses_writes) {
         cli_println(cli, CLI_RED,
-                 "Writes that add data are refused: disks are full.");
+                    "Writes that add data are refused: disks are full.");
     }
     if (servers->voters == 1 && servers->count > 1 && servers->serves) {
         cli_println(cli, CLI_YELLOW,
-                 "Only one server votes: without it the ensemble stops. "
-                 "'corral member promote N' gives another one a vote.");
+                    "Only one server votes: without it the ensemble stops. "
+                    "'corral member promote N' gives another one a vote.");
         return;
     }
     if (servers->voters < 2 || servers->missing > 0) {
         if (!servers->serves) {
-            cli_println(cli, CLI_RED,
-                     answers > 0
-                         ? "Nobody serves clients."
-                         : "No server has answered. If there are others, name "
-                           "one: -s HOST:PORT");
+            cli_println(
+                cli, CLI_RED,
+                answers > 0
+                    ? "Nobody serves clients."
+                    : "No server has answered. If there are others, name "
+                      "one: -s HOST:PORT");
         }
         return;
     }
@@ -189,10 +194,10 @@ static void print_quorum_summary(const struct cli *cli, const struct servers *se
                        up, servers->voters, up - quorum);
     }
     cli_println(cli,
-             !servers->serves       ? CLI_RED
-             : up < servers->voters ? CLI_YELLOW
-                                    : CLI_PLAIN,
-             line);
+                !servers->serves       ? CLI_RED
+                : up < servers->voters ? CLI_YELLOW
+                                       : CLI_PLAIN,
+                line);
 }
 
 /* Prints each distinct piece of advice once, with the servers to which it
@@ -253,7 +258,8 @@ static void describe_history(const struct server_history *history,
 
 /* Prints the state of each server's history. It is shown separately because a
  * paused history or a gap does not make a server unhealthy. */
-static void print_history_states(const struct cli *cli, const struct servers *servers)
+static void print_history_states(const struct cli *cli,
+                                 const struct servers *servers)
 {
     for (size_t i = 0; i < servers->count; i++) {
         const struct server *server = &servers->items[i];
@@ -271,14 +277,15 @@ static void print_history_states(const struct cli *cli, const struct servers *se
         }
         buf_append_text(&line, ": ");
         describe_history(history, &line);
-        print_wrapped(cli,
-                 strcmp(history->state, "paused") == 0 ? CLI_YELLOW : CLI_DIM,
-                 buf_text(&line), 0);
+        print_wrapped(
+            cli, strcmp(history->state, "paused") == 0 ? CLI_YELLOW : CLI_DIM,
+            buf_text(&line), 0);
         buf_finish(&line);
     }
 }
 
-static void warn_about_missing_info(const struct cli *cli, const struct servers *servers)
+static void warn_about_missing_info(const struct cli *cli,
+                                    const struct servers *servers)
 {
     (void)fflush(stdout);
     if (servers->serves && servers->missing > 0) {
@@ -314,10 +321,11 @@ static int print_status(struct cli *cli, const struct servers *servers)
         print_quorum_summary(cli, servers);
         print_advice(cli, servers);
         if (servers->limits_open) {
-            print_wrapped(cli, CLI_PLAIN,
-                     "Any client may change or delete the quotas. To prevent "
-                     "that, set 'administrators' in each zoo.cfg.",
-                     0);
+            print_wrapped(
+                cli, CLI_PLAIN,
+                "Any client may change or delete the quotas. To prevent "
+                "that, set 'administrators' in each zoo.cfg.",
+                0);
         }
         warn_about_missing_info(cli, servers);
     }

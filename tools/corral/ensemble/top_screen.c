@@ -15,7 +15,8 @@
 
 /* The maximum number of rows in each table. */
 struct row_limits {
-    int top_clients; /* Rows for each of top addresses, identities and subtrees. */
+    int top_clients; /* Rows for each of top addresses, identities and subtrees.
+                      */
     int slowest;
 };
 
@@ -27,7 +28,7 @@ static const char *get_string_or_empty(const cJSON *object, const char *key)
 }
 
 static void flush_line(const struct cli *cli, enum cli_color color,
-                     struct buf *line)
+                       struct buf *line)
 {
     cli_println(cli, color, buf_text(line));
     buf_clear(line);
@@ -53,7 +54,7 @@ static void append_rate(struct buf *line, int width, double rate)
 /* Prints the total request rate, followed by as many per-operation rates as fit
  * on the line, as in "getData 812, setData 30.1". */
 static void print_operation_rates(const struct cli *cli, const cJSON *load,
-                           struct buf *line)
+                                  struct buf *line)
 {
     const char *between = ": ";
     const cJSON *item;
@@ -79,7 +80,7 @@ static void print_operation_rates(const struct cli *cli, const cJSON *load,
 }
 
 static void print_server_row(const struct cli *cli, const cJSON *server,
-                       struct buf *line)
+                             struct buf *line)
 {
     const cJSON *reads = json_get(server, "reads");
     const cJSON *writes = json_get(server, "writes");
@@ -87,13 +88,14 @@ static void print_server_row(const struct cli *cli, const cJSON *server,
 
     if (get_string_or_empty(server, "problem")[0] != '\0') {
         buf_printf(line, "%8s %31s %9s  %s: %s", "-", "", "",
-                   get_string_or_empty(server, "server"), get_string_or_empty(server, "problem"));
+                   get_string_or_empty(server, "server"),
+                   get_string_or_empty(server, "problem"));
         flush_line(cli, CLI_RED, line);
         return;
     }
     append_rate(line, 8,
-             json_get_number(server, "requests", 0) /
-                 (seconds < 1 ? 1 : seconds));
+                json_get_number(server, "requests", 0) /
+                    (seconds < 1 ? 1 : seconds));
     append_latency(line, 8, json_get_number(reads, "p50_ms", -1));
     append_latency(line, 6, json_get_number(reads, "p99_ms", -1));
     append_latency(line, 9, json_get_number(writes, "p50_ms", -1));
@@ -104,7 +106,7 @@ static void print_server_row(const struct cli *cli, const cJSON *server,
 }
 
 static void print_server_table(const struct cli *cli, const cJSON *load,
-                        struct buf *line)
+                               struct buf *line)
 {
     const cJSON *server;
 
@@ -117,8 +119,8 @@ static void print_server_table(const struct cli *cli, const cJSON *load,
     }
 }
 
-static void print_top_clients(const struct cli *cli, const cJSON *load, int most,
-                        struct buf *line)
+static void print_top_clients(const struct cli *cli, const cJSON *load,
+                              int most, struct buf *line)
 {
     static const struct {
         const char *list, *key, *kind, *none;
@@ -141,11 +143,12 @@ static void print_top_clients(const struct cli *cli, const cJSON *load, int most
             if (count++ == most) {
                 break;
             }
-            append_rate(line, 8, json_get_number(item, "requests_per_second", 0));
+            append_rate(line, 8,
+                        json_get_number(item, "requests_per_second", 0));
             buf_printf(line, " %6.0f %%",
                        json_get_number(item, "share", 0) * 100);
             append_rate(line, 9,
-                     json_get_number(item, "bytes_per_second", 0) / 1024);
+                        json_get_number(item, "bytes_per_second", 0) / 1024);
             buf_printf(line, "  %-8s %s", kinds[i].kind,
                        name[0] == '\0' ? kinds[i].none : name);
             flush_line(cli, CLI_PLAIN, line);
@@ -202,8 +205,8 @@ static double server_report_time(const cJSON *load, const char *name)
     return 0;
 }
 
-static void print_slowest_requests(const struct cli *cli, const cJSON *load, int most,
-                        struct buf *line)
+static void print_slowest_requests(const struct cli *cli, const cJSON *load,
+                                   int most, struct buf *line)
 {
     static const char *const whose[] = {"address", "identity", "path"};
     const cJSON *request;
@@ -218,8 +221,9 @@ static void print_slowest_requests(const struct cli *cli, const cJSON *load, int
             break;
         }
         buf_printf(line, "%8.0f", json_get_number(request, "ms", 0));
-        append_age(line, server_report_time(load, get_string_or_empty(request, "server")) -
-                          json_get_number(request, "time", 0));
+        append_age(line, server_report_time(
+                             load, get_string_or_empty(request, "server")) -
+                             json_get_number(request, "time", 0));
         buf_printf(line, "  %-13s", get_string_or_empty(request, "operation"));
         append_slowest_stage(line, request);
         for (size_t i = 0; i < ARRAY_SIZE(whose); i++) {
@@ -234,7 +238,7 @@ static void print_slowest_requests(const struct cli *cli, const cJSON *load, int
 /* Prints the summary wrapped at word boundaries and returns the number of
  * lines. If cli is NULL, only counts the lines. */
 static size_t print_summary(const struct cli *cli, const char *summary,
-                          size_t width)
+                            size_t width)
 {
     size_t lines = 0;
 
@@ -289,7 +293,7 @@ void top_print(const struct cli *cli, struct slice json, size_t height,
                size_t width)
 {
     static const struct row_limits layouts[] = {{5, 10}, {3, 5}, {2, 4}, {2, 3},
-                                        {1, 2},  {1, 0}, {0, 0}};
+                                                {1, 2},  {1, 0}, {0, 0}};
     const struct row_limits *limits = &layouts[0];
     cJSON *load = cJSON_ParseWithLength((const char *)json.ptr, json.len);
     const char *summary = get_string_or_empty(load, "summary");

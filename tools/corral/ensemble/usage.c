@@ -51,7 +51,7 @@ static struct slice child_name(const char *root, const char *path)
 }
 
 static void on_subtree_found(struct cli_search *search,
-                         const struct cli_found *found)
+                             const struct cli_found *found)
 {
     struct usage_row *row =
         usage_add_nodes(search->arg, child_name(search->path, found->path),
@@ -61,7 +61,7 @@ static void on_subtree_found(struct cli_search *search,
 }
 
 static void on_ephemeral_found(struct cli_search *search,
-                           const struct cli_found *found)
+                               const struct cli_found *found)
 {
     if (found->stat != NULL) {
         usage_add_ephemeral(search->arg, child_name(search->path, found->path),
@@ -226,7 +226,8 @@ static double percent_of_limit(int64_t used, int64_t limit)
     return 100 * (double)used / (double)limit;
 }
 
-static double highest_usage_percent(const struct quota *used, int64_t count, int64_t bytes)
+static double highest_usage_percent(const struct quota *used, int64_t count,
+                                    int64_t bytes)
 {
     double of_count = percent_of_limit(used->count, count);
     double of_bytes = percent_of_limit(used->bytes, bytes);
@@ -246,7 +247,8 @@ static void format_quota_usage(const struct limits *limits, char text[32])
     if (!limits->exist) {
         return;
     }
-    hard = highest_usage_percent(&limits->used, limit->hard_count, limit->hard_bytes);
+    hard = highest_usage_percent(&limits->used, limit->hard_count,
+                                 limit->hard_bytes);
     soft = highest_usage_percent(&limits->used, limit->count, limit->bytes);
     if (hard >= 0 || soft >= 0) {
         (void)snprintf(text, 32, "%lld%%%s",
@@ -256,7 +258,7 @@ static void format_quota_usage(const struct limits *limits, char text[32])
 }
 
 static void print_subtree_json(const char *path, const struct usage_row *row,
-                             const struct limits *limits)
+                               const struct limits *limits)
 {
     struct json json = cli_json_begin("path", path);
 
@@ -275,7 +277,8 @@ static void print_subtree_json(const char *path, const struct usage_row *row,
     cli_print_json(&json);
 }
 
-static int print_subtree_row(const struct usage *usage, const struct usage_row *row)
+static int print_subtree_row(const struct usage *usage,
+                             const struct usage_row *row)
 {
     struct limits limits;
     int status = read_limits(usage, row, &limits);
@@ -297,7 +300,8 @@ static int print_subtree_row(const struct usage *usage, const struct usage_row *
     return status;
 }
 
-static void print_identity_row(const struct cli *cli, const struct usage_row *row)
+static void print_identity_row(const struct cli *cli,
+                               const struct usage_row *row)
 {
     bool known = row->name[0] != '\0';
 
@@ -329,7 +333,7 @@ static int print_usage_tables(const struct usage *usage)
     int status;
 
     print_heading(cli, "   NODES     DATA  READS/S WRITES/S    CONNS  WATCHES"
-                     "     QUOTA FENCE  PATH");
+                       "     QUOTA FENCE  PATH");
     status = print_subtree_row(usage, usage->sums.whole);
     for (size_t i = 0;
          status == CLI_OK && i < min_size(children->count, usage->shown); i++) {
@@ -340,7 +344,7 @@ static int print_usage_tables(const struct usage *usage)
     }
     print_heading(cli, "");
     print_heading(cli, "EPHEMERAL    DATA  READS/S WRITES/S    CONNS  WATCHES "
-                     "IDENTITY");
+                       "IDENTITY");
     for (size_t i = 0; i < min_size(identities->count, usage->shown); i++) {
         print_identity_row(cli, identities->items[i]);
     }
@@ -384,7 +388,7 @@ static int collect_and_print_usage(struct usage *usage)
      * earlier query. */
     if (status == CLI_OK) {
         status = cli_check_reports(usage->cli, "usage",
-                                    &usage->sums.sessions->reports);
+                                   &usage->sums.sessions->reports);
     }
     reports_finish(&reports);
     return status;
@@ -393,11 +397,11 @@ static int collect_and_print_usage(struct usage *usage)
 static int run_usage(struct cli *cli, const struct cli_args *args)
 {
     int64_t most = cli_opt_number(args, 'n', cli->json ? 0 : DEFAULT_ROWS);
-    struct usage usage = {
-        .cli = cli,
-        .path = args->count > 0 ? args->words[0] : "/",
-        .sort = (enum usage_column)cli_opt_number(args, OPTION_SORT, USAGE_NODES),
-        .shown = most == 0 ? SIZE_MAX : (size_t)most};
+    struct usage usage = {.cli = cli,
+                          .path = args->count > 0 ? args->words[0] : "/",
+                          .sort = (enum usage_column)cli_opt_number(
+                              args, OPTION_SORT, USAGE_NODES),
+                          .shown = most == 0 ? SIZE_MAX : (size_t)most};
     const char *chroot = cli_chroot(cli);
     struct session_list sessions;
     struct reports reports;

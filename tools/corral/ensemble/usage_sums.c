@@ -45,7 +45,8 @@ static struct usage_row *row_find(const struct usage_rows *rows,
     return link == NULL ? NULL : MAP_ENTRY(link, struct usage_row, link);
 }
 
-static struct usage_row *row_find_or_create(struct usage_rows *rows, struct slice name)
+static struct usage_row *row_find_or_create(struct usage_rows *rows,
+                                            struct slice name)
 {
     struct usage_row *row = row_find(rows, name);
 
@@ -89,7 +90,7 @@ find_connected(const struct session_list *list, int64_t id)
 }
 
 static void format_identity(char identity[IDENTITY_SIZE], const char *scheme,
-                 const char *id)
+                            const char *id)
 {
     id = id == NULL ? "" : id;
     (void)snprintf(identity, IDENTITY_SIZE, "%s%s%s",
@@ -99,14 +100,15 @@ static void format_identity(char identity[IDENTITY_SIZE], const char *scheme,
 /* Formats the session's first authenticated ID, or its IP address if it has
  * none. */
 static void format_session_identity(const struct listed_session *session,
-                        char identity[IDENTITY_SIZE])
+                                    char identity[IDENTITY_SIZE])
 {
     const cJSON *id = cJSON_GetArrayItem(session->ids, 0);
 
     if (id == NULL) {
         format_identity(identity, "ip", session->address);
     } else {
-        format_identity(identity, json_get_text(id, "scheme"), json_get_text(id, "id"));
+        format_identity(identity, json_get_text(id, "scheme"),
+                        json_get_text(id, "id"));
     }
 }
 
@@ -117,13 +119,15 @@ static void add_values(struct usage_row *row, const struct session_usage *use)
     }
 }
 
-static void record_row_connection(struct usage_sums *sums, struct usage_row *row,
-                      const struct listed_session *session)
+static void record_row_connection(struct usage_sums *sums,
+                                  struct usage_row *row,
+                                  const struct listed_session *session)
 {
     if (session != NULL) {
         sums->visits = mem_grow(sums->visits, &sums->visits_capacity,
                                 sums->visits_count + 1, sizeof(*sums->visits));
-        sums->visits[sums->visits_count++] = (struct usage_connection){row, session};
+        sums->visits[sums->visits_count++] =
+            (struct usage_connection){row, session};
     }
 }
 
@@ -169,7 +173,8 @@ static void add_fence(struct usage_sums *sums, struct slice name,
 
 /* Adds one line of a server's report. seconds is the length of the server's
  * sampling period. */
-static void add_report_line(struct usage_sums *sums, const cJSON *line, double seconds)
+static void add_report_line(struct usage_sums *sums, const cJSON *line,
+                            double seconds)
 {
     const char *name = json_get_text(line, "name");
     const char *session = json_get_text(line, "session");
@@ -289,20 +294,24 @@ void usage_add_all_connections(struct usage_sums *sums)
         const struct listed_session *session = &sums->sessions->items[i];
 
         if (session->server != NULL) {
-            add_session_usage(sums, (struct session_usage){.session_id = session->id});
+            add_session_usage(
+                sums, (struct session_usage){.session_id = session->id});
         }
     }
 }
 
-void usage_sums_count_and_sort(struct usage_sums *sums, enum usage_column column)
+void usage_sums_count_and_sort(struct usage_sums *sums,
+                               enum usage_column column)
 {
     struct usage_connection *visits = sums->visits;
 
     if (sums->visits_count > 0) {
-        qsort(visits, sums->visits_count, sizeof(*visits), compare_row_connections);
+        qsort(visits, sums->visits_count, sizeof(*visits),
+              compare_row_connections);
     }
     for (size_t i = 0; i < sums->visits_count; i++) {
-        if (i == 0 || compare_row_connections(&visits[i - 1], &visits[i]) != 0) {
+        if (i == 0 ||
+            compare_row_connections(&visits[i - 1], &visits[i]) != 0) {
             visits[i].row->values[USAGE_CONNECTIONS]++;
         }
     }

@@ -41,7 +41,8 @@ struct usage_sums {
     const struct session_list *sessions;
     struct usage_row *whole;
     struct usage_rows children, identities;
-    struct usage_connection *visits; /* Pairs of a row and a session that uses it. */
+    struct usage_connection
+        *visits; /* Pairs of a row and a session that uses it. */
     size_t visits_count, visits_capacity;
 };
 
@@ -66,6 +67,7 @@ void usage_add_report(struct usage_sums *sums, struct report *report);
 void usage_add_all_connections(struct usage_sums *sums);
 /* Counts the distinct connections of each row, and sorts the rows by column in
  * descending order. */
-void usage_sums_count_and_sort(struct usage_sums *sums, enum usage_column column);
+void usage_sums_count_and_sort(struct usage_sums *sums,
+                               enum usage_column column);
 
 #endif

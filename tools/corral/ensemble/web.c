@@ -51,7 +51,7 @@ struct ensembles {
 };
 
 static void discard_log_line(void *arg, enum corral_log_level level,
-                        const char *line)
+                             const char *line)
 {
     (void)arg;
     (void)level;
@@ -104,7 +104,7 @@ static void ensembles_finish(struct ensembles *ensembles)
 }
 
 static int serve_http(struct cli *cli, const struct http_settings *settings,
-                 const struct ensembles *ensembles)
+                      const struct ensembles *ensembles)
 {
     struct buf why = {0};
     struct gateway *gateway;
@@ -150,7 +150,7 @@ static int serve_http(struct cli *cli, const struct http_settings *settings,
 }
 
 int cli_serve_web(struct cli *cli, const char *listen, const char *names,
-            char *const *words, int given)
+                  char *const *words, int given)
 {
     size_t count = given == 0 ? 1 : (size_t)given;
     struct ensembles ensembles = {

@@ -10,6 +10,6 @@
  * http_settings. words holds "NAME=HOSTS" for each ensemble; if there are none,
  * cli->hosts is used. */
 int cli_serve_web(struct cli *cli, const char *listen, const char *names,
-            char *const *words, int given);
+                  char *const *words, int given);
 
 #endif

@@ -15,7 +15,8 @@
 
 #define INDENT "    "
 
-static void print_author(const struct cli *cli, const struct corral_entry *entry)
+static void print_author(const struct cli *cli,
+                         const struct corral_entry *entry)
 {
     if ((entry->flags & CORRAL_ENTRY_BY_SERVER) != 0) {
         (void)fputs("  by the leader, as it was no longer used", stdout);
@@ -45,10 +46,10 @@ void cli_print_change(const struct cli *cli, const struct corral_entry *entry)
     (void)printf("  0x%" PRIx64 "  ", (uint64_t)entry->zxid);
     (void)snprintf(kind, sizeof(kind), "%-9s", corral_entry_text(entry->kind));
     cli_print(cli,
-            removes                               ? CLI_RED
-            : entry->kind == CORRAL_ENTRY_CREATED ? CLI_GREEN
-                                                  : CLI_YELLOW,
-            kind);
+              removes                               ? CLI_RED
+              : entry->kind == CORRAL_ENTRY_CREATED ? CLI_GREEN
+                                                    : CLI_YELLOW,
+              kind);
     if (entry->kind == CORRAL_ENTRY_GAP) {
         (void)puts("this server does not know the changes up to here");
         return;
@@ -81,10 +82,10 @@ static void print_patch_line(void *arg, char sign, struct slice line)
                patch->label);
     cli_escape(&text, line, CLI_ESCAPE_LINE);
     cli_println(patch->cli,
-             sign == '-'   ? CLI_RED
-             : sign == '+' ? CLI_GREEN
-                           : CLI_DIM,
-             buf_text(&text));
+                sign == '-'   ? CLI_RED
+                : sign == '+' ? CLI_GREEN
+                              : CLI_DIM,
+                buf_text(&text));
     buf_finish(&text);
 }
 
@@ -104,7 +105,8 @@ static bool is_binary(struct slice data)
     return data.len > 0 && !utf8_is_text(data);
 }
 
-static void print_data_diff(const struct cli *cli, struct slice from, struct slice to)
+static void print_data_diff(const struct cli *cli, struct slice from,
+                            struct slice to)
 {
     struct patch patch = {.cli = cli, .label = ""};
     struct buf dumps[2] = {{0}, {0}};
@@ -114,7 +116,8 @@ static void print_data_diff(const struct cli *cli, struct slice from, struct sli
         cli_hex_dump(&dumps[1], to);
         from = buf_bytes(&dumps[0]);
         to = buf_bytes(&dumps[1]);
-    } else if (from.len > 0 && to.len > 0 && ends_with_newline(from) != ends_with_newline(to)) {
+    } else if (from.len > 0 && to.len > 0 &&
+               ends_with_newline(from) != ends_with_newline(to)) {
         patch.shown_end =
             ends_with_newline(from) ? from.ptr + from.len : to.ptr + to.len;
     }
@@ -123,8 +126,9 @@ static void print_data_diff(const struct cli *cli, struct slice from, struct sli
     buf_finish(&dumps[1]);
 }
 
-static void print_value_diff(const struct cli *cli, const struct corral_entry *from,
-                       const struct corral_entry *to)
+static void print_value_diff(const struct cli *cli,
+                             const struct corral_entry *from,
+                             const struct corral_entry *to)
 {
     const char *no_old = from == NULL ? NULL : cli_missing_value_reason(from);
     const char *no_new = to == NULL ? NULL : cli_missing_value_reason(to);
@@ -149,7 +153,7 @@ static void print_value_diff(const struct cli *cli, const struct corral_entry *f
  * of a znode that was created or deleted (other is NULL), because it carries no
  * information. */
 static void append_acl_lines(struct buf *text, const struct corral_entry *entry,
-                      const struct corral_entry *other)
+                             const struct corral_entry *other)
 {
     struct arena *arena;
     struct corral_acl_list acl;
@@ -171,8 +175,9 @@ static void append_acl_lines(struct buf *text, const struct corral_entry *entry,
     arena_destroy(arena);
 }
 
-static void print_acl_diff(const struct cli *cli, const struct corral_entry *from,
-                     const struct corral_entry *to, int differs)
+static void print_acl_diff(const struct cli *cli,
+                           const struct corral_entry *from,
+                           const struct corral_entry *to, int differs)
 {
     struct patch patch = {.cli = cli, .label = "(ACL) "};
     struct buf before = {0}, after = {0};
@@ -191,7 +196,7 @@ static void print_acl_diff(const struct cli *cli, const struct corral_entry *fro
 }
 
 void cli_print_patch(const struct cli *cli, const struct corral_entry *from,
-                   const struct corral_entry *to, int differs)
+                     const struct corral_entry *to, int differs)
 {
     int whole = CORRAL_DIFFERS_CREATED | CORRAL_DIFFERS_DELETED;
 

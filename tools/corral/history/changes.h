@@ -15,6 +15,6 @@ void cli_print_change(const struct cli *cli, const struct corral_entry *entry);
  * exist in that state. differs is a mask of enum corral_differs that selects
  * what to print. */
 void cli_print_patch(const struct cli *cli, const struct corral_entry *from,
-                   const struct corral_entry *to, int differs);
+                     const struct corral_entry *to, int differs);
 
 #endif

@@ -50,10 +50,10 @@ static void print_entry(const struct cli *cli, const struct corral_entry *entry)
 
     (void)printf("0x%" PRIx64 " ", (uint64_t)entry->zxid);
     cli_print(cli,
-            removes ? CLI_RED
-            : adds  ? CLI_GREEN
-                    : CLI_YELLOW,
-            corral_entry_text(entry->kind));
+              removes ? CLI_RED
+              : adds  ? CLI_GREEN
+                      : CLI_YELLOW,
+              corral_entry_text(entry->kind));
     (void)putchar(' ');
     cli_print_name(cli, entry->path);
     if (removes) {
@@ -73,7 +73,7 @@ static void print_entry(const struct cli *cli, const struct corral_entry *entry)
 }
 
 static void print_event(struct subscription *subscription,
-                      const struct corral_feed_event *event)
+                        const struct corral_feed_event *event)
 {
     const struct cli *cli = subscription->cli;
 
@@ -93,7 +93,8 @@ static void print_event(struct subscription *subscription,
                    subscription->was_stale ? "caught up" : "waits for changes");
     }
     if (event->id != NULL) {
-        (void)snprintf(subscription->id, sizeof(subscription->id), "%s", event->id);
+        (void)snprintf(subscription->id, sizeof(subscription->id), "%s",
+                       event->id);
     }
     if (event->id != NULL || event->entry != NULL) {
         subscription->at_id = event->id != NULL;
@@ -104,7 +105,8 @@ static void print_event(struct subscription *subscription,
 
 /* Resumes the subscription on a new client that the caller has opened. Returns
  * the exit status. */
-static int resume_subscription(struct subscription *subscription, struct corral *client)
+static int resume_subscription(struct subscription *subscription,
+                               struct corral *client)
 {
     struct corral_follower *ended = subscription->follower;
     int code;
@@ -130,7 +132,8 @@ static bool try_next_server(struct subscription *subscription)
     if (cli->shell || strchr(all, ',') == NULL) {
         return false;
     }
-    while (!connected && *subscription->untried != '\0' && !cli_interrupted(cli)) {
+    while (!connected && *subscription->untried != '\0' &&
+           !cli_interrupted(cli)) {
         const char *host = subscription->untried;
         size_t len = strcspn(host, ",");
         const char *chroot =
@@ -150,7 +153,7 @@ static bool try_next_server(struct subscription *subscription)
 }
 
 static int report_feed_error(struct subscription *subscription,
-                const struct corral_feed_event *end)
+                             const struct corral_feed_event *end)
 {
     const char *why =
         end->reason[0] != '\0' ? end->reason : corral_code_text(end->code);
@@ -168,14 +171,15 @@ static int report_feed_error(struct subscription *subscription,
                    end->code == CORRAL_HISTORY_UNKNOWN
                        ? "; read everything again, with --state and no --from"
                        : "");
-    return cli_fail_with_text(subscription->cli, end->code, text, subscription->path);
+    return cli_fail_with_text(subscription->cli, end->code, text,
+                              subscription->path);
 }
 
 /* Counts the event and returns true if the command should exit. The command
  * exits only at the end of a transaction, so that a later run can resume from
  * there. */
 static bool should_stop_after_event(struct subscription *subscription,
-                    const struct corral_feed_event *event)
+                                    const struct corral_feed_event *event)
 {
     if (event->entry != NULL && event->entry->kind != CORRAL_ENTRY_NODE) {
         subscription->left--;
@@ -191,7 +195,8 @@ static int print_events(struct subscription *subscription)
     int status = CLI_OK;
 
     while (status == CLI_OK && !cli_interrupted(cli)) {
-        if (corral_follow_next(subscription->follower, 0, &event) != CORRAL_OK) {
+        if (corral_follow_next(subscription->follower, 0, &event) !=
+            CORRAL_OK) {
             if (fflush(stdout) != 0) {
                 return CLI_FAILED;
             }
@@ -225,19 +230,19 @@ static int print_events(struct subscription *subscription)
 
 static int run_follow(struct cli *cli, const struct cli_args *args)
 {
-    struct subscription subscription = {.cli = cli,
-                                  .path =
-                                      args->count > 0 ? args->words[0] : "/",
-                                  .once = cli_has_opt(args, OPTION_ONCE),
-                                  .untried = cli->hosts,
-                                  .left = cli_opt_number(args, 'n', INT64_MAX)};
+    struct subscription subscription = {
+        .cli = cli,
+        .path = args->count > 0 ? args->words[0] : "/",
+        .once = cli_has_opt(args, OPTION_ONCE),
+        .untried = cli->hosts,
+        .left = cli_opt_number(args, 'n', INT64_MAX)};
     const char *from = cli_opt_value(args, OPTION_FROM);
     struct corral_follow_options options;
     struct corral *client;
     int status;
 
     if (feed_parse_start(from == NULL ? "now" : from, clock_wall_ms(),
-                             &options)) {
+                         &options)) {
         return cli_error_about(cli, CLI_USAGE,
                                "--from is the id of an event, a zxid (0x...), "
                                "a time, now or start",
@@ -248,10 +253,10 @@ static int run_follow(struct cli *cli, const struct cli_args *args)
         return status;
     }
     options.with_state = cli_has_opt(args, OPTION_STATE);
-    status = cli_fail(
-        cli,
-        corral_follow(client, subscription.path, &options, &subscription.follower),
-        "follow", subscription.path);
+    status = cli_fail(cli,
+                      corral_follow(client, subscription.path, &options,
+                                    &subscription.follower),
+                      "follow", subscription.path);
     if (status != CLI_OK) {
         return status;
     }
@@ -261,7 +266,8 @@ static int run_follow(struct cli *cli, const struct cli_args *args)
     corral_follow_stop(subscription.follower);
     if (fflush(stdout) == 0 && !cli->json && subscription.id[0] != '\0') {
         cli_notice(cli, "to go on%s: --from %s",
-                   subscription.at_id ? "" : " from before the last transaction",
+                   subscription.at_id ? ""
+                                      : " from before the last transaction",
                    subscription.id);
     }
     cli->signal = cli->shell ? 0 : cli->signal;

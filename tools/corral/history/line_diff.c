@@ -6,7 +6,8 @@
 
 #include "base/mem.h"
 
-#define CONTEXT_LINES 2 /* Unchanged context lines shown around each change. */
+#define CONTEXT_LINES 2 /* Unchanged context lines shown around each change. \
+                         */
 /* Maximum number of cells in the LCS table. If more are needed, all lines
  * between the common prefix and suffix are reported as changed. */
 #define TABLE_MAX ((size_t)4 << 20)
@@ -47,7 +48,7 @@ static struct text split_lines(struct slice bytes)
  * Returns NULL if the table would be too large. The caller must free the
  * result. */
 static uint16_t *build_lcs_table(const struct slice *a, size_t rows,
-                            const struct slice *b, size_t columns)
+                                 const struct slice *b, size_t columns)
 {
     size_t wide = columns + 1;
     uint16_t *common;
@@ -68,7 +69,7 @@ static uint16_t *build_lcs_table(const struct slice *a, size_t rows,
 }
 
 static void compute_edits(const struct text *a, const struct text *b,
-                    struct edits *edits)
+                          struct edits *edits)
 {
     size_t most = min_size(a->count, b->count), first = 0, last = 0, rows,
            columns;
@@ -85,7 +86,8 @@ static void compute_edits(const struct text *a, const struct text *b,
     rows = a->count - first - last;
     columns = b->count - first - last;
     if (rows > 0 && columns > 0) {
-        common = build_lcs_table(a->lines + first, rows, b->lines + first, columns);
+        common =
+            build_lcs_table(a->lines + first, rows, b->lines + first, columns);
     }
     for (size_t i = 0, j = 0; i < rows || j < columns;) {
         bool both = i < rows && j < columns && common != NULL;

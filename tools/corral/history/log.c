@@ -17,7 +17,8 @@
 #include "tools/corral/text.h"
 
 #define LINES_AT_TERMINAL 50
-#define PATH_CHECK_TIMEOUT_MS 5000 /* Timeout of the query in warn_if_path_unknown(). */
+#define PATH_CHECK_TIMEOUT_MS \
+    5000 /* Timeout of the query in warn_if_path_unknown(). */
 
 enum {
     OPTION_SINCE = CLI_OPTION_LAST,
@@ -47,7 +48,8 @@ static const struct cli_option log_options[] = {
 
 /* ---- log --forget -------------------------------------------------------- */
 
-static void print_redaction_reports(const struct cli *cli, const struct reports *reports)
+static void print_redaction_reports(const struct cli *cli,
+                                    const struct reports *reports)
 {
     int notes = 0;
 
@@ -68,11 +70,12 @@ static void print_redaction_reports(const struct cli *cli, const struct reports 
     }
     (void)puts(FORGET_BACKUPS);
     if (!forget_is_replicated(reports)) {
-        cli_println(cli, CLI_YELLOW,
-                 "warning: the redaction was not replicated, so servers that "
-                 "are added later may show the values. See "
-                 "history_forget_not_replicated in the servers' logs, and run "
-                 "the command again");
+        cli_println(
+            cli, CLI_YELLOW,
+            "warning: the redaction was not replicated, so servers that "
+            "are added later may show the values. See "
+            "history_forget_not_replicated in the servers' logs, and run "
+            "the command again");
     }
     if ((notes & FORGET_STILL_IN_TREE) != 0) {
         cli_println(
@@ -85,7 +88,8 @@ static void print_redaction_reports(const struct cli *cli, const struct reports 
 /* Warns if the path neither exists nor appears in the history. Servers accept a
  * redaction for any path, so a misspelled path would silently leave the secret
  * in place. */
-static void warn_if_path_unknown(struct cli *cli, const char *path, bool recursive)
+static void warn_if_path_unknown(struct cli *cli, const char *path,
+                                 bool recursive)
 {
     struct corral_history_options options = {
         .question = CORRAL_HISTORY_LOG,
@@ -207,8 +211,8 @@ static int read_log_options(struct cli *cli, const struct cli_args *args,
 static struct corral_page read_page(struct corral *client, void *arg)
 {
     struct log_listing *log = arg;
-    struct corral_page page =
-        cli_fetch_history_page(client, log->history.path, &log->options, &log->page);
+    struct corral_page page = cli_fetch_history_page(client, log->history.path,
+                                                     &log->options, &log->page);
 
     if (page.code == CORRAL_NO_AUTH && log->options.user != NULL) {
         page.reason =
@@ -219,7 +223,7 @@ static struct corral_page read_page(struct corral *client, void *arg)
 }
 
 static void print_entry_json(const struct corral_entry *entry, bool with_data,
-                           const struct corral_entry *before)
+                             const struct corral_entry *before)
 {
     struct json json = cli_json_begin(NULL, NULL);
 
@@ -233,8 +237,8 @@ static void print_entry_json(const struct corral_entry *entry, bool with_data,
 }
 
 static void print_entry_patch(const struct cli *cli,
-                            const struct corral_entry *entry,
-                            const struct corral_entry *before)
+                              const struct corral_entry *entry,
+                              const struct corral_entry *before)
 {
     int aspect =
         entry->kind == CORRAL_ENTRY_SET ? ENTRIES_ANY_DATA : ENTRIES_ANY_ACL;
@@ -244,19 +248,20 @@ static void print_entry_patch(const struct cli *cli,
         cli_print_patch(cli, entry, NULL, CORRAL_DIFFERS_DELETED);
     } else if (before != NULL) {
         cli_print_patch(cli, before, entry,
-                      entries_differ(before, entry) & aspect);
+                        entries_differ(before, entry) & aspect);
     } else if (entry->kind != CORRAL_ENTRY_GAP) {
         if (entry->kind != CORRAL_ENTRY_CREATED) {
             (void)puts("    (what it was before is not known)");
         }
         cli_print_patch(cli, NULL, entry,
-                      entry->kind == CORRAL_ENTRY_CREATED
-                          ? CORRAL_DIFFERS_CREATED
-                          : aspect);
+                        entry->kind == CORRAL_ENTRY_CREATED
+                            ? CORRAL_DIFFERS_CREATED
+                            : aspect);
     }
 }
 
-static void print_log_entry(struct log_listing *log, const struct corral_entry *entry)
+static void print_log_entry(struct log_listing *log,
+                            const struct corral_entry *entry)
 {
     bool patch = (log->options.flags & CORRAL_HISTORY_VALUES) != 0;
     const struct corral_entry *before = NULL;
@@ -269,8 +274,8 @@ static void print_log_entry(struct log_listing *log, const struct corral_entry *
             .moment = CORRAL_AT_ZXID,
             .at = entry->zxid - 1,
             .flags = CORRAL_HISTORY_VALUES};
-        struct corral_page page =
-            cli_fetch_history_page(log->history.client, entry->path, &options, &state);
+        struct corral_page page = cli_fetch_history_page(
+            log->history.client, entry->path, &options, &state);
 
         before = page.entries_count > 0 ? page.entries : NULL;
     }
@@ -327,7 +332,7 @@ static int print_log_pages(struct log_listing *log)
 }
 
 static void print_log_notices(const struct log_listing *log,
-                            const struct cli_args *args)
+                              const struct cli_args *args)
 {
     const struct cli *cli = log->cli;
 
@@ -373,9 +378,9 @@ static int run_log(struct cli *cli, const struct cli_args *args)
         status = cli_history_query(cli, &log.history);
     }
     if (status == CLI_OK) {
-        cli_report_resolved_zxid(cli,
-                          &(struct moment){log.options.moment, log.options.at},
-                          log.page->zxid, log.page->notes);
+        cli_report_resolved_zxid(
+            cli, &(struct moment){log.options.moment, log.options.at},
+            log.page->zxid, log.page->notes);
         status = print_log_pages(&log);
     }
     if (status == CLI_OK && !cli->json) {
@@ -422,16 +427,16 @@ static struct corral_page request_diff(struct corral *client, void *arg)
 }
 
 static void print_difference(const struct cli *cli,
-                           const struct corral_difference *item)
+                             const struct corral_difference *item)
 {
     int differs = item->differs;
 
     cli_print(cli, CLI_YELLOW,
-            (differs & CORRAL_DIFFERS_CREATED) != 0      ? "created   "
-            : (differs & CORRAL_DIFFERS_DELETED) != 0    ? "deleted   "
-            : (differs & CORRAL_DIFFERS_REPLACED) != 0   ? "replaced  "
-            : (differs & CORRAL_DIFFERS_UNREADABLE) != 0 ? "unknown   "
-                                                         : "changed   ");
+              (differs & CORRAL_DIFFERS_CREATED) != 0      ? "created   "
+              : (differs & CORRAL_DIFFERS_DELETED) != 0    ? "deleted   "
+              : (differs & CORRAL_DIFFERS_REPLACED) != 0   ? "replaced  "
+              : (differs & CORRAL_DIFFERS_UNREADABLE) != 0 ? "unknown   "
+                                                           : "changed   ");
     cli_print_name(cli, item->path);
     (void)puts((differs & CORRAL_DIFFERS_UNREADABLE) != 0
                    ? "  (you may not read it)"

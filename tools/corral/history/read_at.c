@@ -17,7 +17,7 @@
 /* ---- points in time ------------------------------------------------------ */
 
 int cli_parse_time_option(struct cli *cli, const struct cli_args *args, int id,
-                      struct moment *moment)
+                          struct moment *moment)
 {
     const char *text = cli_opt_value(args, id);
     const char *wrong =
@@ -27,8 +27,9 @@ int cli_parse_time_option(struct cli *cli, const struct cli_args *args, int id,
                          : cli_error_about(cli, CLI_USAGE, wrong, text);
 }
 
-void cli_report_resolved_zxid(const struct cli *cli, const struct moment *moment,
-                       int64_t zxid, int notes)
+void cli_report_resolved_zxid(const struct cli *cli,
+                              const struct moment *moment, int64_t zxid,
+                              int notes)
 {
     char time[40];
 
@@ -53,9 +54,10 @@ void cli_report_resolved_zxid(const struct cli *cli, const struct moment *moment
 
 /* ---- servers ------------------------------------------------------------- */
 
-struct corral_page cli_fetch_history_page(struct corral *client, const char *path,
-                                const struct corral_history_options *options,
-                                struct corral_page **page)
+struct corral_page
+cli_fetch_history_page(struct corral *client, const char *path,
+                       const struct corral_history_options *options,
+                       struct corral_page **page)
 {
     /* Free the previous page only after the call, because options may point
      * into it. */
@@ -75,7 +77,8 @@ static bool should_try_other_servers(int code)
 
 /* Appends the zxid ranges that a server's history covers, merging adjacent
  * chapters (history segments) into one range. */
-static void append_history_ranges(struct buf *text, const struct corral_page *page)
+static void append_history_ranges(struct buf *text,
+                                  const struct corral_page *page)
 {
     const struct corral_chapter *chapters = page->chapters;
     char time[40];
@@ -96,8 +99,9 @@ static void append_history_ranges(struct buf *text, const struct corral_page *pa
 
 /* Appends the address of a server that could not answer the query, followed by
  * the ranges that its history covers or by its error. */
-static void append_server_coverage(struct buf *text, const struct cli_history *history,
-                      const struct corral_page *refusal)
+static void append_server_coverage(struct buf *text,
+                                   const struct cli_history *history,
+                                   const struct corral_page *refusal)
 {
     static const struct corral_history_options chapters = {
         .question = CORRAL_HISTORY_CHAPTERS};
@@ -107,7 +111,8 @@ static void append_server_coverage(struct buf *text, const struct cli_history *h
     corral_server(history->client, server, sizeof(server));
     buf_printf(text, "%s%s ", text->len == 0 ? "" : "; ", server);
     if (page.code == CORRAL_HISTORY_UNKNOWN && page.chapters_count == 0) {
-        page = cli_fetch_history_page(history->client, history->path, &chapters, &asked);
+        page = cli_fetch_history_page(history->client, history->path, &chapters,
+                                      &asked);
     }
     if (page.code == CORRAL_OK || page.code == CORRAL_HISTORY_UNKNOWN) {
         append_history_ranges(text, &page);
@@ -122,7 +127,7 @@ static void append_server_coverage(struct buf *text, const struct cli_history *h
 /* Syncs with the leader and runs the query on the given client. A sync error is
  * ignored, because the query fails with the same error if it matters. */
 static struct corral_page query_server(struct cli_history *history,
-                                     struct corral *client)
+                                       struct corral *client)
 {
     history->client = client;
     (void)corral_sync_wait(client, "/");
@@ -134,8 +139,8 @@ static struct corral_page query_server(struct cli_history *history,
  * with the code that best describes all failures. Appends a description of each
  * failure to reach. */
 static struct corral_page query_other_servers(struct cli *cli,
-                                     struct cli_history *history, int code,
-                                     struct buf *reach)
+                                              struct cli_history *history,
+                                              int code, struct buf *reach)
 {
     struct corral_page page = {.code = code, .reason = ""};
     struct servers servers = {0};
@@ -180,8 +185,9 @@ static struct corral_page query_other_servers(struct cli *cli,
     return page;
 }
 
-int cli_history_report_error(const struct cli *cli, const struct cli_history *history,
-                     const struct corral_page *page)
+int cli_history_report_error(const struct cli *cli,
+                             const struct cli_history *history,
+                             const struct corral_page *page)
 {
     const char *reason = page->reason;
     char *text;
@@ -240,7 +246,8 @@ void cli_history_finish(struct cli_history *history)
 
 /* ---- --at ---------------------------------------------------------------- */
 
-static struct corral_history_options state_query_options(const struct cli_read_at *past)
+static struct corral_history_options
+state_query_options(const struct cli_read_at *past)
 {
     return (struct corral_history_options){.question = CORRAL_HISTORY_STATE,
                                            .moment = CORRAL_AT_ZXID,
@@ -256,16 +263,16 @@ static struct corral_page read_node(struct corral *client, void *arg)
     struct cli_read_at *past = arg;
     struct corral_history_options options =
         entries_zxid_query(past->moment.kind, past->moment.at);
-    struct corral_page page =
-        cli_fetch_history_page(client, past->history.path, &options, &past->page);
+    struct corral_page page = cli_fetch_history_page(client, past->history.path,
+                                                     &options, &past->page);
 
     if (page.code == CORRAL_OK) {
         past->zxid = entries_zxid_from_page(past->moment.kind, &page);
         past->notes = page.notes;
         options = state_query_options(past);
         do {
-            page =
-                cli_fetch_history_page(client, past->history.path, &options, &past->page);
+            page = cli_fetch_history_page(client, past->history.path, &options,
+                                          &past->page);
             options.next = page.next;
         } while (page.entries_count == 0 && page.next != NULL);
         past->node = page.entries_count > 0 ? page.entries : NULL;
@@ -275,15 +282,15 @@ static struct corral_page read_node(struct corral *client, void *arg)
 }
 
 int cli_read_at_open(struct cli *cli, const struct cli_args *args,
-                  const char *path, struct cli_read_at *past)
+                     const char *path, struct cli_read_at *past)
 {
     char text[80];
     int status;
 
     *past = (struct cli_read_at){.history = {.what = args->name,
-                                          .path = path,
-                                          .attempt = read_node,
-                                          .arg = past}};
+                                             .path = path,
+                                             .attempt = read_node,
+                                             .arg = past}};
     if (cli_has_opt(args, 'w')) {
         return cli_error(cli, CLI_USAGE, "%s: -w not with --at", args->name);
     }
@@ -304,7 +311,7 @@ int cli_read_at_open(struct cli *cli, const struct cli_args *args,
 }
 
 int cli_read_at_walk(struct cli *cli, const struct cli_read_at *past,
-                  const struct cli_read_at_walk *walk)
+                     const struct cli_read_at_walk *walk)
 {
     struct corral_history_options options = state_query_options(past);
     struct corral_page *kept = NULL, page;
@@ -314,8 +321,8 @@ int cli_read_at_walk(struct cli *cli, const struct cli_read_at *past,
     options.flags = walk->flags;
     options.cluster = past->page->cluster;
     do {
-        page = cli_fetch_history_page(past->history.client, past->history.path, &options,
-                            &kept);
+        page = cli_fetch_history_page(past->history.client, past->history.path,
+                                      &options, &kept);
         for (size_t i = 0; i < page.entries_count; i++) {
             if (!cli_path_is_within(page.entries[i].path, past->history.path)) {
                 page = (struct corral_page){
@@ -327,8 +334,9 @@ int cli_read_at_walk(struct cli *cli, const struct cli_read_at *past,
         }
         options.next = page.next;
     } while (page.next != NULL && !cli_interrupted(cli));
-    status = page.next != NULL ? cli_signal_exit_status(cli, cli->signal)
-                               : cli_history_report_error(cli, &past->history, &page);
+    status = page.next != NULL
+                 ? cli_signal_exit_status(cli, cli->signal)
+                 : cli_history_report_error(cli, &past->history, &page);
     corral_page_free(kept);
     return status;
 }

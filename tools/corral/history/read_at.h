@@ -18,11 +18,12 @@
 /* Parses the option id as a point in time, which defaults to the present.
  * Returns CLI_OK, or CLI_USAGE after reporting an error. */
 int cli_parse_time_option(struct cli *cli, const struct cli_args *args, int id,
-                      struct moment *moment);
+                          struct moment *moment);
 /* Prints to stderr the zxid to which a point in time was resolved, unless that
  * is obvious. notes holds the flags from the server's reply. */
-void cli_report_resolved_zxid(const struct cli *cli, const struct moment *moment,
-                       int64_t zxid, int notes);
+void cli_report_resolved_zxid(const struct cli *cli,
+                              const struct moment *moment, int64_t zxid,
+                              int notes);
 
 /* A history query that can be retried on other servers. The caller sets what,
  * path, attempt and arg. */
@@ -42,15 +43,17 @@ struct cli_history {
 int cli_history_query(struct cli *cli, struct cli_history *history);
 /* Reports the error in page, if any, such as a failure to fetch a subsequent
  * page. Returns the exit status. */
-int cli_history_report_error(const struct cli *cli, const struct cli_history *history,
-                     const struct corral_page *page);
+int cli_history_report_error(const struct cli *cli,
+                             const struct cli_history *history,
+                             const struct corral_page *page);
 void cli_history_finish(struct cli_history *history);
 /* Fetches a page with corral_history_wait(), stores it in *page and frees the
  * previous *page. Returns a shallow copy that is valid as long as *page, or an
  * empty page with the error code if the call produced none. */
-struct corral_page cli_fetch_history_page(struct corral *client, const char *path,
-                                const struct corral_history_options *options,
-                                struct corral_page **page);
+struct corral_page
+cli_fetch_history_page(struct corral *client, const char *path,
+                       const struct corral_history_options *options,
+                       struct corral_page **page);
 
 /* A znode as it was at the point in time given by --at. */
 struct cli_read_at {
@@ -66,7 +69,7 @@ struct cli_read_at {
  * the exit status. The caller must call cli_read_at_finish() even after an
  * error. */
 int cli_read_at_open(struct cli *cli, const struct cli_args *args,
-                  const char *path, struct cli_read_at *past);
+                     const char *path, struct cli_read_at *past);
 /* Parameters of cli_read_at_walk(), which visits the historical znode and its
  * descendants down to depth, parents first, and returns the exit status. flags
  * is a mask of enum corral_history_flag. */
@@ -76,9 +79,9 @@ struct cli_read_at_walk {
     void *arg;
 };
 int cli_read_at_walk(struct cli *cli, const struct cli_read_at *past,
-                  const struct cli_read_at_walk *walk);
-/* cli_read_at_add_json() adds the fields "zxid" and "clock_went_back" to json. It does
- * nothing if past is NULL. */
+                     const struct cli_read_at_walk *walk);
+/* cli_read_at_add_json() adds the fields "zxid" and "clock_went_back" to json.
+ * It does nothing if past is NULL. */
 struct json;
 void cli_read_at_add_json(const struct cli_read_at *past, struct json *json);
 void cli_read_at_finish(struct cli_read_at *past);

@@ -81,7 +81,8 @@ static void print_restored_value_summary(const struct corral_entry *then)
     }
 }
 
-static void print_plan_step(const struct plan_job *job, const struct corral_step *step)
+static void print_plan_step(const struct plan_job *job,
+                            const struct corral_step *step)
 {
     static const enum cli_color colors[] = {CLI_GREEN, CLI_YELLOW, CLI_RED,
                                             CLI_YELLOW, CLI_BLUE};
@@ -101,10 +102,13 @@ static void print_plan_step(const struct plan_job *job, const struct corral_step
     (void)putchar('\n');
     if (step->action == CORRAL_STEP_SET_ACL) {
         cli_print_patch(cli, step->now, step->then,
-                      entries_differ(step->now, step->then) & ENTRIES_ANY_ACL);
-    } else if (step->action != CORRAL_STEP_STAYS && cli_has_opt(job->args, 'p')) {
+                        entries_differ(step->now, step->then) &
+                            ENTRIES_ANY_ACL);
+    } else if (step->action != CORRAL_STEP_STAYS &&
+               cli_has_opt(job->args, 'p')) {
         cli_print_patch(cli, step->now, step->then,
-                      entries_differ(step->now, step->then) & ~ENTRIES_ANY_ACL);
+                        entries_differ(step->now, step->then) &
+                            ~ENTRIES_ANY_ACL);
     }
 }
 
@@ -119,7 +123,8 @@ static size_t count_steps(const struct corral_plan *plan,
     return count;
 }
 
-static size_t count_unchanged_steps(const struct corral_plan *plan, enum corral_why why)
+static size_t count_unchanged_steps(const struct corral_plan *plan,
+                                    enum corral_why why)
 {
     size_t count = 0;
 
@@ -362,8 +367,8 @@ static int show_and_apply(struct plan_job *job)
     const struct corral_plan *plan = job->plan;
     struct cli *cli = job->cli;
     bool dry = cli_has_opt(job->args, OPTION_DRY_RUN);
-    bool at_once = cli_has_opt(job->args, 'y') && !dry && plan->code == CORRAL_OK &&
-                   plan->changes > 0;
+    bool at_once = cli_has_opt(job->args, 'y') && !dry &&
+                   plan->code == CORRAL_OK && plan->changes > 0;
     int status;
 
     if (job->options.kind != CORRAL_PLAN_UNDO) {
@@ -450,7 +455,8 @@ static int run_revert(struct cli *cli, const struct cli_args *args)
             .kind = deleted ? CORRAL_PLAN_UNDELETE : CORRAL_PLAN_REVERT,
             .moment = moment.kind,
             .at = moment.at,
-            .depth = deleted || cli_has_opt(args, 'R') ? CORRAL_ALL_DEPTHS : 0});
+            .depth =
+                deleted || cli_has_opt(args, 'R') ? CORRAL_ALL_DEPTHS : 0});
 }
 
 const struct cli_command cli_revert_commands[] = {

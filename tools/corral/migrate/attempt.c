@@ -16,8 +16,8 @@
 #define DONE_MS 60000
 #define STRAGGLER_WAIT_MS 1000
 
-void migration_print(const struct migration *migration, enum cli_color color, const char *format,
-              ...)
+void migration_print(const struct migration *migration, enum cli_color color,
+                     const char *format, ...)
 {
     char line[1024];
     va_list args;
@@ -36,13 +36,15 @@ void migration_print(const struct migration *migration, enum cli_color color, co
 
 /* ---- Server states ---- */
 
-bool migration_has_joined(const struct migration_server *server, uint64_t wanted)
+bool migration_has_joined(const struct migration_server *server,
+                          uint64_t wanted)
 {
     (void)wanted;
     return server->answered && strcmp(server->stage, "moved") == 0;
 }
 
-bool migration_is_following(const struct migration_server *server, uint64_t wanted)
+bool migration_is_following(const struct migration_server *server,
+                            uint64_t wanted)
 {
     (void)wanted;
     return server->answered && !migration_has_joined(server, 0) &&
@@ -50,13 +52,15 @@ bool migration_is_following(const struct migration_server *server, uint64_t want
            strcmp(server->stage, "none") != 0;
 }
 
-bool migration_is_in_attempt(const struct migration_server *server, uint64_t attempt)
+bool migration_is_in_attempt(const struct migration_server *server,
+                             uint64_t attempt)
 {
     return migration_is_following(server, 0) && server->attempt == attempt;
 }
 
-size_t migration_count_voters(const struct migration *migration, bool accepted_only, server_predicate_fn *predicate,
-                  uint64_t wanted)
+size_t migration_count_voters(const struct migration *migration,
+                              bool accepted_only,
+                              server_predicate_fn *predicate, uint64_t wanted)
 {
     size_t count = 0;
 
@@ -64,7 +68,8 @@ size_t migration_count_voters(const struct migration *migration, bool accepted_o
         const struct migration_server *server = &migration->servers[i];
 
         count += !server->observer && (!accepted_only || server->accepted) &&
-                 (predicate == NULL || (server->answered && predicate(server, wanted)));
+                 (predicate == NULL ||
+                  (server->answered && predicate(server, wanted)));
     }
     return count;
 }
@@ -81,7 +86,8 @@ bool migration_is_quorum(const struct migration *migration, size_t count)
     return voters > 0 && (int64_t)count * 2 > voters;
 }
 
-bool migration_wait_for_quorum(struct migration *migration, server_predicate_fn *predicate, uint64_t wanted)
+bool migration_wait_for_quorum(struct migration *migration,
+                               server_predicate_fn *predicate, uint64_t wanted)
 {
     int64_t began_ms = migration_sleep(0), quorum_ms = 0;
 
@@ -107,7 +113,8 @@ bool migration_wait_for_quorum(struct migration *migration, server_predicate_fn 
 
 /* ---- The ensemble that replaces ZooKeeper ---- */
 
-static size_t count_voters_in_cluster(const struct migration *migration, const char *cluster)
+static size_t count_voters_in_cluster(const struct migration *migration,
+                                      const char *cluster)
 {
     size_t count = 0;
 
@@ -120,7 +127,8 @@ static size_t count_voters_in_cluster(const struct migration *migration, const c
     return count;
 }
 
-const struct migration_server *migration_find_joined(const struct migration *migration)
+const struct migration_server *
+migration_find_joined(const struct migration *migration)
 {
     const struct migration_server *best = NULL;
 
@@ -144,7 +152,8 @@ bool migration_has_taken_over(const struct migration *migration)
 
     return joined != NULL &&
            (joined->serving ||
-            migration_is_quorum(migration, count_voters_in_cluster(migration, joined->cluster)));
+            migration_is_quorum(migration, count_voters_in_cluster(
+                                               migration, joined->cluster)));
 }
 
 /* ---- Starting a new attempt ---- */
@@ -152,23 +161,28 @@ bool migration_has_taken_over(const struct migration *migration)
 /* Tells servers to enter the given attempt. If joined is false, sends "abort"
  * to the servers that follow ZooKeeper. If it is true, sends "leave" to the
  * servers that have joined a Corral ensemble. */
-static void send_new_attempt(struct migration *migration, uint32_t attempt, bool joined)
+static void send_new_attempt(struct migration *migration, uint32_t attempt,
+                             bool joined)
 {
     char command[64];
 
     for (size_t i = 0; i < migration->servers_count; i++) {
         struct migration_server *server = &migration->servers[i];
 
-        if (joined ? !migration_has_joined(server, 0) : !migration_is_following(server, 0)) {
-            server->accepted = joined && migration_is_in_attempt(server, attempt);
+        if (joined ? !migration_has_joined(server, 0)
+                   : !migration_is_following(server, 0)) {
+            server->accepted =
+                joined && migration_is_in_attempt(server, attempt);
             continue;
         }
         (void)snprintf(command, sizeof(command),
                        joined ? "leave %" PRIx32 " %s" : "abort %" PRIx32,
                        attempt, server->cluster);
-        server->accepted = migration_send_command(migration, server, slice_from_text(command));
+        server->accepted =
+            migration_send_command(migration, server, slice_from_text(command));
         if (!server->accepted) {
-            migration_print(migration, CLI_RED, "  %s: %s", server->address, server->why);
+            migration_print(migration, CLI_RED, "  %s: %s", server->address,
+                            server->why);
         }
     }
 }
@@ -183,8 +197,9 @@ static bool all_lack_abort_support(const struct migration *migration)
             return false;
         }
     }
-    return (int64_t)migration_count_voters(migration, false, migration_is_following, 0) ==
-           migration->servers[0].voters;
+    return (int64_t)migration_count_voters(migration, false,
+                                           migration_is_following,
+                                           0) == migration->servers[0].voters;
 }
 
 bool migration_begin_attempt(struct migration *migration)
@@ -193,7 +208,9 @@ bool migration_begin_attempt(struct migration *migration)
 
     migration_poll_servers(migration);
     if (migration_has_taken_over(migration) ||
-        !migration_is_quorum(migration, migration_count_voters(migration, false, migration_is_following, 0))) {
+        !migration_is_quorum(
+            migration, migration_count_voters(migration, false,
+                                              migration_is_following, 0))) {
         return false;
     }
     CHECK(getrandom(&attempt, sizeof(attempt), 0) == sizeof(attempt));
@@ -203,25 +220,29 @@ bool migration_begin_attempt(struct migration *migration)
     if (all_lack_abort_support(migration)) {
         return true;
     }
-    if (!migration_is_quorum(migration, migration_count_voters(migration, true, NULL, 0)) ||
-        !migration_wait_for_quorum(migration, migration_is_in_attempt, attempt)) {
+    if (!migration_is_quorum(
+            migration, migration_count_voters(migration, true, NULL, 0)) ||
+        !migration_wait_for_quorum(migration, migration_is_in_attempt,
+                                   attempt)) {
         return false;
     }
     /* No ensemble of an earlier attempt can reach a majority now, so its
      * servers can safely leave it. */
     if (migration_find_joined(migration) != NULL) {
         send_new_attempt(migration, attempt, true);
-        (void)migration_wait_for_quorum(migration, migration_is_in_attempt, attempt);
+        (void)migration_wait_for_quorum(migration, migration_is_in_attempt,
+                                        attempt);
     }
     for (size_t i = 0; i < migration->servers_count; i++) {
         const struct migration_server *server = &migration->servers[i];
 
         if (!server->answered || !migration_is_in_attempt(server, attempt)) {
-            migration_print(migration, CLI_YELLOW,
-                     "%s could not be told (%s). It serves nobody without the "
-                     "others: run this command again when it is back.",
-                     server->address,
-                     server->why[0] != '\0' ? server->why : server->stage);
+            migration_print(
+                migration, CLI_YELLOW,
+                "%s could not be told (%s). It serves nobody without the "
+                "others: run this command again when it is back.",
+                server->address,
+                server->why[0] != '\0' ? server->why : server->stage);
         }
     }
     return true;

@@ -28,8 +28,9 @@
 /* ---- Running scripts ---- */
 
 /* Appends text to out, with the placeholders {host} and {id} replaced. */
-static void expand_placeholders(const char *text, const struct zookeeper_host *host,
-                    struct buf *out)
+static void expand_placeholders(const char *text,
+                                const struct zookeeper_host *host,
+                                struct buf *out)
 {
     while (*text != '\0') {
         if (strncmp(text, "{host}", 6) == 0) {
@@ -164,11 +165,14 @@ static const char is_away[] = "is_away() {\n"
  * they are read from the server's zoo.cfg. Otherwise, both refer to the local
  * copy. */
 static void append_directory_variables(const struct migration *migration,
-                            const struct zookeeper_host *host, struct buf *script)
+                                       const struct zookeeper_host *host,
+                                       struct buf *script)
 {
     struct buf path = {0};
 
-    expand_placeholders(migration->run != NULL ? migration->config : migration->copies, host, &path);
+    expand_placeholders(migration->run != NULL ? migration->config
+                                               : migration->copies,
+                        host, &path);
     buf_append_text(script, migration->run != NULL ? "C=" : "D=");
     append_shell_quoted(buf_bytes(&path), script);
     buf_append_text(script, "\n");
@@ -191,8 +195,9 @@ static void append_directory_variables(const struct migration *migration,
 
 /* Runs the script in body for a host, and frees body. output may be NULL to
  * discard the output. Returns true on success. */
-static bool run_script(const struct migration *migration, struct zookeeper_host *host,
-                       struct buf *body, struct buf *output)
+static bool run_script(const struct migration *migration,
+                       struct zookeeper_host *host, struct buf *body,
+                       struct buf *output)
 {
     struct buf command = {0}, script = {0}, unread = {0};
     bool done;
@@ -200,7 +205,8 @@ static bool run_script(const struct migration *migration, struct zookeeper_host 
     append_directory_variables(migration, host, &script);
     buf_append_text(&script, is_away);
     buf_append(&script, buf_bytes(body));
-    expand_placeholders(migration->run != NULL ? migration->run : "sh", host, &command);
+    expand_placeholders(migration->run != NULL ? migration->run : "sh", host,
+                        &command);
     done = run_shell(host, buf_text(&command), buf_bytes(&script),
                      output == NULL ? &unread : output);
     buf_finish(&command);
@@ -255,8 +261,9 @@ bool migration_host_is_down(const struct zookeeper_host *host, int timeout_ms)
  * with redirected input and output, so that it cannot consume or terminate the
  * rest of the script, and so that daemons that it starts do not keep the output
  * pipe open. */
-static void append_operator_command(const char *command, const struct zookeeper_host *host,
-                        struct buf *script)
+static void append_operator_command(const char *command,
+                                    const struct zookeeper_host *host,
+                                    struct buf *script)
 {
     buf_append_text(script, "(\n");
     expand_placeholders(command, host, script);
@@ -294,7 +301,8 @@ static void stop_zookeeper_server(struct migration *migration, size_t index)
 
 void migration_stop_zookeeper(struct migration *migration)
 {
-    migration_run_parallel(migration, migration->hosts_count, stop_zookeeper_server);
+    migration_run_parallel(migration, migration->hosts_count,
+                           stop_zookeeper_server);
 }
 
 /* Restores the myid file of one ZooKeeper server and starts the server. */
@@ -324,7 +332,8 @@ static void restart_zookeeper_server(struct migration *migration, size_t index)
 
 void migration_restart_zookeeper(struct migration *migration)
 {
-    migration_run_parallel(migration, migration->hosts_count, restart_zookeeper_server);
+    migration_run_parallel(migration, migration->hosts_count,
+                           restart_zookeeper_server);
 }
 
 static void read_host_logs(struct migration *migration, size_t index)
@@ -337,9 +346,10 @@ static void read_host_logs(struct migration *migration, size_t index)
         buf_clear(&output);
         migration_log_build_script(&host->log, &script);
         host->reached = run_script(migration, host, &script, &output);
-        err = host->reached ? migration_log_parse_output(&host->log, migration->known,
-                                            buf_bytes(&output), host->why)
-                            : ERR_IO;
+        err = host->reached
+                  ? migration_log_parse_output(&host->log, migration->known,
+                                               buf_bytes(&output), host->why)
+                  : ERR_IO;
     }
     host->reached = err == ERR_NOT_FOUND;
     buf_finish(&output);

@@ -73,8 +73,9 @@ static zxid_t first_zxid(const char *file)
 /* Considers one file name from an unsorted listing, and updates start and next.
  * start is the last log that begins at or before the first needed zxid, or the
  * oldest log if there is none. next is the log that follows the current one. */
-static void update_log_candidates(const struct zookeeper_log *log, zxid_t known, const char *name,
-                   char start[NAME_SIZE], char next[NAME_SIZE])
+static void update_log_candidates(const struct zookeeper_log *log, zxid_t known,
+                                  const char *name, char start[NAME_SIZE],
+                                  char next[NAME_SIZE])
 {
     zxid_t first = first_zxid(name);
     bool fits = first <= known + 1;
@@ -113,7 +114,8 @@ static int inflate_all(struct slice packed, struct buf *bytes)
 
 /* Records the transaction's zxid, and saves the transaction if it is newer than
  * known. */
-static void record_transaction(struct zookeeper_log *log, zxid_t known, struct slice txn)
+static void record_transaction(struct zookeeper_log *log, zxid_t known,
+                               struct slice txn)
 {
     zxid_t zxid = txn.len < ZXID_AT + 8 ? 0 : bytes_load64(txn.ptr + ZXID_AT);
 
@@ -129,8 +131,8 @@ static void record_transaction(struct zookeeper_log *log, zxid_t known, struct s
 /* Parses the transactions in one chunk and advances the file offset. Sets *more
  * if the data may continue after this chunk. Transactions that a running server
  * appends in the meantime are left for a later read. */
-static int parse_log_chunk(struct zookeeper_log *log, zxid_t known, struct slice bytes,
-                      bool *more, char why[256])
+static int parse_log_chunk(struct zookeeper_log *log, zxid_t known,
+                           struct slice bytes, bool *more, char why[256])
 {
     static const uint8_t header[HEADER_SIZE] = {'Z', 'K', 'L', 'G', 0, 0, 0, 2};
     size_t before = log->offset > 0 ? HEADER_SIZE : 0;
@@ -172,8 +174,8 @@ static bool is_chunk_complete(const struct zookeeper_log *log, size_t got)
            (got >= log->chunk_size || got >= log->size - log->offset);
 }
 
-static int decode_log_chunk(struct zookeeper_log *log, zxid_t known, struct slice text,
-                     bool *more, char why[256])
+static int decode_log_chunk(struct zookeeper_log *log, zxid_t known,
+                            struct slice text, bool *more, char why[256])
 {
     struct buf packed = {0}, bytes = {0};
     int err = ERR_MALFORMED;
@@ -205,8 +207,8 @@ static bool next_line(struct slice *text, struct slice *line)
     return true;
 }
 
-int migration_log_parse_output(struct zookeeper_log *log, zxid_t known, struct slice printed,
-                  char why[256])
+int migration_log_parse_output(struct zookeeper_log *log, zxid_t known,
+                               struct slice printed, char why[256])
 {
     char start[NAME_SIZE] = "", next[NAME_SIZE] = "", word[64];
     struct slice line;
@@ -220,7 +222,8 @@ int migration_log_parse_output(struct zookeeper_log *log, zxid_t known, struct s
             log->epoch = (uint32_t)strtoul(word + 6, NULL, 10);
         } else if (strncmp(word, "size ", 5) == 0) {
             log->size = strtoull(word + 5, NULL, 10);
-        } else if (strncmp(word, "log ", 4) == 0 && is_log_file_name(word + 4)) {
+        } else if (strncmp(word, "log ", 4) == 0 &&
+                   is_log_file_name(word + 4)) {
             update_log_candidates(log, known, word + 4, start, next);
         }
     }
@@ -234,7 +237,8 @@ int migration_log_parse_output(struct zookeeper_log *log, zxid_t known, struct s
         err = decode_log_chunk(log, known, printed, &more, why);
     }
     if (err != 0 || more) {
-        log->chunk_size = log->chunk_size * 4 < CHUNK_MAX ? log->chunk_size * 4 : CHUNK_MAX;
+        log->chunk_size =
+            log->chunk_size * 4 < CHUNK_MAX ? log->chunk_size * 4 : CHUNK_MAX;
         return err;
     }
     log->chunk_size = 0;

@@ -32,17 +32,20 @@
  * disabled. */
 enum host_condition { REACHED, DISABLED };
 
-static bool host_meets_condition(const struct zookeeper_host *host, enum host_condition what)
+static bool host_meets_condition(const struct zookeeper_host *host,
+                                 enum host_condition what)
 {
     return what == REACHED ? host->reached : host->disabled && host->stopped;
 }
 
-static size_t count_hosts(const struct migration *migration, enum host_condition what)
+static size_t count_hosts(const struct migration *migration,
+                          enum host_condition what)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < migration->hosts_count; i++) {
-        count += !migration->hosts[i].observer && host_meets_condition(&migration->hosts[i], what);
+        count += !migration->hosts[i].observer &&
+                 host_meets_condition(&migration->hosts[i], what);
     }
     return count;
 }
@@ -57,20 +60,22 @@ static size_t count_voters(const struct migration *migration)
     return count;
 }
 
-static bool is_host_majority(const struct migration *migration, enum host_condition what)
+static bool is_host_majority(const struct migration *migration,
+                             enum host_condition what)
 {
     return count_hosts(migration, what) * 2 > count_voters(migration);
 }
 
-static void print_failed_hosts(const struct migration *migration, enum host_condition what)
+static void print_failed_hosts(const struct migration *migration,
+                               enum host_condition what)
 {
     for (size_t i = 0; i < migration->hosts_count; i++) {
         const struct zookeeper_host *host = &migration->hosts[i];
 
         if (!host_meets_condition(host, what)) {
-            migration_print(migration, CLI_RED, "  server %" PRId64 " on %s: %s", host->id,
-                     host->name,
-                     host->why[0] != '\0' ? host->why : "out of reach");
+            migration_print(
+                migration, CLI_RED, "  server %" PRId64 " on %s: %s", host->id,
+                host->name, host->why[0] != '\0' ? host->why : "out of reach");
         }
     }
 }
@@ -116,7 +121,8 @@ static int stop_zookeeper_remotely(struct migration *migration)
                          "--run reaches no majority of ZooKeeper's servers; "
                          "nothing was changed");
     }
-    migration_print(migration, CLI_PLAIN, "Reading ZooKeeper's logs while it runs ...");
+    migration_print(migration, CLI_PLAIN,
+                    "Reading ZooKeeper's logs while it runs ...");
     migration_read_logs(migration);
     if (!is_host_majority(migration, REACHED)) {
         print_failed_hosts(migration, REACHED);
@@ -129,13 +135,15 @@ static int stop_zookeeper_remotely(struct migration *migration)
     migration_stop_zookeeper(migration);
     if (!is_host_majority(migration, DISABLED)) {
         print_failed_hosts(migration, DISABLED);
-        return roll_back(migration, "no majority of ZooKeeper's servers has stopped");
+        return roll_back(migration,
+                         "no majority of ZooKeeper's servers has stopped");
     }
     migration_print(
         migration, CLI_PLAIN,
         "%zu of %zu are stopped and cannot start again: their myid is now in "
         "myid.corral (%" PRId64 " ms).",
-        count_hosts(migration, DISABLED), count_voters(migration), migration_sleep(0) - began_ms);
+        count_hosts(migration, DISABLED), count_voters(migration),
+        migration_sleep(0) - began_ms);
     return CLI_OK;
 }
 
@@ -144,7 +152,8 @@ static bool wait_for_enter(const struct migration *migration)
 {
     int c;
 
-    migration_print(migration, CLI_YELLOW, "Then press Enter. (Ctrl-C: give up.)");
+    migration_print(migration, CLI_YELLOW,
+                    "Then press Enter. (Ctrl-C: give up.)");
     do {
         c = getchar();
     } while (c != '\n' && c != EOF);
@@ -176,7 +185,7 @@ static int stop_zookeeper_manually(struct migration *migration)
     migration_print(migration, CLI_PLAIN, "1. Stop ZooKeeper's servers:");
     for (size_t i = 0; i < migration->hosts_count; i++) {
         migration_print(migration, CLI_PLAIN, "     server %" PRId64 " on %s",
-                 migration->hosts[i].id, migration->hosts[i].name);
+                        migration->hosts[i].id, migration->hosts[i].name);
     }
     migration_print(
         migration, CLI_PLAIN,
@@ -199,7 +208,8 @@ static int stop_zookeeper_manually(struct migration *migration)
 
 /* Returns true if the server has all transactions up to zxid. After a snapshot
  * at the start of an epoch, its zxid has the counter 0 and is in no log. */
-static bool has_all_transactions(const struct migration_server *server, uint64_t zxid)
+static bool has_all_transactions(const struct migration_server *server,
+                                 uint64_t zxid)
 {
     return strcmp(server->stage, "complete") == 0 &&
            (server->zxid == zxid ||
@@ -236,7 +246,8 @@ static bool wait_until_no_leader(struct migration *migration)
 }
 
 /* Returns the log of the server that ZooKeeper would elect as its leader. */
-static const struct zookeeper_log *find_most_recent_log(const struct migration *migration)
+static const struct zookeeper_log *
+find_most_recent_log(const struct migration *migration)
 {
     const struct zookeeper_log *best = NULL;
 
@@ -253,8 +264,9 @@ static const struct zookeeper_log *find_most_recent_log(const struct migration *
 }
 
 /* Sends the remaining transactions to a server, in commands of limited size. */
-static bool send_remaining_txns(struct migration *migration, struct migration_server *server,
-                      const struct zookeeper_log *log, uint32_t epoch)
+static bool send_remaining_txns(struct migration *migration,
+                                struct migration_server *server,
+                                const struct zookeeper_log *log, uint32_t epoch)
 {
     struct slice left = buf_bytes(&log->txns);
     bool done = true;
@@ -284,8 +296,9 @@ struct ensemble {
 /* Tells the servers that still follow ZooKeeper to join the ensemble. If the
  * last argument is true, a majority has already joined, so late servers and
  * servers in other attempts may join too. */
-static void send_join_command(struct migration *migration, const struct ensemble *ensemble,
-                       bool is_new, bool majority_joined)
+static void send_join_command(struct migration *migration,
+                              const struct ensemble *ensemble, bool is_new,
+                              bool majority_joined)
 {
     char command[128];
 
@@ -302,12 +315,13 @@ static void send_join_command(struct migration *migration, const struct ensemble
                        "join %" PRIx64 " %s %" PRIx32 "%s",
                        is_new ? server->zxid : 0, ensemble->cluster,
                        ensemble->attempt, majority_joined ? " most" : "");
-        server->accepted = migration_send_command(migration, server, slice_from_text(command));
+        server->accepted =
+            migration_send_command(migration, server, slice_from_text(command));
     }
 }
 
-static int switch_over_to_corral(struct migration *migration, const struct ensemble *ensemble,
-                     bool is_new)
+static int switch_over_to_corral(struct migration *migration,
+                                 const struct ensemble *ensemble, bool is_new)
 {
     send_join_command(migration, ensemble, is_new, false);
     if (!migration_wait_for_quorum(migration, is_serving, 0)) {
@@ -316,7 +330,7 @@ static int switch_over_to_corral(struct migration *migration, const struct ensem
 
             if (server->why[0] != '\0') {
                 migration_print(migration, CLI_RED, "  %s: %s", server->address,
-                         server->why);
+                                server->why);
             }
         }
         return cli_error(migration->cli, CLI_FAILED,
@@ -324,7 +338,8 @@ static int switch_over_to_corral(struct migration *migration, const struct ensem
                          "their logs, say more; 'corral migrate finish' goes "
                          "on from here");
     }
-    if (migration_count_voters(migration, false, migration_is_following, 0) > 0) {
+    if (migration_count_voters(migration, false, migration_is_following, 0) >
+        0) {
         send_join_command(migration, ensemble, false, true);
         (void)migration_wait_for_quorum(migration, is_serving, 0);
     }
@@ -334,7 +349,7 @@ static int switch_over_to_corral(struct migration *migration, const struct ensem
 /* Derives the cluster ID deterministically, so that two operators who finish
  * the same migration concurrently do not create two separate ensembles. */
 static void derive_cluster_id(const struct migration *migration, zxid_t last,
-                         struct ensemble *ensemble)
+                              struct ensemble *ensemble)
 {
     struct buf text = {0};
     uint8_t hash[32];
@@ -367,31 +382,34 @@ static int complete_migration(struct migration *migration)
     best = find_most_recent_log(migration);
     if (!is_host_majority(migration, REACHED) || best == NULL) {
         print_failed_hosts(migration, REACHED);
-        return roll_back(migration, "no majority of ZooKeeper's logs can be read");
+        return roll_back(migration,
+                         "no majority of ZooKeeper's logs can be read");
     }
     if (!wait_until_no_leader(migration)) {
         return roll_back(migration,
-                       "a server of ZooKeeper's out of reach still leads");
+                         "a server of ZooKeeper's out of reach still leads");
     }
     epoch = best->epoch > zxid_epoch(best->last) ? best->epoch
                                                  : zxid_epoch(best->last);
     for (size_t i = 0; i < migration->servers_count; i++) {
         struct migration_server *server = &migration->servers[i];
 
-        server->accepted =
-            server->answered && send_remaining_txns(migration, server, best, epoch);
+        server->accepted = server->answered &&
+                           send_remaining_txns(migration, server, best, epoch);
         if (!server->accepted) {
-            migration_print(migration, CLI_RED, "  %s: %s", server->address, server->why);
+            migration_print(migration, CLI_RED, "  %s: %s", server->address,
+                            server->why);
         }
     }
-    if (!migration_wait_for_quorum(migration, has_all_transactions, best->last)) {
+    if (!migration_wait_for_quorum(migration, has_all_transactions,
+                                   best->last)) {
         return roll_back(migration, "no quorum of Corral's servers has all of "
-                             "ZooKeeper's transactions");
+                                    "ZooKeeper's transactions");
     }
     migration_print(migration, CLI_PLAIN,
-             "Corral's servers have all transactions up to 0x%" PRIx64
-             ". They take over ...",
-             best->last);
+                    "Corral's servers have all transactions up to 0x%" PRIx64
+                    ". They take over ...",
+                    best->last);
     derive_cluster_id(migration, best->last, &ensemble);
     return switch_over_to_corral(migration, &ensemble, true);
 }
@@ -405,29 +423,31 @@ static int print_migration_result(const struct migration *migration, int status)
         return status;
     }
     migration_print(migration, CLI_GREEN,
-             "Done: clients are served by Corral. Next: take the lines "
-             "migrateFrom out of zoo.cfg, and keep ZooKeeper's servers "
-             "stopped.");
+                    "Done: clients are served by Corral. Next: take the lines "
+                    "migrateFrom out of zoo.cfg, and keep ZooKeeper's servers "
+                    "stopped.");
     for (size_t i = 0; i < migration->servers_count; i++) {
         const struct migration_server *server = &migration->servers[i];
 
         if (!migration_has_joined(server, 0)) {
-            migration_print(migration, CLI_YELLOW,
-                     "%s has not joined (%s): leave its lines migrateFrom, and "
-                     "run 'corral migrate finish' again when it is back.",
-                     server->address,
-                     server->why[0] != '\0' ? server->why : server->stage);
+            migration_print(
+                migration, CLI_YELLOW,
+                "%s has not joined (%s): leave its lines migrateFrom, and "
+                "run 'corral migrate finish' again when it is back.",
+                server->address,
+                server->why[0] != '\0' ? server->why : server->stage);
         }
     }
     for (size_t i = 0; i < migration->hosts_count; i++) {
         const struct zookeeper_host *host = &migration->hosts[i];
 
         if (!host->disabled || !host->stopped) {
-            migration_print(migration, CLI_YELLOW,
-                     "Out of reach was ZooKeeper's server %" PRId64
-                     " on %s. Alone it commits nothing, but may show old data: "
-                     "stop it, and rename its dataDir/myid to myid.corral.",
-                     host->id, host->name);
+            migration_print(
+                migration, CLI_YELLOW,
+                "Out of reach was ZooKeeper's server %" PRId64
+                " on %s. Alone it commits nothing, but may show old data: "
+                "stop it, and rename its dataDir/myid to myid.corral.",
+                host->id, host->name);
         }
     }
     return CLI_OK;
@@ -435,7 +455,8 @@ static int print_migration_result(const struct migration *migration, int status)
 
 /* Makes servers leave any minority ensemble that a concurrent command created.
  * They follow ZooKeeper again until the next "finish". */
-static void leave_minority_ensembles(struct migration *migration, const struct ensemble *ensemble)
+static void leave_minority_ensembles(struct migration *migration,
+                                     const struct ensemble *ensemble)
 {
     char command[64];
 
@@ -446,26 +467,29 @@ static void leave_minority_ensembles(struct migration *migration, const struct e
             strcmp(server->cluster, ensemble->cluster) != 0) {
             (void)snprintf(command, sizeof(command), "leave %" PRIx32 " %s",
                            ensemble->attempt, server->cluster);
-            (void)migration_send_command(migration, server, slice_from_text(command));
+            (void)migration_send_command(migration, server,
+                                         slice_from_text(command));
         }
     }
 }
 
 /* Completes an earlier "finish" that did not reach all servers. */
-static int resume_migration(struct migration *migration, const struct migration_server *joined)
+static int resume_migration(struct migration *migration,
+                            const struct migration_server *joined)
 {
     struct ensemble ensemble = {.attempt = joined->attempt};
 
     (void)snprintf(ensemble.cluster, sizeof(ensemble.cluster), "%s",
                    joined->cluster);
     migration_print(migration, CLI_PLAIN,
-             "Some have taken over already; the others join them.");
+                    "Some have taken over already; the others join them.");
     migration->attempt = joined->attempt;
     if (migration->run != NULL) {
         migration_check_hosts(migration);
         migration_stop_zookeeper(migration);
     }
-    for (size_t i = 0; i < migration->hosts_count && migration->run == NULL; i++) {
+    for (size_t i = 0; i < migration->hosts_count && migration->run == NULL;
+         i++) {
         struct zookeeper_host *host = &migration->hosts[i];
 
         host->stopped = host->disabled = migration_host_is_down(host, DOWN_MS);
@@ -483,8 +507,10 @@ static bool find_quorum_attempt(struct migration *migration)
 {
     for (size_t i = 0; i < migration->servers_count; i++) {
         migration->attempt = migration->servers[i].attempt;
-        if (migration_is_quorum(migration, migration_count_voters(migration, false, migration_is_in_attempt,
-                                            migration->attempt))) {
+        if (migration_is_quorum(migration,
+                                migration_count_voters(migration, false,
+                                                       migration_is_in_attempt,
+                                                       migration->attempt))) {
             return true;
         }
     }
@@ -493,7 +519,8 @@ static bool find_quorum_attempt(struct migration *migration)
 
 /* Returns true if a partial switchover can continue, because no server reports
  * another attempt, another ensemble or a ZooKeeper leader. */
-static bool can_resume_switchover(const struct migration *migration, const struct migration_server *joined)
+static bool can_resume_switchover(const struct migration *migration,
+                                  const struct migration_server *joined)
 {
     for (size_t i = 0; i < migration->servers_count; i++) {
         const struct migration_server *server = &migration->servers[i];
@@ -515,12 +542,14 @@ static bool was_interrupted(struct migration *migration)
     size_t away = 0, synced = 0;
 
     for (size_t i = 0; i < migration->servers_count; i++) {
-        synced += migration->servers[i].answered && migration->servers[i].epoch > 0;
+        synced +=
+            migration->servers[i].answered && migration->servers[i].epoch > 0;
     }
     if (migration->run != NULL) {
         migration_check_hosts(migration);
         for (size_t i = 0; i < migration->hosts_count; i++) {
-            away += migration->hosts[i].disabled && !migration->hosts[i].observer;
+            away +=
+                migration->hosts[i].disabled && !migration->hosts[i].observer;
         }
     }
     return migration_is_quorum(migration, synced) &&
@@ -540,9 +569,10 @@ static int restart_attempt(struct migration *migration)
 {
     int64_t until_ms = migration_sleep(0) + DONE_MS, now_ms;
 
-    migration_print(migration, CLI_PLAIN,
-             "An earlier 'finish' or 'abort' did not reach all of Corral's "
-             "servers: they begin again ...");
+    migration_print(
+        migration, CLI_PLAIN,
+        "An earlier 'finish' or 'abort' did not reach all of Corral's "
+        "servers: they begin again ...");
     if (!migration_begin_attempt(migration)) {
         (void)migration_print_status(migration);
         return cli_error(migration->cli, CLI_FAILED,
@@ -553,8 +583,10 @@ static int restart_attempt(struct migration *migration)
     do { /* Wait until a quorum follows again, unless ZooKeeper is stopped. */
         now_ms = migration_sleep(READY_EVERY_MS);
         migration_poll_servers(migration);
-    } while (!migration_is_quorum(migration, migration_count_voters(migration, false, is_ready, 0)) &&
-             !was_interrupted(migration) && now_ms < until_ms);
+    } while (
+        !migration_is_quorum(
+            migration, migration_count_voters(migration, false, is_ready, 0)) &&
+        !was_interrupted(migration) && now_ms < until_ms);
     return CLI_OK;
 }
 
@@ -565,10 +597,13 @@ static int finish_migration(struct migration *migration)
 
     if (migration_has_taken_over(migration) ||
         (joined != NULL && can_resume_switchover(migration, joined))) {
-        return print_migration_result(migration, resume_migration(migration, joined));
+        return print_migration_result(migration,
+                                      resume_migration(migration, joined));
     }
     if (joined != NULL ||
-        (migration_is_quorum(migration, migration_count_voters(migration, false, migration_is_following, 0)) &&
+        (migration_is_quorum(
+             migration, migration_count_voters(migration, false,
+                                               migration_is_following, 0)) &&
          !find_quorum_attempt(migration))) {
         status = restart_attempt(migration);
     }
@@ -576,7 +611,8 @@ static int finish_migration(struct migration *migration)
         return status;
     }
     if (!find_quorum_attempt(migration) ||
-        (!migration_is_quorum(migration, migration_count_voters(migration, false, is_ready, 0)) &&
+        (!migration_is_quorum(migration, migration_count_voters(
+                                             migration, false, is_ready, 0)) &&
          !was_interrupted(migration))) {
         (void)migration_print_status(migration);
         return cli_error(migration->cli, CLI_FAILED, "nothing was changed");
@@ -596,8 +632,10 @@ static int finish_migration(struct migration *migration)
             migration->known = server->zxid;
         }
     }
-    status = migration->run != NULL ? stop_zookeeper_remotely(migration) : stop_zookeeper_manually(migration);
-    return print_migration_result(migration, status == CLI_OK ? complete_migration(migration) : status);
+    status = migration->run != NULL ? stop_zookeeper_remotely(migration)
+                                    : stop_zookeeper_manually(migration);
+    return print_migration_result(
+        migration, status == CLI_OK ? complete_migration(migration) : status);
 }
 
 static int abort_migration(struct migration *migration)
@@ -618,10 +656,11 @@ static int abort_migration(struct migration *migration)
             "myid on ZooKeeper's servers, and start these");
     }
     if (migration->run == NULL) {
-        migration_print(migration, CLI_PLAIN,
-                 "On each of ZooKeeper's servers rename dataDir/myid.corral to "
-                 "myid, and start it. Corral's servers follow again, or can be "
-                 "stopped.");
+        migration_print(
+            migration, CLI_PLAIN,
+            "On each of ZooKeeper's servers rename dataDir/myid.corral to "
+            "myid, and start it. Corral's servers follow again, or can be "
+            "stopped.");
         return CLI_OK;
     }
     migration_restart_zookeeper(migration);
@@ -631,9 +670,10 @@ static int abort_migration(struct migration *migration)
                          "not all of ZooKeeper's servers were started: run "
                          "this again");
     }
-    migration_print(migration, CLI_GREEN,
-             "ZooKeeper's servers have their myid again and were started. "
-             "Corral's follow them, or can be stopped.");
+    migration_print(
+        migration, CLI_GREEN,
+        "ZooKeeper's servers have their myid again and were started. "
+        "Corral's follow them, or can be stopped.");
     return CLI_OK;
 }
 
@@ -672,7 +712,7 @@ static const struct cli_option abort_options[] = {
     {0}};
 
 static const char *option_or_default(const struct cli_args *args, int id,
-                            const char *usual)
+                                     const char *usual)
 {
     const char *value = cli_opt_value(args, id);
 
@@ -684,7 +724,8 @@ static void init_server_list(struct migration *migration)
     const struct host_name *names =
         hosts_names(migration->parsed, &migration->servers_count);
 
-    migration->servers = MEM_ARRAY(struct migration_server, migration->servers_count + 1);
+    migration->servers =
+        MEM_ARRAY(struct migration_server, migration->servers_count + 1);
     for (size_t i = 0; i < migration->servers_count; i++) {
         struct migration_server *server = &migration->servers[i];
 
@@ -716,9 +757,12 @@ static int run_migrate_command(struct cli *cli, const struct cli_args *args)
     struct migration migration = {
         .cli = cli,
         .run = cli_opt_value(args, OPTION_RUN),
-        .stop = option_or_default(args, OPTION_STOP, "systemctl stop zookeeper"),
-        .start = option_or_default(args, OPTION_START, "systemctl start zookeeper"),
-        .config = option_or_default(args, OPTION_CONFIG, "/etc/zookeeper/conf/zoo.cfg"),
+        .stop =
+            option_or_default(args, OPTION_STOP, "systemctl stop zookeeper"),
+        .start =
+            option_or_default(args, OPTION_START, "systemctl start zookeeper"),
+        .config = option_or_default(args, OPTION_CONFIG,
+                                    "/etc/zookeeper/conf/zoo.cfg"),
         .copies = option_or_default(args, OPTION_COPIES, "./zookeeper-{id}"),
     };
     uint8_t hash[32];
@@ -749,8 +793,10 @@ static int run_migrate_command(struct cli *cli, const struct cli_args *args)
     } else if (migration.hosts_count == 0) {
         status = cli_error(cli, CLI_FAILED,
                            "their zoo.cfg has no lines migrateFrom.server.N");
-    } else if (fn != migration_print_status && migration_find_local_host(&migration) != NULL) {
-        const struct zookeeper_host *host = migration_find_local_host(&migration);
+    } else if (fn != migration_print_status &&
+               migration_find_local_host(&migration) != NULL) {
+        const struct zookeeper_host *host =
+            migration_find_local_host(&migration);
 
         status = cli_error(cli, CLI_FAILED,
                            "ZooKeeper's server %" PRId64 " is %s in "

@@ -22,8 +22,9 @@ struct migration_server {
     char address[300];
     char why[256]; /* the error of the last request; empty on success */
     bool answered, serving, differs, observer;
-    bool accepted;        /* The server accepted the last command. */
-    struct cJSON *state; /* the parsed reply, valid only during migration_poll_servers() */
+    bool accepted;       /* The server accepted the last command. */
+    struct cJSON *state; /* the parsed reply, valid only during
+                            migration_poll_servers() */
     char stage[16];
     char cluster[33];
     /* the ZooKeeper server that this server follows, or the reason why it
@@ -79,33 +80,41 @@ struct migration {
 
 /* Prints a progress message. With --json, the message goes to standard
  * error. */
-void migration_print(const struct migration *migration, enum cli_color color, const char *format,
-              ...) __attribute__((format(printf, 3, 4)));
+void migration_print(const struct migration *migration, enum cli_color color,
+                     const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
-typedef bool server_predicate_fn(const struct migration_server *server, uint64_t wanted);
+typedef bool server_predicate_fn(const struct migration_server *server,
+                                 uint64_t wanted);
 /* The following predicates test whether a Corral server still follows
  * ZooKeeper, or has joined the ensemble that replaces it. They ignore
  * wanted. */
-bool migration_is_following(const struct migration_server *server, uint64_t wanted);
-bool migration_has_joined(const struct migration_server *server, uint64_t wanted);
+bool migration_is_following(const struct migration_server *server,
+                            uint64_t wanted);
+bool migration_has_joined(const struct migration_server *server,
+                          uint64_t wanted);
 /* Returns true if the server follows ZooKeeper in the given attempt. */
-bool migration_is_in_attempt(const struct migration_server *server, uint64_t attempt);
+bool migration_is_in_attempt(const struct migration_server *server,
+                             uint64_t attempt);
 /* Counts the Corral voters that satisfy the predicate, or all voters if the
  * predicate is NULL. If the second argument is true, counts only voters that
  * accepted the last command. */
-size_t migration_count_voters(const struct migration *migration, bool accepted_only, server_predicate_fn *predicate,
-                  uint64_t wanted);
+size_t migration_count_voters(const struct migration *migration,
+                              bool accepted_only,
+                              server_predicate_fn *predicate, uint64_t wanted);
 /* Returns true if count is a majority of the Corral voters, whose number the
  * servers report. */
 bool migration_is_quorum(const struct migration *migration, size_t count);
 /* Waits until a quorum of Corral servers satisfies the predicate, and then
  * briefly for the remaining servers that accepted the last command. Returns
  * false on a timeout. */
-bool migration_wait_for_quorum(struct migration *migration, server_predicate_fn *predicate, uint64_t wanted);
+bool migration_wait_for_quorum(struct migration *migration,
+                               server_predicate_fn *predicate, uint64_t wanted);
 
 /* Returns a server of the Corral ensemble that is serving or that the most
  * servers have joined. Returns NULL if no server has joined an ensemble. */
-const struct migration_server *migration_find_joined(const struct migration *migration);
+const struct migration_server *
+migration_find_joined(const struct migration *migration);
 /* Returns true if a majority has joined the new ensemble, after which the
  * migration cannot be aborted. */
 bool migration_has_taken_over(const struct migration *migration);
@@ -123,21 +132,24 @@ int migration_print_status(struct migration *migration);
 
 /* ---- servers.c ---- */
 
-/* A task that migration_run_parallel() runs for each index below count, each on its own
- * thread. */
+/* A task that migration_run_parallel() runs for each index below count, each on
+ * its own thread. */
 typedef void migration_task_fn(struct migration *migration, size_t index);
-void migration_run_parallel(struct migration *migration, size_t count, migration_task_fn *fn);
+void migration_run_parallel(struct migration *migration, size_t count,
+                            migration_task_fn *fn);
 /* Refreshes the state of all Corral servers, and the list of ZooKeeper hosts
  * that they report. */
 void migration_poll_servers(struct migration *migration);
 /* Returns a host that is known only by a local address such as 0.0.0.0 although
  * other hosts are remote, or NULL if there is none. Commands for such a host
  * would run on the wrong machine. */
-const struct zookeeper_host *migration_find_local_host(const struct migration *migration);
+const struct zookeeper_host *
+migration_find_local_host(const struct migration *migration);
 /* Sends a migration command to a Corral server (see server/migrate/order.c). On
  * failure, returns false and sets server->why. */
-bool migration_send_command(struct migration *migration, struct migration_server *server,
-                struct slice command);
+bool migration_send_command(struct migration *migration,
+                            struct migration_server *server,
+                            struct slice command);
 /* Sleeps for ms milliseconds, and returns the monotonic time. */
 int64_t migration_sleep(int ms);
 
@@ -145,10 +157,12 @@ int64_t migration_sleep(int ms);
 
 /* The following functions run on all hosts concurrently, and record the result
  * in each struct zookeeper_host. */
-void migration_check_hosts(struct migration *migration); /* Checks access to the data directories. */
+void migration_check_hosts(
+    struct migration *migration); /* Checks access to the data directories. */
 /* Stops ZooKeeper and disables its myid file. */
 void migration_stop_zookeeper(struct migration *migration);
-void migration_restart_zookeeper(struct migration *migration); /* Restores myid and starts ZooKeeper. */
+void migration_restart_zookeeper(
+    struct migration *migration); /* Restores myid and starts ZooKeeper. */
 /* Reads new transactions from the hosts that were reached or stopped. */
 void migration_read_logs(struct migration *migration);
 /* Returns true if the host refuses connections to ZooKeeper's election port,
@@ -160,10 +174,10 @@ bool migration_host_is_down(const struct zookeeper_host *host, int timeout_ms);
 /* Appends a shell script that prints the next chunk of the log. The script
  * expects $D to be dataDir and $L to be dataLogDir. */
 void migration_log_build_script(struct zookeeper_log *log, struct buf *script);
-/* Parses the output of the script from migration_log_build_script(). Returns 0 if there is
- * more to read, and ERR_NOT_FOUND at the end of the last log. On invalid
- * output, returns ERR_MALFORMED and sets why. */
-int migration_log_parse_output(struct zookeeper_log *log, zxid_t known, struct slice printed,
-                  char why[256]);
+/* Parses the output of the script from migration_log_build_script(). Returns 0
+ * if there is more to read, and ERR_NOT_FOUND at the end of the last log. On
+ * invalid output, returns ERR_MALFORMED and sets why. */
+int migration_log_parse_output(struct zookeeper_log *log, zxid_t known,
+                               struct slice printed, char why[256]);
 
 #endif

@@ -36,12 +36,14 @@ static void *run_task(void *arg)
     return NULL;
 }
 
-void migration_run_parallel(struct migration *migration, size_t count, migration_task_fn *fn)
+void migration_run_parallel(struct migration *migration, size_t count,
+                            migration_task_fn *fn)
 {
     struct parallel_task *tasks = MEM_ARRAY(struct parallel_task, count + 1);
 
     for (size_t i = 0; i < count; i++) {
-        tasks[i] = (struct parallel_task){.migration = migration, .index = i, .fn = fn};
+        tasks[i] = (struct parallel_task){
+            .migration = migration, .index = i, .fn = fn};
     }
     thread_run_parallel(run_task, tasks, count, sizeof(*tasks));
     mem_free(tasks);
@@ -51,8 +53,9 @@ void migration_run_parallel(struct migration *migration, size_t count, migration
 
 /* Sends an HTTP request, and returns the NUL-terminated response body, which
  * points into answer. On failure, returns NULL and sets server->why. */
-static char *send_http_request(const struct migration *migration, struct migration_server *server,
-                 const struct buf *request, struct buf *answer)
+static char *send_http_request(const struct migration *migration,
+                               struct migration_server *server,
+                               const struct buf *request, struct buf *answer)
 {
     int timeout_ms = migration->cli->timeout_ms < ANSWER_MS_MAX
                          ? migration->cli->timeout_ms
@@ -61,8 +64,9 @@ static char *send_http_request(const struct migration *migration, struct migrati
     char *body;
 
     server->why[0] = '\0';
-    if (four_letter_send_raw(server->name, migration->secure, buf_bytes(request),
-                      timeout_ms, answer, &why) != 0) {
+    if (four_letter_send_raw(server->name, migration->secure,
+                             buf_bytes(request), timeout_ms, answer,
+                             &why) != 0) {
         (void)snprintf(server->why, sizeof(server->why), "%s", why);
         return NULL;
     }
@@ -101,7 +105,7 @@ static void append_auth_header(const struct cli *cli, struct buf *request)
 /* ---- Status queries ---- */
 
 static void copy_json_text(const cJSON *object, const char *key, char *to,
-                      size_t size)
+                           size_t size)
 {
     const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(object, key));
 
@@ -126,7 +130,8 @@ static zxid_t get_json_zxid(const cJSON *object, const char *key)
  * validated because it is substituted into the --run and --stop commands. A
  * routable name replaces a local address, because each Corral server may know
  * the ZooKeeper server on its own machine only by a local address. */
-static void merge_zookeeper_host(struct migration *migration, const cJSON *item, bool first)
+static void merge_zookeeper_host(struct migration *migration, const cJSON *item,
+                                 bool first)
 {
     int64_t id = get_json_number(item, "id");
     struct zookeeper_host *host = migration->hosts;
@@ -155,7 +160,8 @@ static void merge_zookeeper_host(struct migration *migration, const cJSON *item,
     memcpy(host->name, name, sizeof(name));
 }
 
-static void merge_zookeeper_hosts(struct migration *migration, const cJSON *list)
+static void merge_zookeeper_hosts(struct migration *migration,
+                                  const cJSON *list)
 {
     bool first = migration->hosts_count == 0;
     const cJSON *item;
@@ -169,7 +175,8 @@ static void merge_zookeeper_hosts(struct migration *migration, const cJSON *list
     }
 }
 
-const struct zookeeper_host *migration_find_local_host(const struct migration *migration)
+const struct zookeeper_host *
+migration_find_local_host(const struct migration *migration)
 {
     const struct zookeeper_host *hidden = NULL;
     bool others = false;
@@ -184,7 +191,8 @@ const struct zookeeper_host *migration_find_local_host(const struct migration *m
     return others ? hidden : NULL;
 }
 
-static void parse_server_state(struct migration_server *server, const cJSON *state)
+static void parse_server_state(struct migration_server *server,
+                               const cJSON *state)
 {
     copy_json_text(state, "stage", server->stage, sizeof(server->stage));
     copy_json_text(state, "cluster", server->cluster, sizeof(server->cluster));
@@ -241,7 +249,8 @@ void migration_poll_servers(struct migration *migration)
         struct migration_server *server = &migration->servers[i];
 
         if (server->answered) {
-            merge_zookeeper_hosts(migration, cJSON_GetObjectItem(server->state, "zookeeper"));
+            merge_zookeeper_hosts(
+                migration, cJSON_GetObjectItem(server->state, "zookeeper"));
         }
         cJSON_Delete(server->state);
         server->state = NULL;
@@ -256,8 +265,9 @@ int64_t migration_sleep(int ms)
 
 /* ---- Commands ---- */
 
-bool migration_send_command(struct migration *migration, struct migration_server *server,
-                struct slice command)
+bool migration_send_command(struct migration *migration,
+                            struct migration_server *server,
+                            struct slice command)
 {
     struct buf request = {0}, answer = {0};
     cJSON *state = NULL;

@@ -7,7 +7,7 @@
 #include "tools/corral/output.h"
 
 static void print_server_row(const struct migration *migration,
-                       const struct migration_server *server)
+                             const struct migration_server *server)
 {
     char zxid[32] = "-", checked[32] = "-", line[1024];
     bool bad = !server->answered || server->differs ||
@@ -58,14 +58,15 @@ static void print_status_json(const struct migration *migration)
 
 static void print_status_table(const struct migration *migration)
 {
-    migration_print(migration, CLI_DIM, "%-24s %-10s %-14s %-14s %s", "SERVER", "STAGE",
-             "ZXID", "CHECKED", "ZOOKEEPER");
+    migration_print(migration, CLI_DIM, "%-24s %-10s %-14s %-14s %s", "SERVER",
+                    "STAGE", "ZXID", "CHECKED", "ZOOKEEPER");
     for (size_t i = 0; i < migration->servers_count; i++) {
         print_server_row(migration, &migration->servers[i]);
     }
 }
 
-static size_t count_servers_in_stage(const struct migration *migration, const char *stage)
+static size_t count_servers_in_stage(const struct migration *migration,
+                                     const char *stage)
 {
     size_t count = 0;
 
@@ -95,7 +96,8 @@ int migration_print_status(struct migration *migration)
     if (migration_has_taken_over(migration)) {
         migration_print(
             migration, CLI_PLAIN, "%s",
-            count_servers_in_stage(migration, "moved") == migration->servers_count
+            count_servers_in_stage(migration, "moved") ==
+                    migration->servers_count
                 ? "They have taken ZooKeeper's place. Next: take the lines "
                   "migrateFrom out of their zoo.cfg."
                 : "Some have taken ZooKeeper's place. Next: 'corral migrate "
@@ -111,7 +113,9 @@ int migration_print_status(struct migration *migration)
             joined->address);
         return CLI_FAILED;
     }
-    if (migration_is_quorum(migration, migration_count_voters(migration, false, is_following, 0))) {
+    if (migration_is_quorum(
+            migration,
+            migration_count_voters(migration, false, is_following, 0))) {
         migration_print(
             migration, CLI_PLAIN,
             "They follow ZooKeeper's ensemble, which has all clients. Next: "

@@ -58,16 +58,17 @@ static const struct cli_option du_options[] = {
     {0}};
 
 /* Builds the request from the conditions on the command line, and connects. */
-static int prepare_search(struct cli_search *search, const struct cli_args *args)
+static int prepare_search(struct cli_search *search,
+                          const struct cli_args *args)
 {
     int status;
 
     find_request_init(&search->request, (struct slice){0});
     for (size_t i = 0; i < FIND_CONDITIONS; i++) {
         int id = OPTION_CONDITION + (int)i;
-        const char *problem =
-            find_condition_set(&find_conditions[i], &search->request,
-                               cli_opt_value(args, id), cli_opt_number(args, id, 0));
+        const char *problem = find_condition_set(
+            &find_conditions[i], &search->request, cli_opt_value(args, id),
+            cli_opt_number(args, id, 0));
 
         if (problem != NULL) {
             return cli_error(search->cli, CLI_USAGE, "--%s %s",
@@ -104,7 +105,8 @@ static void print_long_columns(const struct cli_found *found)
                  owner);
 }
 
-static void print_match(struct cli_search *search, const struct cli_found *found)
+static void print_match(struct cli_search *search,
+                        const struct cli_found *found)
 {
     const struct cli *cli = search->cli;
     const enum style *style = search->arg;
@@ -130,7 +132,7 @@ static int run_find(struct cli *cli, const struct cli_args *args)
 {
     enum style style = cli_has_opt(args, '0')   ? STYLE_NULL
                        : cli_has_opt(args, 'l') ? STYLE_LONG
-                                            : STYLE_PATHS;
+                                                : STYLE_PATHS;
     struct cli_search search = {.cli = cli,
                                 .what = "find",
                                 .path = args->count > 0 ? args->words[0] : "/",
@@ -195,15 +197,16 @@ static struct du_row *add_du_row(struct du *du, struct slice path)
     struct du_row *sum = mem_zalloc(sizeof(*sum) + path.len + 1);
 
     memcpy(sum->path, path.ptr, path.len);
-    du->items =
-        mem_grow(du->items, &du->capacity, du->count + 1, sizeof(struct du_row *));
+    du->items = mem_grow(du->items, &du->capacity, du->count + 1,
+                         sizeof(struct du_row *));
     du->items[du->count++] = sum;
     return sum;
 }
 
 /* Adds the size of a search result to each subtree that contains it, down to
  * the requested depth. */
-static void add_to_subtree_totals(struct cli_search *search, const struct cli_found *found)
+static void add_to_subtree_totals(struct cli_search *search,
+                                  const struct cli_found *found)
 {
     struct du *du = search->arg;
     size_t end = strcmp(search->path, "/") == 0 ? 0 : strlen(search->path);
@@ -231,7 +234,7 @@ static void add_to_subtree_totals(struct cli_search *search, const struct cli_fo
  * discards the smaller half and asks the server only for znodes at least as
  * large as those kept. */
 static void keep_largest_nodes(struct cli_search *search,
-                         const struct cli_found *found)
+                               const struct cli_found *found)
 {
     struct du *du = search->arg;
     struct du_row *sum = add_du_row(du, slice_from_text(found->path));
@@ -242,14 +245,16 @@ static void keep_largest_nodes(struct cli_search *search,
     if (du->shown == 0 || du->count < 2 * (size_t)du->shown) {
         return;
     }
-    qsort(du->items, du->count, sizeof(struct du_row *), compare_rows_by_memory);
+    qsort(du->items, du->count, sizeof(struct du_row *),
+          compare_rows_by_memory);
     while (du->count > (size_t)du->shown) {
         mem_free(du->items[--du->count]);
     }
     search->request.size_min = du->items[du->count - 1]->size.bytes;
 }
 
-static void print_du_row(const struct cli *cli, const struct du_row *sum, bool nodes)
+static void print_du_row(const struct cli *cli, const struct du_row *sum,
+                         bool nodes)
 {
     char memory[16], data[16];
 
@@ -275,8 +280,8 @@ static void print_du_row(const struct cli *cli, const struct du_row *sum, bool n
     cli_println(cli, CLI_PLAIN, sum->path);
 }
 
-static void print_du_table(const struct cli *cli, const struct cli_search *search,
-                     bool nodes)
+static void print_du_table(const struct cli *cli,
+                           const struct cli_search *search, bool nodes)
 {
     const struct du *du = search->arg;
     size_t count =
@@ -311,12 +316,14 @@ static void print_du_table(const struct cli *cli, const struct cli_search *searc
 static int run_du(struct cli *cli, const struct cli_args *args)
 {
     bool nodes = cli_has_opt(args, OPTION_NODES);
-    struct du du = {.depth = cli_opt_number(args, 'd', 1),
-                    .shown = cli_opt_number(args, 'n', cli->json ? 0 : DEFAULT_ROWS)};
+    struct du du = {
+        .depth = cli_opt_number(args, 'd', 1),
+        .shown = cli_opt_number(args, 'n', cli->json ? 0 : DEFAULT_ROWS)};
     struct cli_search search = {.cli = cli,
                                 .what = "du",
                                 .path = args->count > 0 ? args->words[0] : "/",
-                                .take = nodes ? keep_largest_nodes : add_to_subtree_totals,
+                                .take = nodes ? keep_largest_nodes
+                                              : add_to_subtree_totals,
                                 .arg = &du,
                                 .limit = -1};
     int status = prepare_search(&search, args);
@@ -331,7 +338,8 @@ static int run_du(struct cli *cli, const struct cli_args *args)
     /* Print the totals even if some znodes were unreadable, but not after any
      * other error, which leaves them incomplete. */
     if (du.count > 0 && (status == CLI_OK || status == CLI_NO_AUTH)) {
-        qsort(du.items, du.count, sizeof(struct du_row *), compare_rows_by_memory);
+        qsort(du.items, du.count, sizeof(struct du_row *),
+              compare_rows_by_memory);
         print_du_table(cli, &search, nodes);
     }
     if (status == CLI_OK) {

@@ -47,7 +47,7 @@ static const struct multi_verb *find_verb(const char *name)
 }
 
 static int parse_op(struct cli *cli, const struct multi_verb *verb,
-                   struct multi_line *line, struct corral_op *op)
+                    struct multi_line *line, struct corral_op *op)
 {
     struct cli_args args;
     int status = cli_args_parse(cli, &verb->command, line->words.items + 1,
@@ -63,7 +63,8 @@ static int parse_op(struct cli *cli, const struct multi_verb *verb,
         op->create.acl = &line->acl.list;
         status = cli_read_acl(cli, args.words[2], &line->acl);
     }
-    if (verb->type == CORRAL_OP_SET && args.count < 2 && !cli_has_opt(&args, 'f')) {
+    if (verb->type == CORRAL_OP_SET && args.count < 2 &&
+        !cli_has_opt(&args, 'f')) {
         status = cli_error(cli, CLI_USAGE, "set: data are wanted");
     }
     if (status == CLI_OK) {
@@ -158,7 +159,7 @@ int multi_read(struct cli *cli, char *text, struct multi *multi)
 /* ---- execution ----------------------------------------------------------- */
 
 static void print_op_result(struct cli *cli, const struct corral_op *op,
-                     const struct corral_result *part)
+                            const struct corral_result *part)
 {
     static const char *const names[] = {"create", "delete", "set",
                                         "check",  "get",    "ls"};
@@ -204,7 +205,7 @@ static void print_op_result(struct cli *cli, const struct corral_op *op,
 
 /* Reports which operation failed. */
 static int report_failed_op(struct cli *cli, const struct multi *multi,
-                       const struct corral_result *result, int code)
+                            const struct corral_result *result, int code)
 {
     size_t count = result == NULL ? 0 : result->parts_count;
 
@@ -236,7 +237,8 @@ static int execute_multi(struct cli *cli, const struct multi *multi)
     if (client == NULL) {
         return status;
     }
-    code = corral_multi_wait(client, multi->ops, multi->count, cli_result_slot(cli));
+    code = corral_multi_wait(client, multi->ops, multi->count,
+                             cli_result_slot(cli));
     answer = cli->answer;
     if (code != CORRAL_OK) {
         return report_failed_op(cli, multi, answer, code);

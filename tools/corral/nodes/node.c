@@ -24,18 +24,21 @@ static const struct cli_option create_options[] = {
     CLI_DATA_OPTIONS,
     {0}};
 
-struct corral_create_options cli_create_options_from_args(const struct cli_args *args)
+struct corral_create_options
+cli_create_options_from_args(const struct cli_args *args)
 {
-    struct corral_create_options options = {.ttl_ms = cli_opt_number(args, 't', 0)};
+    struct corral_create_options options = {.ttl_ms =
+                                                cli_opt_number(args, 't', 0)};
     bool sequential = cli_has_opt(args, 's');
 
     options.kind =
         cli_has_opt(args, 'c') ? CORRAL_CONTAINER
         : cli_has_opt(args, 'e')
             ? (sequential ? CORRAL_EPHEMERAL_SEQUENTIAL : CORRAL_EPHEMERAL)
-        : cli_has_opt(args, 't') ? (sequential ? CORRAL_TTL_SEQUENTIAL : CORRAL_TTL)
-        : sequential         ? CORRAL_PERSISTENT_SEQUENTIAL
-                             : CORRAL_PERSISTENT;
+        : cli_has_opt(args, 't')
+            ? (sequential ? CORRAL_TTL_SEQUENTIAL : CORRAL_TTL)
+        : sequential ? CORRAL_PERSISTENT_SEQUENTIAL
+                     : CORRAL_PERSISTENT;
     return options;
 }
 
@@ -58,7 +61,7 @@ int cli_make_parents(struct cli *cli, struct corral *client, const char *path,
 /* Prints the path and stat as a JSON object. In text mode, prints only the
  * stat, and only if wanted is true. */
 static void print_stat_result(const struct cli *cli, const char *path,
-                            const struct corral_stat *stat, bool wanted)
+                              const struct corral_stat *stat, bool wanted)
 {
     if (cli->json) {
         struct json json = cli_json_begin("path", path);
@@ -145,13 +148,14 @@ static const struct cli_option get_options[] = {
     {.id = 'b'}, /* zkCli's spelling of --base64. */
     {0}};
 
-static void print_encoded_data(const struct cli *cli, const struct cli_args *args,
-                        struct slice data)
+static void print_encoded_data(const struct cli *cli,
+                               const struct cli_args *args, struct slice data)
 {
     bool hex = cli_has_opt(args, CLI_OPTION_HEX) || cli_has_opt(args, 'x');
     struct buf out;
 
-    if (!hex && !cli_has_opt(args, CLI_OPTION_BASE64) && !cli_has_opt(args, 'b')) {
+    if (!hex && !cli_has_opt(args, CLI_OPTION_BASE64) &&
+        !cli_has_opt(args, 'b')) {
         cli_print_data(cli, data);
         return;
     }
@@ -170,8 +174,8 @@ static void print_encoded_data(const struct cli *cli, const struct cli_args *arg
 /* Prints the result of the get command. past is NULL unless the znode was read
  * from the history. */
 static void print_get_result(const struct cli *cli, const struct cli_args *args,
-                    struct slice data, const struct corral_stat *stat,
-                    const struct cli_read_at *past)
+                             struct slice data, const struct corral_stat *stat,
+                             const struct cli_read_at *past)
 {
     if (cli->json) {
         struct json json = cli_json_begin("path", args->words[0]);
@@ -197,8 +201,9 @@ static int get_from_history(struct cli *cli, const struct cli_args *args)
         status = cli_error(cli, CLI_UNKNOWN, "get: %.512s: %s", args->words[0],
                            cli_missing_value_reason(past.node));
     } else if (past.node != NULL) {
-        print_get_result(cli, args, slice_make(past.node->data, past.node->data_len),
-                &past.node->stat, &past);
+        print_get_result(cli, args,
+                         slice_make(past.node->data, past.node->data_len),
+                         &past.node->stat, &past);
     }
     cli_read_at_finish(&past);
     return status;
@@ -214,12 +219,14 @@ static int run_get(struct cli *cli, const struct cli_args *args)
         return get_from_history(cli, args);
     }
     code = corral_get_wait(cli->client, path,
-                           cli_has_opt(args, 'w') ? &watch : NULL, cli_result_slot(cli));
+                           cli_has_opt(args, 'w') ? &watch : NULL,
+                           cli_result_slot(cli));
     if (code != CORRAL_OK) {
         return cli_fail(cli, code, "get", path);
     }
-    print_get_result(cli, args, slice_make(cli->answer->data, cli->answer->data_len),
-            cli->answer->stat, NULL);
+    print_get_result(cli, args,
+                     slice_make(cli->answer->data, cli->answer->data_len),
+                     cli->answer->stat, NULL);
     return cli_has_opt(args, 'w') ? cli_watch_wait(cli) : CLI_OK;
 }
 
@@ -288,8 +295,9 @@ static int run_exists_or_stat(struct cli *cli, const struct cli_args *args)
     bool only_whether = strcmp(args->name, "exists") == 0;
     const char *path = args->words[0];
     struct corral_watch watch = cli_make_watch(cli);
-    int code = corral_exists_wait(
-        cli->client, path, cli_has_opt(args, 'w') ? &watch : NULL, cli_result_slot(cli));
+    int code = corral_exists_wait(cli->client, path,
+                                  cli_has_opt(args, 'w') ? &watch : NULL,
+                                  cli_result_slot(cli));
     bool there = code == CORRAL_OK;
 
     if (!there && (code != CORRAL_NO_NODE || !only_whether)) {
@@ -386,11 +394,12 @@ static int set_acl(struct cli *cli, const struct cli_args *args,
         return status;
     }
     if (cli_has_opt(args, 'R')) {
-        return cli_change_subtree(cli, client, path,
-                                &(struct cli_change){"setacl", "changed", acl});
+        return cli_change_subtree(
+            cli, client, path, &(struct cli_change){"setacl", "changed", acl});
     }
     status = cli_fail(
-        cli, corral_set_acl_wait(client, path, acl, version, cli_result_slot(cli)),
+        cli,
+        corral_set_acl_wait(client, path, acl, version, cli_result_slot(cli)),
         "setacl", path);
     if (status == CLI_OK) {
         print_stat_result(cli, path, cli->answer->stat, cli_has_opt(args, 's'));

@@ -32,11 +32,12 @@ static void match_walked_node(void *arg, const struct walk_node *node)
     if (found_matches(
             &search->request, node->path, stat,
             slice_make(node->content->data, node->content->data_len))) {
-        emit_match(search, &(struct cli_found){.path = node->path,
-                                         .kind = (int32_t)found_kind_from_stat(stat),
-                                         .stat = stat,
-                                         .size = found_sums_of_node(
-                                             node->path, stat->data_length)});
+        emit_match(search, &(struct cli_found){
+                               .path = node->path,
+                               .kind = (int32_t)found_kind_from_stat(stat),
+                               .stat = stat,
+                               .size = found_sums_of_node(node->path,
+                                                          stat->data_length)});
     }
 }
 
@@ -63,7 +64,7 @@ static int search_by_walking(struct cli_search *search)
 }
 
 static void process_result_page(struct cli_search *search,
-                      const struct corral_result *page)
+                                const struct corral_result *page)
 {
     struct found_page state = found_page(page);
 
@@ -73,9 +74,9 @@ static void process_result_page(struct cli_search *search,
     for (size_t i = 0; i < page->parts_count; i++) {
         const struct corral_result *part = &page->parts[i];
 
-        emit_match(search,
-             &(struct cli_found){part->path, found_node(part).kind, part->stat,
-                                 found_sums_of_part(&search->request, part)});
+        emit_match(search, &(struct cli_found){
+                               part->path, found_node(part).kind, part->stat,
+                               found_sums_of_part(&search->request, part)});
     }
 }
 

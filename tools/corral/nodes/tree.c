@@ -23,7 +23,8 @@ static const struct cli_option ls_options[] = {
 static const struct cli_option tree_options[] = {CLI_AT_OPTION, {0}};
 
 /* Prints a name, or adds it to json. */
-static void output_name(const struct cli *cli, struct json *json, const char *name)
+static void output_name(const struct cli *cli, struct json *json,
+                        const char *name)
 {
     if (cli->json) {
         cli_json_add_name(json, NULL, name);
@@ -39,8 +40,9 @@ static int compare_paths(const void *a, const void *b)
 
 /* Prints the names in a result in sorted order, or adds them to json as an
  * array. */
-static void output_sorted_names(const struct cli *cli, const struct corral_result *result,
-                      struct json *json, const char *key)
+static void output_sorted_names(const struct cli *cli,
+                                const struct corral_result *result,
+                                struct json *json, const char *key)
 {
     const char **names = walk_sorted_names(result);
 
@@ -55,7 +57,7 @@ static void output_sorted_names(const struct cli *cli, const struct corral_resul
 /* Completes a listing. Prints json in JSON mode, or else the stat if with_stat
  * is true. Frees json in both cases. */
 static void finish_listing(const struct cli *cli, struct json *json,
-                      const struct corral_stat *stat, bool with_stat)
+                           const struct corral_stat *stat, bool with_stat)
 {
     if (!cli->json) {
         cli_json_discard(json);
@@ -89,7 +91,7 @@ static void add_historical_path(void *arg, const struct corral_entry *node)
 /* Collects the sorted paths of a subtree, either now or as of --at. Returns the
  * exit status. paths may hold partial results after an error. */
 static int collect_sorted_paths(struct cli *cli, const struct cli_args *args,
-                        const char *path, struct cli_paths *paths)
+                                const char *path, struct cli_paths *paths)
 {
     struct historical_paths found = {.paths = paths};
     struct cli_read_at past = {0};
@@ -98,9 +100,10 @@ static int collect_sorted_paths(struct cli *cli, const struct cli_args *args,
                      : cli_collect_subtree_paths(cli, cli->client, path, paths);
 
     if (past.node != NULL) {
-        status = cli_read_at_walk(cli, &past,
-                               &(struct cli_read_at_walk){CORRAL_ALL_DEPTHS, 0,
-                                                       add_historical_path, &found});
+        status = cli_read_at_walk(
+            cli, &past,
+            &(struct cli_read_at_walk){CORRAL_ALL_DEPTHS, 0,
+                                       add_historical_path, &found});
     }
     if (status == CLI_OK && found.unreadable != NULL) {
         status = cli_fail(cli, CORRAL_NO_AUTH, args->name, found.unreadable);
@@ -113,7 +116,7 @@ static int collect_sorted_paths(struct cli *cli, const struct cli_args *args,
 }
 
 static int list_recursively(struct cli *cli, const struct cli_args *args,
-                    const char *path)
+                            const char *path)
 {
     struct cli_paths paths = {0};
     int status = collect_sorted_paths(cli, args, path, &paths);
@@ -133,8 +136,8 @@ static int list_recursively(struct cli *cli, const struct cli_args *args,
 
 /* Lists children that do not fit in one reply by requesting them page by page.
  * The server returns the pages in sorted order. */
-static int list_children_paged(struct cli *cli, struct corral *client, const char *path,
-                      bool with_stat)
+static int list_children_paged(struct cli *cli, struct corral *client,
+                               const char *path, bool with_stat)
 {
     struct json json = cli_json_begin("path", path);
     char *after = NULL;
@@ -144,7 +147,8 @@ static int list_children_paged(struct cli *cli, struct corral *client, const cha
     do {
         const struct corral_result *page;
 
-        code = corral_children_page_wait(client, path, after, cli_result_slot(cli));
+        code = corral_children_page_wait(client, path, after,
+                                         cli_result_slot(cli));
         if (code != CORRAL_OK) {
             break;
         }
@@ -172,7 +176,7 @@ static int list_children_paged(struct cli *cli, struct corral *client, const cha
 }
 
 static int list_from_history(struct cli *cli, const struct cli_args *args,
-                     const char *path)
+                             const char *path)
 {
     struct cli_paths paths = {0};
     struct historical_paths found = {.paths = &paths};
@@ -181,7 +185,8 @@ static int list_from_history(struct cli *cli, const struct cli_args *args,
 
     if (status == CLI_OK) {
         status = cli_read_at_walk(
-            cli, &past, &(struct cli_read_at_walk){1, 0, add_historical_path, &found});
+            cli, &past,
+            &(struct cli_read_at_walk){1, 0, add_historical_path, &found});
     }
     if (status == CLI_OK) {
         struct json json = cli_json_begin("path", path);
@@ -217,7 +222,8 @@ static int run_ls(struct cli *cli, const struct cli_args *args)
     code = corral_children_wait(cli->client, path, watches ? &watch : NULL,
                                 cli_result_slot(cli));
     if (code == CORRAL_MARSHALLING_ERROR && !watches) {
-        return list_children_paged(cli, cli->client, path, cli_has_opt(args, 's'));
+        return list_children_paged(cli, cli->client, path,
+                                   cli_has_opt(args, 's'));
     }
     if (code != CORRAL_OK) {
         return cli_fail(cli, code, "ls", path);
@@ -273,7 +279,7 @@ static void print_tree(const struct cli *cli, const struct cli_paths *paths)
         }
         later[depth] = !last[i];
         cli_println(cli, depth == 0 ? CLI_BLUE : CLI_PLAIN,
-                 depth == 0 ? paths->items[0] : name);
+                    depth == 0 ? paths->items[0] : name);
     }
     mem_free(later);
     mem_free(last);
@@ -287,7 +293,8 @@ static void print_tree_json(const struct cli_paths *paths)
 
     json_open(&json, "children", '[');
     for (size_t i = 1; i <= paths->count; i++) {
-        size_t depth = i == paths->count ? 1 : count_path_depth(paths->items[i]) - base;
+        size_t depth =
+            i == paths->count ? 1 : count_path_depth(paths->items[i]) - base;
 
         for (; open >= depth; open--) {
             json_close(&json, ']');
@@ -348,9 +355,9 @@ static int run_deleteall(struct cli *cli, const struct cli_args *args)
 static int run_count(struct cli *cli, const struct cli_args *args)
 {
     const char *path = args->count > 0 ? args->words[0] : "/";
-    int status =
-        cli_fail(cli, corral_count_wait(cli->client, path, cli_result_slot(cli)),
-                 "count", path);
+    int status = cli_fail(
+        cli, corral_count_wait(cli->client, path, cli_result_slot(cli)),
+        "count", path);
 
     if (status == CLI_OK) {
         cli_print_number(cli, path, "count", cli->answer->number);

@@ -30,9 +30,10 @@ static void on_failure(void *arg, int code, const char *path, bool listing)
 {
     /* If the server cannot list in pages, report that the list is too long. */
     record_result(arg,
-           listing && code == CORRAL_UNIMPLEMENTED ? CORRAL_MARSHALLING_ERROR
-                                                   : code,
-           path);
+                  listing && code == CORRAL_UNIMPLEMENTED
+                      ? CORRAL_MARSHALLING_ERROR
+                      : code,
+                  path);
 }
 
 static void on_done(void *arg)
@@ -82,8 +83,8 @@ static void collect_path(void *arg, const struct walk_node *node)
     cli_paths_add(arg, slice_from_text(node->path));
 }
 
-int cli_collect_subtree_paths(struct cli *cli, struct corral *client, const char *path,
-                    struct cli_paths *paths)
+int cli_collect_subtree_paths(struct cli *cli, struct corral *client,
+                              const char *path, struct cli_paths *paths)
 {
     const struct cli_walk walk = {
         .path = path,

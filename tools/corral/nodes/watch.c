@@ -23,8 +23,9 @@ static const struct cli_option watch_options[] = {
 static void post_event(void *arg, const struct corral_event *event)
 {
     struct cli *cli = arg;
-    struct cli_event message = {
-        .type = CLI_EVENT_WATCH, .code = (int)event->type, .number = event->zxid};
+    struct cli_event message = {.type = CLI_EVENT_WATCH,
+                                .code = (int)event->type,
+                                .number = event->zxid};
 
     /* Skip watch removal events, because the caller that removed the watch
      * already knows. */
@@ -54,7 +55,8 @@ static enum cli_color event_color(int type)
     }
 }
 
-static void print_watch_event(const struct cli *cli, const struct cli_event *message)
+static void print_watch_event(const struct cli *cli,
+                              const struct cli_event *message)
 {
     const char *name = corral_event_text((enum corral_event_type)message->code);
 
@@ -78,7 +80,8 @@ static void print_watch_event(const struct cli *cli, const struct cli_event *mes
     (void)fflush(stdout);
 }
 
-static void print_session_state(const struct cli *cli, const struct cli_event *message)
+static void print_session_state(const struct cli *cli,
+                                const struct cli_event *message)
 {
     const char *name = corral_state_text((enum corral_state)message->code);
 
@@ -93,7 +96,8 @@ static void print_session_state(const struct cli *cli, const struct cli_event *m
     }
 }
 
-static void print_member_event(const struct cli *cli, const struct cli_event *message)
+static void print_member_event(const struct cli *cli,
+                               const struct cli_event *message)
 {
     static const char *const names[] = {
         [CORRAL_MEMBER_JOINED] = "joined",
@@ -152,9 +156,10 @@ void cli_print_event(struct cli *cli, const struct cli_event *message)
 
 /* ---- waiting ------------------------------------------------------------- */
 
-/* Implements cli_stream_events() and cli_stream_group_events(). group is the path of the
- * watched group, or NULL. */
-static int print_events_until_done(struct cli *cli, int64_t events, const char *group)
+/* Implements cli_stream_events() and cli_stream_group_events(). group is the
+ * path of the watched group, or NULL. */
+static int print_events_until_done(struct cli *cli, int64_t events,
+                                   const char *group)
 {
     struct cli_event *message;
     int status = CLI_OK;
@@ -171,7 +176,8 @@ static int print_events_until_done(struct cli *cli, int64_t events, const char *
                 go_on = events > 0;
             }
             if (message->type == CLI_EVENT_SESSION &&
-                result_code_for_state((enum corral_state)message->code) != CORRAL_OK) {
+                result_code_for_state((enum corral_state)message->code) !=
+                    CORRAL_OK) {
                 status = cli_error(cli, CLI_UNREACHABLE, "the session is over");
                 go_on = false;
             }

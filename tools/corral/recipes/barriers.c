@@ -32,7 +32,7 @@ int cli_barrier_lift(struct cli *cli, const struct cli_args *args)
 /* Waits for an asynchronous barrier operation, reports any error, and returns
  * the exit status. code is the result of starting the operation. */
 static int wait_for_barrier_op(struct cli *cli, const struct cli_args *args,
-                  const char *what, int code)
+                               const char *what, int code)
 {
     if (code == CORRAL_OK) {
         code = cli_wait_done(cli, args->words[0]);
@@ -69,8 +69,9 @@ int cli_barrier_await(struct cli *cli, const struct cli_args *args)
         return status;
     }
     status = wait_for_barrier_op(cli, args, "barrier wait",
-                    corral_barrier_await(client, args->words[0], args->wait_ms,
-                                         cli_post_done, cli));
+                                 corral_barrier_await(client, args->words[0],
+                                                      args->wait_ms,
+                                                      cli_post_done, cli));
     if (status > 128) {
         /* The interrupted operation is still running. Close the client so that
          * its result cannot reach the shell's next command. */
@@ -90,7 +91,7 @@ static bool is_connected(const void *client)
 /* Runs the command, if any, inside the entered barrier, and then leaves the
  * barrier together with the other participants. */
 static int run_inside_barrier(struct cli *cli, const struct cli_args *args,
-                  struct corral_double_barrier *barrier)
+                              struct corral_double_barrier *barrier)
 {
     const struct cli_holding holding = {.held = is_connected,
                                         .arg = cli->client};
@@ -107,11 +108,12 @@ static int run_inside_barrier(struct cli *cli, const struct cli_args *args,
     }
     if (cli->signal != 0) {
         /* Do not wait for the other members after a request to terminate. */
-        return status == CLI_OK ? cli_signal_exit_status(cli, cli->signal) : status;
+        return status == CLI_OK ? cli_signal_exit_status(cli, cli->signal)
+                                : status;
     }
     left = wait_for_barrier_op(cli, args, "barrier leave",
-                  corral_double_barrier_leave(barrier, args->wait_ms,
-                                              cli_post_done, cli));
+                               corral_double_barrier_leave(
+                                   barrier, args->wait_ms, cli_post_done, cli));
     return status == CLI_OK ? left : status;
 }
 
@@ -176,9 +178,10 @@ int cli_barrier_leave(struct cli *cli, const struct cli_args *args)
     if (begin_barrier_command(cli, &status) == NULL) {
         return status;
     }
-    status = wait_for_barrier_op(cli, args, "barrier leave",
-                    corral_double_barrier_leave((*at)->barrier, args->wait_ms,
-                                                cli_post_done, cli));
+    status = wait_for_barrier_op(
+        cli, args, "barrier leave",
+        corral_double_barrier_leave((*at)->barrier, args->wait_ms,
+                                    cli_post_done, cli));
     if (status == CLI_OK) {
         remove_entered_barrier(at);
     }

@@ -184,7 +184,8 @@ static int parse_guard_options(struct guard *guard)
                                "--servers names the ensemble",
                                cli->hosts);
     }
-    return parse_allowed_users(guard, cli_opt_value(guard->args, CLI_OPTION_USERS));
+    return parse_allowed_users(guard,
+                               cli_opt_value(guard->args, CLI_OPTION_USERS));
 }
 
 /* Prepares the TLS settings and credentials that the relay adds to the
@@ -224,7 +225,8 @@ static int open_state_file(struct guard *guard)
      * command fails later with its own error. */
     char *name =
         text_printf("guard/%s", last[strspn(last, ".")] == '\0' ? "_" : last);
-    char *path = given == NULL ? cli_state_file_path(name) : mem_copy_text(given);
+    char *path =
+        given == NULL ? cli_state_file_path(name) : mem_copy_text(given);
     int status = CLI_OK;
     const char *why;
 
@@ -334,8 +336,9 @@ static void on_supervisor_event(evutil_socket_t fd, short what, void *arg)
 static void start_signal_handling(struct guard *guard)
 {
     supervisor_begin(&guard->supervisor, guard->cli, SUPERVISE_GUARD);
-    guard->signals = event_new(guard->base, guard->supervisor.signal_fd,
-                               EV_READ | EV_PERSIST, on_supervisor_event, guard);
+    guard->signals =
+        event_new(guard->base, guard->supervisor.signal_fd,
+                  EV_READ | EV_PERSIST, on_supervisor_event, guard);
     timer_set(guard->signals, SUPERVISOR_POLL_MS);
 }
 
@@ -366,7 +369,8 @@ static bool is_hidden_variable(const char *variable)
 
     (void)snprintf(watchdog, sizeof(watchdog), "WATCHDOG_PID=%d",
                    (int)getpid());
-    return security_is_env_variable(variable) || strcmp(variable, watchdog) == 0 ||
+    return security_is_env_variable(variable) ||
+           strcmp(variable, watchdog) == 0 ||
            slice_starts_with(slice_from_text(variable),
                              SLICE_LITERAL("CORRAL_AUTH="));
 }
@@ -484,7 +488,8 @@ static int clean_up_previous_run(struct guard *guard)
 
     state_append_warnings(&guard->state, &warnings);
     if (warnings.len > 0) {
-        cli_notice(guard->cli, "guard: the state file: %s", buf_text(&warnings));
+        cli_notice(guard->cli, "guard: the state file: %s",
+                   buf_text(&warnings));
     }
     buf_finish(&warnings);
     guard->may_stop = true;
@@ -582,8 +587,9 @@ static void close_sessions_after_delay(struct guard *guard)
 static int compute_exit_status(struct guard *guard, int signalled)
 {
     if (!guard->adopted) {
-        return guard->status == 128 + SIGINT ? cli_signal_exit_status(guard->cli, SIGINT)
-                                             : guard->status;
+        return guard->status == 128 + SIGINT
+                   ? cli_signal_exit_status(guard->cli, SIGINT)
+                   : guard->status;
     }
     return signalled != 0
                ? cli_signal_exit_status(guard->cli, signalled)

@@ -22,8 +22,9 @@ enum { DATA_SHOWN = 200 };
 /* Appends a description of the lock znode's owner: the text that the owner
  * stored in the znode, followed by its authenticated identities if they are
  * known. */
-static void describe_lock_owner(struct buf *out, const struct corral_result *node,
-                    const struct listed_session *session)
+static void describe_lock_owner(struct buf *out,
+                                const struct corral_result *node,
+                                const struct listed_session *session)
 {
     struct slice data = slice_make(node->data, node->data_len);
     bool known = session != NULL && session->who[0] != '\0';
@@ -55,7 +56,7 @@ static int64_t owner_session_id(const struct corral_result *node)
 /* Fetches the sessions of all servers, and returns false on failure. If any
  * client addresses are unavailable, sets *why to a message for the user. */
 static bool fetch_sessions(struct cli *cli, struct session_list *list,
-                         const char **why)
+                           const char **why)
 {
     struct corral_result *page = NULL;
     struct reports reports;
@@ -83,8 +84,9 @@ static bool fetch_sessions(struct cli *cli, struct session_list *list,
     return false;
 }
 
-static void print_queue_row(const struct cli *cli, const struct corral_result *node,
-                    const struct listed_session *session)
+static void print_queue_row(const struct cli *cli,
+                            const struct corral_result *node,
+                            const struct listed_session *session)
 {
     struct buf line = {0};
     char age[24], asked[40], left[24], id[24] = "-", address[64] = "-";
@@ -105,12 +107,13 @@ static void print_queue_row(const struct cli *cli, const struct corral_result *n
     buf_printf(&line, "%s  %-16s  %-17s  %-15s  ",
                node->number != 0 ? "holds" : "waits", asked, id, address);
     describe_lock_owner(&line, node, session);
-    cli_println(cli, node->number != 0 ? CLI_GREEN : CLI_PLAIN, buf_text(&line));
+    cli_println(cli, node->number != 0 ? CLI_GREEN : CLI_PLAIN,
+                buf_text(&line));
     buf_finish(&line);
 }
 
 static void print_queue_json(const char *name, const struct corral_result *node,
-                     const struct listed_session *session)
+                             const struct listed_session *session)
 {
     struct json json = cli_json_begin(NULL, NULL);
 
@@ -122,7 +125,7 @@ static void print_queue_json(const char *name, const struct corral_result *node,
 
 /* Prints a hint about how to free the lock if its first holder hangs. */
 static void print_release_hint(const struct cli *cli, const char *path,
-                       const struct corral_result *line)
+                               const struct corral_result *line)
 {
     const struct corral_result *first = line->parts;
 
@@ -155,7 +158,8 @@ int cli_lock_queue_list(struct cli *cli, const struct cli_args *args)
     }
     for (size_t i = 0; status == CLI_OK && i < line->parts_count; i++) {
         const struct corral_result *node = &line->parts[i];
-        const struct listed_session *session = lock_queue_find_session(node, &list);
+        const struct listed_session *session =
+            lock_queue_find_session(node, &list);
 
         if (cli->json) {
             print_queue_json(line->names[i], node, session);
@@ -219,14 +223,16 @@ static bool describe_holder(struct buf *who, const struct corral_result *line)
         describe_lock_owner(who, line->parts, NULL);
         buf_append_text(who, ", ");
     }
-    buf_printf(who, "session 0x%" PRIx64, (uint64_t)owner_session_id(line->parts));
+    buf_printf(who, "session 0x%" PRIx64,
+               (uint64_t)owner_session_id(line->parts));
     if (holders > 1) {
         buf_printf(who, ", and %zu more", holders - 1);
     }
     return true;
 }
 
-int lock_queue_report_timeout(struct cli *cli, struct corral *client, const char *path)
+int lock_queue_report_timeout(struct cli *cli, struct corral *client,
+                              const char *path)
 {
     struct buf text = {0}, who = {0};
     struct corral_result *line = NULL;
@@ -247,12 +253,13 @@ int lock_queue_report_timeout(struct cli *cli, struct corral *client, const char
 
 /* Sends the holder's description and znode path to the main thread. If both are
  * NULL, the holder has changed and must be looked up again. */
-static void post_holder_event(struct cli *cli, const char *who, const char *node)
+static void post_holder_event(struct cli *cli, const char *who,
+                              const char *node)
 {
     struct cli_event mail = {.type = CLI_EVENT_HOLDER,
-                        .text = (char *)(uintptr_t)who,
-                        .data = (void *)(uintptr_t)node,
-                        .data_len = node == NULL ? 0 : strlen(node) + 1};
+                             .text = (char *)(uintptr_t)who,
+                             .data = (void *)(uintptr_t)node,
+                             .data_len = node == NULL ? 0 : strlen(node) + 1};
 
     cli_event_post(&cli->mailbox, &mail);
 }
@@ -284,10 +291,12 @@ static void on_holder_watch_set(void *arg, const struct corral_result *result)
 void holder_tracker_request(struct holder_tracker *tracker)
 {
     tracker->asked = true;
-    (void)corral_claim_line(tracker->client, tracker->path, on_lock_queue, tracker->cli);
+    (void)corral_claim_line(tracker->client, tracker->path, on_lock_queue,
+                            tracker->cli);
 }
 
-static bool is_own_lock_node(const struct holder_tracker *tracker, const char *node)
+static bool is_own_lock_node(const struct holder_tracker *tracker,
+                             const char *node)
 {
     char own[400];
 
@@ -295,9 +304,11 @@ static bool is_own_lock_node(const struct holder_tracker *tracker, const char *n
     return strcmp(strrchr(node, '/') + 1, own) == 0;
 }
 
-void holder_tracker_handle_event(struct holder_tracker *tracker, const struct cli_event *mail)
+void holder_tracker_handle_event(struct holder_tracker *tracker,
+                                 const struct cli_event *mail)
 {
-    const struct corral_watch watch = {.fn = on_holder_changed, .arg = tracker->cli};
+    const struct corral_watch watch = {.fn = on_holder_changed,
+                                       .arg = tracker->cli};
 
     if (mail->text == NULL) {
         holder_tracker_request(tracker);
@@ -312,8 +323,8 @@ void holder_tracker_handle_event(struct holder_tracker *tracker, const struct cl
         mem_free(tracker->node);
         tracker->node = mem_copy_text(mail->data);
     }
-    (void)corral_exists(tracker->client, tracker->node, &watch, on_holder_watch_set,
-                        tracker->cli);
+    (void)corral_exists(tracker->client, tracker->node, &watch,
+                        on_holder_watch_set, tracker->cli);
 }
 
 void holder_tracker_finish(struct holder_tracker *tracker)

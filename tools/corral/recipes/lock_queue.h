@@ -12,7 +12,8 @@ int cli_lock_revoke(struct cli *cli, const struct cli_args *args);
 
 /* Reports that --wait has expired, and names the lock's holder if possible.
  * Returns CLI_TIMED_OUT. */
-int lock_queue_report_timeout(struct cli *cli, struct corral *client, const char *path);
+int lock_queue_report_timeout(struct cli *cli, struct corral *client,
+                              const char *path);
 
 /* Tracks the holder of a lock, so that a waiting user is told whenever the
  * holder changes. */
@@ -28,9 +29,10 @@ struct holder_tracker {
 /* Requests the current holder. The reply arrives in the CLI's mailbox as
  * CLI_EVENT_HOLDER. */
 void holder_tracker_request(struct holder_tracker *tracker);
-/* Handles a CLI_EVENT_HOLDER event. Prints the holder if it has changed, and watches
- * its znode for the next change. */
-void holder_tracker_handle_event(struct holder_tracker *tracker, const struct cli_event *mail);
+/* Handles a CLI_EVENT_HOLDER event. Prints the holder if it has changed, and
+ * watches its znode for the next change. */
+void holder_tracker_handle_event(struct holder_tracker *tracker,
+                                 const struct cli_event *mail);
 void holder_tracker_finish(struct holder_tracker *tracker);
 
 #endif

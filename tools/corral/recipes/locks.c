@@ -55,19 +55,20 @@ void cli_post_done(void *arg, int code)
 {
     struct cli *cli = arg;
 
-    cli_event_post(&cli->mailbox, &(struct cli_event){.type = CLI_EVENT_DONE, .code = code});
+    cli_event_post(&cli->mailbox,
+                   &(struct cli_event){.type = CLI_EVENT_DONE, .code = code});
 }
 
 void cli_post_changed(void *arg, int code)
 {
     struct cli *cli = arg;
 
-    cli_event_post(&cli->mailbox,
-              &(struct cli_event){.type = CLI_EVENT_CHANGED, .code = code});
+    cli_event_post(&cli->mailbox, &(struct cli_event){.type = CLI_EVENT_CHANGED,
+                                                      .code = code});
 }
 
-/* Releases the lock and waits for the given number of CLI_EVENT_DONE events: one for
- * the release, and one more if the release cancels an acquisition. */
+/* Releases the lock and waits for the given number of CLI_EVENT_DONE events:
+ * one for the release, and one more if the release cancels an acquisition. */
 static int release_lock(struct lock_command *hold, int ends)
 {
     struct cli *cli = hold->cli;
@@ -87,13 +88,14 @@ static int release_lock(struct lock_command *hold, int ends)
                : cli_fail(cli, code, "release", hold->args->words[0]);
 }
 
-/* Waits for CLI_EVENT_DONE and returns its code, or INT_MIN if a signal arrives.
+/* Waits for CLI_EVENT_DONE and returns its code, or INT_MIN if a signal
+ * arrives.
  *
  * The last three arguments may be NULL. If client is set, the wait ends when
  * its session must have expired. what names the resource in a progress message
  * for long waits, and news reports who holds it. */
 static int wait_for_completion(struct cli *cli, const struct corral *client,
-                     const char *what, struct holder_tracker *tracker)
+                               const char *what, struct holder_tracker *tracker)
 {
     int64_t end = INT64_MAX;
     bool show_progress = what != NULL && isatty(STDERR_FILENO) == 1;
@@ -125,7 +127,8 @@ static int wait_for_completion(struct cli *cli, const struct corral *client,
         if (now >= end) {
             return CORRAL_CONNECTION_LOSS;
         }
-        wake = cli_wait(cli, -1, client == NULL && !show_progress ? -1 : POLL_INTERVAL_MS);
+        wake = cli_wait(
+            cli, -1, client == NULL && !show_progress ? -1 : POLL_INTERVAL_MS);
         if ((wake & CLI_WAKE_SIGNAL) != 0) {
             return INT_MIN;
         }
@@ -263,7 +266,8 @@ static int hold_until_interrupted(struct lock_command *hold)
                             hold->args->words[0]);
         }
         while ((mail = cli_event_pop(&cli->mailbox)) != NULL) {
-            if (mail->type == CLI_EVENT_CHANGED && mail->code == CORRAL_REVOKED) {
+            if (mail->type == CLI_EVENT_CHANGED &&
+                mail->code == CORRAL_REVOKED) {
                 print_lock_event(hold, "revoked");
                 revoked = cli_has_opt(hold->args, CLI_OPTION_REVOCABLE);
             }
@@ -288,7 +292,8 @@ static void describe_owner(const struct lock_command *hold)
     }
 }
 
-static int acquire_run_and_release(struct lock_command *hold, const struct corral_claim_options *given)
+static int acquire_run_and_release(struct lock_command *hold,
+                                   const struct corral_claim_options *given)
 {
     struct cli *cli = hold->cli;
     const char *path = hold->args->words[0];
@@ -310,7 +315,8 @@ static int acquire_run_and_release(struct lock_command *hold, const struct corra
     cli_signals_intercept(cli);
     status = acquire_lock(hold);
     if (status == CLI_OK) {
-        status = hold->args->command != NULL ? run_command_with_lock(hold) : hold_until_interrupted(hold);
+        status = hold->args->command != NULL ? run_command_with_lock(hold)
+                                             : hold_until_interrupted(hold);
         /* Do not wait for the release of a lost lock. The library deletes its
          * znode once a server is reachable again. */
         if (status != CLI_LOST) {
@@ -339,11 +345,11 @@ const char *const cli_layouts[] = {
 enum corral_layout cli_layout(const struct cli_args *args)
 {
     return (enum corral_layout)cli_opt_number(args, CLI_OPTION_LAYOUT,
-                                          CORRAL_LAYOUT_KAZOO);
+                                              CORRAL_LAYOUT_KAZOO);
 }
 
 static int run_lock_command(struct cli *cli, const struct cli_args *args,
-                 enum corral_claim_kind kind)
+                            enum corral_claim_kind kind)
 {
     struct lock_command hold = {.cli = cli, .args = args};
     const char *data = cli_opt_value(args, CLI_OPTION_DATA);
@@ -360,9 +366,9 @@ static int run_lock_command(struct cli *cli, const struct cli_args *args,
 static int run_lock(struct cli *cli, const struct cli_args *args)
 {
     return run_lock_command(cli, args,
-                 cli_has_opt(args, 'r')   ? CORRAL_READ_LOCK
-                 : cli_has_opt(args, 'w') ? CORRAL_WRITE_LOCK
-                                      : CORRAL_LOCK);
+                            cli_has_opt(args, 'r')   ? CORRAL_READ_LOCK
+                            : cli_has_opt(args, 'w') ? CORRAL_WRITE_LOCK
+                                                     : CORRAL_LOCK);
 }
 
 static int run_semaphore(struct cli *cli, const struct cli_args *args)
@@ -391,7 +397,8 @@ const struct cli_command cli_claim_commands[] = {
      "Waits to be the leader; runs a command while it is.", elect_options, 1, 1,
      run_elect, CLI_RUNS, .example = "elect /leader -- ./serve"},
     {"line", "PATH", "Lists who holds, since when, and who waits, in order.",
-     NULL, 1, 1, cli_lock_queue_list, CLI_CLIENT, .example = "line /locks/deploy"},
+     NULL, 1, 1, cli_lock_queue_list, CLI_CLIENT,
+     .example = "line /locks/deploy"},
     {"revoke", "PATH", "Asks whoever holds to give up.", NULL, 1, 1,
      cli_lock_revoke, CLI_CLIENT, .example = "revoke /locks/deploy"},
     {0}};

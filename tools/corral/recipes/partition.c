@@ -40,23 +40,26 @@ struct partition_runner {
     int count, running;
     struct supervisor supervisor;
     int null_fd;
-    int error;   /* the error that ended the membership, or CORRAL_OK */
+    int error;  /* the error that ended the membership, or CORRAL_OK */
     int status; /* the exit status to return after stopping */
     bool stopping;
 };
 
-static void post_partition_event(void *arg, enum corral_share_change change, int share)
+static void post_partition_event(void *arg, enum corral_share_change change,
+                                 int share)
 {
     struct cli *cli = arg;
 
-    cli_event_post(&cli->mailbox, &(struct cli_event){.type = CLI_EVENT_PARTITION,
-                                            .code = (int)change,
-                                            .number = share});
+    cli_event_post(&cli->mailbox,
+                   &(struct cli_event){.type = CLI_EVENT_PARTITION,
+                                       .code = (int)change,
+                                       .number = share});
 }
 
 /* Prints a change of ownership. Prints nothing if a command is given, because
  * standard output then belongs to the command. */
-static void print_ownership_change(const struct partition_runner *parts, int change, int number)
+static void print_ownership_change(const struct partition_runner *parts,
+                                   int change, int number)
 {
     static const char *const events[] = {"taken", "given", "lost"};
 
@@ -70,13 +73,15 @@ static void print_ownership_change(const struct partition_runner *parts, int cha
         json_int(&json, "share", number);
         cli_print_json(&json);
     } else {
-        cli_print(parts->cli, change == 0 ? CLI_GREEN : CLI_RED, events[change]);
+        cli_print(parts->cli, change == 0 ? CLI_GREEN : CLI_RED,
+                  events[change]);
         (void)printf(" %d\n", number);
     }
     (void)fflush(stdout);
 }
 
-static void handle_ownership_change(struct partition_runner *parts, int change, int number)
+static void handle_ownership_change(struct partition_runner *parts, int change,
+                                    int number)
 {
     struct partition_slot *part = &parts->items[number];
 

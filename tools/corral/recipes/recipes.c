@@ -96,14 +96,16 @@ static void post_item(void *arg, int code, struct corral_item *item)
 {
     struct cli *cli = arg;
 
-    cli_event_post(&cli->mailbox,
-              &(struct cli_event){.type = CLI_EVENT_ITEM, .code = code, .pointer = item});
+    cli_event_post(&cli->mailbox, &(struct cli_event){.type = CLI_EVENT_ITEM,
+                                                      .code = code,
+                                                      .pointer = item});
 }
 
 /* Waits for the next queue item and returns an exit status. On failure or
  * timeout, *item is NULL. */
 static int wait_for_queue_item(struct cli *cli, const struct cli_args *args,
-                     struct corral_queue *queue, struct corral_item **item)
+                               struct corral_queue *queue,
+                               struct corral_item **item)
 {
     int wait_ms = args->wait_ms;
     struct cli_event *mail;
@@ -140,7 +142,8 @@ static bool is_item_held(const void *item)
 
 /* Returns an in-memory file that contains the item's data, or -1 on failure.
  * The caller must close the descriptor. */
-static int create_item_data_file(struct cli *cli, const struct corral_item *item)
+static int create_item_data_file(struct cli *cli,
+                                 const struct corral_item *item)
 {
     size_t len;
     const char *data = corral_item_data(item, &len);
@@ -170,7 +173,8 @@ static int run_with_item(struct cli *cli, const struct cli_args *args,
     const struct cli_holding holding = {.held = is_item_held, .arg = item};
     const struct job_options options = {.command = args->command,
                                         .extra_env = env,
-                                        .stdin_fd = create_item_data_file(cli, item)};
+                                        .stdin_fd =
+                                            create_item_data_file(cli, item)};
     int status;
 
     if (options.stdin_fd < 0) {
@@ -207,7 +211,7 @@ static int print_item(struct cli *cli, const struct corral_item *item)
 /* Waits until the item has been finished or returned to the queue. Sets *open
  * if the wait ended while the reply was still outstanding. */
 static int wait_for_item_release(struct cli *cli, const struct cli_args *args,
-                    const char *what, bool *open)
+                                 const char *what, bool *open)
 {
     int code = cli_wait_done_or_expired(cli, cli->client);
 
@@ -223,7 +227,7 @@ static int wait_for_item_release(struct cli *cli, const struct cli_args *args,
  * Removes the item from the queue on success, and otherwise returns it to the
  * queue. */
 static int process_item(struct cli *cli, const struct cli_args *args,
-                   struct corral_item *item, bool *open)
+                        struct corral_item *item, bool *open)
 {
     int status = args->command == NULL ? print_item(cli, item)
                                        : run_with_item(cli, args, item);
@@ -294,7 +298,7 @@ static int run_queue_take(struct cli *cli, const struct cli_args *args)
 /* ---- Group membership ---- */
 
 static void print_membership_event(struct cli *cli, const struct cli_args *args,
-                           int code)
+                                   int code)
 {
     const char *event = code == CORRAL_OK            ? "joined"
                         : code == CORRAL_NODE_EXISTS ? "taken"
@@ -327,9 +331,9 @@ static int wait_as_member(struct cli *cli, const struct cli_args *args,
         while ((mail = cli_event_pop(&cli->mailbox)) != NULL) {
             bool changed = mail->type == CLI_EVENT_CHANGED;
             int code = mail->code;
-            bool over =
-                mail->type == CLI_EVENT_SESSION && (code == CORRAL_STATE_EXPIRED ||
-                                             code == CORRAL_STATE_AUTH_FAILED);
+            bool over = mail->type == CLI_EVENT_SESSION &&
+                        (code == CORRAL_STATE_EXPIRED ||
+                         code == CORRAL_STATE_AUTH_FAILED);
 
             cli_event_free(mail);
             if (changed) {
@@ -352,7 +356,7 @@ static int wait_as_member(struct cli *cli, const struct cli_args *args,
 }
 
 static int join_group(struct cli *cli, const struct cli_args *args,
-                struct corral_member **member)
+                      struct corral_member **member)
 {
     const char *data = cli_opt_value(args, CLI_OPTION_DATA);
 
@@ -368,7 +372,7 @@ static int join_group(struct cli *cli, const struct cli_args *args,
  * after the session has expired. Returns an exit status other than CLI_OK if
  * the membership cannot be restored. */
 static int maintain_membership(struct cli *cli, const struct cli_args *args,
-                           struct corral_member **member)
+                               struct corral_member **member)
 {
     struct cli_event *mail;
     int status = CLI_OK;
@@ -457,7 +461,8 @@ static int run_member_list(struct cli *cli, const struct cli_args *args)
     client = cli_client(cli, &status);
     if (client != NULL) {
         status = cli_fail(
-            cli, corral_members_wait(client, args->words[0], cli_result_slot(cli)),
+            cli,
+            corral_members_wait(client, args->words[0], cli_result_slot(cli)),
             "member list", args->words[0]);
     }
     if (status == CLI_OK) {
@@ -467,23 +472,25 @@ static int run_member_list(struct cli *cli, const struct cli_args *args)
 }
 
 static void post_member_event(void *arg, enum corral_member_change change,
-                        const char *name, const void *data, size_t len)
+                              const char *name, const void *data, size_t len)
 {
     struct cli *cli = arg;
 
-    cli_event_post(&cli->mailbox,
-              &(struct cli_event){.type = CLI_EVENT_MEMBER,
-                             .code = (int)change,
-                             .text = (char *)(uintptr_t)name,
-                             .data = len == 0 ? NULL : (void *)(uintptr_t)data,
-                             .data_len = len});
+    cli_event_post(
+        &cli->mailbox,
+        &(struct cli_event){.type = CLI_EVENT_MEMBER,
+                            .code = (int)change,
+                            .text = (char *)(uintptr_t)name,
+                            .data = len == 0 ? NULL : (void *)(uintptr_t)data,
+                            .data_len = len});
 }
 
 static void post_group_error(void *arg, int code)
 {
     struct cli *cli = arg;
 
-    cli_event_post(&cli->mailbox, &(struct cli_event){.type = CLI_EVENT_MEMBER, .code = code});
+    cli_event_post(&cli->mailbox,
+                   &(struct cli_event){.type = CLI_EVENT_MEMBER, .code = code});
 }
 
 static int run_group_watch(struct cli *cli, const struct cli_args *args)
@@ -494,8 +501,8 @@ static int run_group_watch(struct cli *cli, const struct cli_args *args)
     cli_discard_events(cli);
     status = cli_fail(cli,
                       corral_group_subscribe(cli->client, args->words[0],
-                                             post_member_event, post_group_error, cli,
-                                             &group),
+                                             post_member_event,
+                                             post_group_error, cli, &group),
                       "member watch", args->words[0]);
     if (status == CLI_OK) {
         status = cli_stream_group_events(cli, args->words[0]);
@@ -558,8 +565,8 @@ const struct cli_command cli_recipe_commands[] = {
     {"member join",
      "[--data DATA] [--release-delay TIME] PATH NAME\n"
      "       [-- COMMAND...]",
-     "Is a member of a group until it ends.", join_options, 2, 2, run_member_join,
-     CLI_RUNS | CLI_CLIENT,
+     "Is a member of a group until it ends.", join_options, 2, 2,
+     run_member_join, CLI_RUNS | CLI_CLIENT,
      .example = "member join --data 'port 8080' /workers alpha -- ./worker"},
     {"member list", "[PATH]",
      "Lists the ensemble's members, or a group's and their data.", NULL, 0, 1,

@@ -27,9 +27,9 @@ void cli_barriers_leave_all(struct cli *cli);
 
 int cli_partition(struct cli *cli, const struct cli_args *args);
 
-/* Waits for CLI_EVENT_DONE and returns its code, or INT_MIN if a termination signal
- * arrives. If standard error is a terminal, a long wait prints a progress
- * message, in which the argument what names the awaited resource. */
+/* Waits for CLI_EVENT_DONE and returns its code, or INT_MIN if a termination
+ * signal arrives. If standard error is a terminal, a long wait prints a
+ * progress message, in which the argument what names the awaited resource. */
 int cli_wait_done(struct cli *cli, const char *what);
 /* Like cli_wait_done(), for an operation that has no timeout of its own.
  * Returns CORRAL_CONNECTION_LOSS if no reply arrives before the session must

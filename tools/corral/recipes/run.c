@@ -4,8 +4,9 @@
 
 #include "tools/corral/output.h"
 
-static void handle_revocations(struct cli *cli, const struct cli_holding *holding,
-                      struct job *job)
+static void handle_revocations(struct cli *cli,
+                               const struct cli_holding *holding,
+                               struct job *job)
 {
     struct cli_event *mail;
 
@@ -35,7 +36,8 @@ static void report_loss(const struct cli *cli)
 }
 
 static int supervise_while_held(struct supervisor *supervisor,
-                     const struct cli_holding *holding, struct job *job)
+                                const struct cli_holding *holding,
+                                struct job *job)
 {
     bool reported = false;
     int status;

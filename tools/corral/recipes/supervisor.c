@@ -65,7 +65,8 @@ static int64_t deadline_ms(const struct supervisor *supervisor)
 void job_stop(struct job *job)
 {
     job->stopping = true;
-    reaper_forward_signal(&job->keeper, (struct forwarded_signal){.number = SIGTERM});
+    reaper_forward_signal(&job->keeper,
+                          (struct forwarded_signal){.number = SIGTERM});
 }
 
 void job_terminate_on_loss(const struct supervisor *supervisor, struct job *job)
@@ -109,9 +110,10 @@ static void renew_deadlines(struct supervisor *supervisor)
 /* ---- forwarding ---------------------------------------------------------- */
 
 static void forward_signal(struct supervisor *supervisor,
-                    struct forwarded_signal signal)
+                           struct forwarded_signal signal)
 {
-    bool stops = forwarder_requests_stop(jobs_die_with_parent(supervisor), signal);
+    bool stops =
+        forwarder_requests_stop(jobs_die_with_parent(supervisor), signal);
 
     if (stops) {
         /* The reaper processes send SIGCONT along with the signal. */
@@ -144,15 +146,16 @@ static void forward_from_job(struct supervisor *supervisor,
     if (number != 0 && sigismember(&supervisor->signals, number) == 1 &&
         (number == SIGHUP || !is_interactive_shell(job))) {
         forward_signal(supervisor,
-                (struct forwarded_signal){.number = number,
-                                          .from_terminal = true,
-                                          .received_by = job->group});
+                       (struct forwarded_signal){.number = number,
+                                                 .from_terminal = true,
+                                                 .received_by = job->group});
     }
 }
 
 /* Determines whether the terminal sent a signal, and which process group has
  * already received it. */
-static struct forwarded_signal classify_signal(const struct signalfd_siginfo *info)
+static struct forwarded_signal
+classify_signal(const struct signalfd_siginfo *info)
 {
     int number = (int)info->ssi_signo;
     bool from_terminal =
@@ -263,7 +266,8 @@ static int suspension_limit_ms(struct supervisor *supervisor)
 
 /* Suspends this process after a job has been suspended, so that the shell
  * regains control. */
-static void suspend_supervisor(struct supervisor *supervisor, int number, bool whole_group)
+static void suspend_supervisor(struct supervisor *supervisor, int number,
+                               bool whole_group)
 {
     enum suspension result;
 
@@ -288,9 +292,10 @@ static void suspend_supervisor(struct supervisor *supervisor, int number, bool w
          * the job. Send SIGHUP, as the kernel does for a suspended process in
          * an orphaned process group. */
         supervisor->hung_up = true;
-        forward_signal(supervisor, (struct forwarded_signal){.number = SIGHUP,
-                                                      .from_terminal = true,
-                                                      .received_by = -1});
+        forward_signal(supervisor,
+                       (struct forwarded_signal){.number = SIGHUP,
+                                                 .from_terminal = true,
+                                                 .received_by = -1});
     } else {
         supervisor->suspended = true;
     }
@@ -460,7 +465,7 @@ static void read_reaper_reports(struct supervisor *supervisor, struct job *job)
 }
 
 static void report_remaining_processes(const struct supervisor *supervisor,
-                               struct job *job)
+                                       struct job *job)
 {
     if (job->stopping && job->exit_ms != 0 && !job->announced &&
         clock_monotonic_ms() >= job->exit_ms + ANNOUNCE_MS) {
@@ -524,7 +529,8 @@ void supervisor_wait(const struct supervisor *supervisor)
 bool supervisor_owns(const struct supervisor *supervisor, pid_t pid)
 {
     LIST_EACH (&supervisor->jobs, at, after) {
-        if (pid == job_from_link(at)->keeper.pid || pid == job_from_link(at)->monitor) {
+        if (pid == job_from_link(at)->keeper.pid ||
+            pid == job_from_link(at)->monitor) {
             return true;
         }
     }
@@ -586,7 +592,7 @@ static void adopt_orphans(const struct supervisor *supervisor, bool adopt)
 /* Stops the job's reaper process and monitor, removes the job from the list,
  * and returns the wait status of the reaper process. */
 static int stop_reaper(struct supervisor *supervisor, struct job *job,
-                          bool kill_rest)
+                       bool kill_rest)
 {
     int how = 0;
 
@@ -599,7 +605,8 @@ static int stop_reaper(struct supervisor *supervisor, struct job *job,
     reclaim_terminal(supervisor, job);
     (void)monitor_finish(&job->monitor);
     list_remove(&job->link);
-    if (WIFSIGNALED(how) && jobs_die_with_parent(supervisor) && supervisor->cli->alone) {
+    if (WIFSIGNALED(how) && jobs_die_with_parent(supervisor) &&
+        supervisor->cli->alone) {
         /* Stop the monitors first, because they are also children of this
          * process. The next poll restarts them. */
         LIST_EACH (&supervisor->jobs, at, after) {
@@ -697,9 +704,9 @@ int job_finish(struct supervisor *supervisor, struct job *job)
     keeper_how = stop_reaper(supervisor, job, must_kill(job));
     /* If the reaper process died first, the kernel has killed a bound command
      * with SIGKILL. */
-    how = job->exit_ms != 0      ? job->how
+    how = job->exit_ms != 0                  ? job->how
           : jobs_die_with_parent(supervisor) ? WAIT_STATUS_SIGNALED(SIGKILL)
-                                 : keeper_how;
+                                             : keeper_how;
     return WIFSIGNALED(how) ? cli_signal_exit_status(cli, WTERMSIG(how))
                             : WEXITSTATUS(how);
 }

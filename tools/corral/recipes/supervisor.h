@@ -100,7 +100,8 @@ void job_stop(struct job *job);
 /* Sends SIGTERM to the job, followed by SIGKILL after a grace period, because
  * another client may acquire the resource that the job held. Further calls do
  * nothing. */
-void job_terminate_on_loss(const struct supervisor *supervisor, struct job *job);
+void job_terminate_on_loss(const struct supervisor *supervisor,
+                           struct job *job);
 /* Returns true if the caller should call job_finish(). */
 bool job_is_done(const struct supervisor *supervisor, const struct job *job);
 /* Cleans up the job and returns the command's exit status. The caller may then
