@@ -37,7 +37,7 @@ static uint32_t crc32c_with_table(uint32_t crc, const uint8_t *p, size_t len)
 #define STREAM_BYTES ((size_t)1024)
 #define BLOCK_BYTES (3 * STREAM_BYTES + 8)
 /* The factors that advance a CRC past one or two streams, in reflected form:
- * x^(8 * (LANE + 8) - 33) and x^(8 * (2 * LANE + 8) - 33). */
+ * x^(8 * (STREAM_BYTES + 8) - 33) and x^(8 * (2 * STREAM_BYTES + 8) - 33). */
 #define SHIFT_ONE_STREAM UINT32_C(0xfe314258)
 #define SHIFT_TWO_STREAMS UINT32_C(0xf7506984)
 

@@ -250,7 +250,7 @@ static void set_client_tls_options(struct web *web,
 }
 
 /* Returns true if only the users listed in jaas.conf may connect. */
-static bool requires_sasl_users(const struct config *config)
+static bool needs_sasl(const struct config *config)
 {
     return config->schemes_required != NULL &&
            strcmp(config->schemes_required, "sasl") == 0 &&
@@ -292,7 +292,7 @@ static void set_up_api(struct web *web, const struct net_client *clients)
                                                   .options = &options,
                                                   .connect = web_connect,
                                                   .arg = web->connect,
-                                                  .sasl = requires_sasl_users(config),
+                                                  .sasl = needs_sasl(config),
                                                   .operator_file = operator},
                        1, api_session_limit(config));
     mem_free(operator);

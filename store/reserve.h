@@ -41,7 +41,8 @@ int reserve_replenish(struct reserve *reserve);
 bool reserve_release(struct reserve *reserve);
 /* Returns the free space on the disk, not counting the reserve file. */
 uint64_t reserve_disk_free_bytes(const struct reserve *reserve);
-/* In the following functions, `now` is the result of reserve_disk_free_bytes().
+/* In the following functions, `free_bytes` is the result of
+ * reserve_disk_free_bytes().
  */
 /* Returns the number of bytes that can be used for a long time without making
  * the disk low on space. */

@@ -69,7 +69,7 @@ static void add_watch(struct admin_job *job, const struct inspect_watch *watch,
 /* The header of one watch in job->copy. The path follows it. */
 struct copied_watch {
     uint64_t session_id, conn_id;
-    uint32_t path_len; /* SAME if the path equals the previous watch's */
+    uint32_t path_len; /* SAME_PATH if the path equals the previous watch's */
 };
 #define SAME_PATH UINT32_MAX
 

@@ -10,7 +10,8 @@
 
 #define FIRST_MS 1000
 #define EVERY_MS 60000
-#define PAUSE_FACTOR 100 /* Checks use at most 1/SHARE of the elapsed time. */
+#define PAUSE_FACTOR \
+    100 /* Checks use at most 1/PAUSE_FACTOR of the elapsed time. */
 #define NODES_PER_SLICE 1000
 #define KNOWN_MAX 100000
 

@@ -28,7 +28,7 @@
 
 /* ---- Stopping ZooKeeper ---- */
 
-/* REACHED: the last script succeeded. AWAY: ZooKeeper is stopped and
+/* REACHED: the last script succeeded. DISABLED: ZooKeeper is stopped and
  * disabled. */
 enum host_condition { REACHED, DISABLED };
 
