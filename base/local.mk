@@ -22,7 +22,7 @@ base_libbase_a_SOURCES = \
 	base/log.c base/log.h \
 	base/map.c base/map.h \
 	base/mem.c base/mem.h \
-	base/mem_more.c \
+	base/mem_util.c \
 	base/parse.c base/parse.h \
 	base/pool.c base/pool.h \
 	base/prefetch.h \

@@ -11,7 +11,7 @@ struct corral;
 struct watch_audit {
     struct list watches; /* recipes/common_read.c checks these periodically */
     bool scheduled;
-    struct list removals; /* deletions that recipes/owned.c retries */
+    struct list removals; /* deletions that owned_delete.c retries */
 };
 
 /* The result may be used only on the client's thread. */

@@ -1,7 +1,7 @@
 /* Internal definitions for the listener, its connections and their requests.
  *
  * The files are layered, from top to bottom: listener.c, conn.c, request.c,
- * answer.c and memory.c. The only upward calls are http_conn_append() and
+ * response.c and memory.c. The only upward calls are http_conn_append() and
  * http_conn_wake(), which buffer output for conn.c to send later. A handler
  * therefore never sees a socket error, and its connection cannot be destroyed
  * while it is writing a response. */
@@ -170,7 +170,7 @@ void http_request_handle(struct http_request *request);
  * callback. */
 void http_request_disconnected(struct http_request *request);
 
-/* answer.c */
+/* response.c */
 /* Returns the error name that http_error() uses for a status, such as
  * "NOT_FOUND". */
 const char *http_status_name(int status);

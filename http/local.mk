@@ -2,7 +2,7 @@ include $(srcdir)/http/console/local.mk
 
 noinst_LIBRARIES += http/libhttp.a
 http_libhttp_a_SOURCES = \
-	http/answer.c \
+	http/response.c \
 	http/conn.c \
 	http/console.c http/console.h \
 	http/csrf.c http/csrf.h \

@@ -44,7 +44,7 @@ struct replica_config {
     uint8_t entropy[32];
     bool ttl_nodes, hard_quotas, skip_acl, digest_enabled;
     /* True if quotas and disk limits also apply to the writes that lock queue
-     * items (see znode/queue_mark.h). */
+     * items (see znode/queue_lock.h). */
     bool limit_queue_marks;
     /* The localSessionsEnabled setting, which a standalone server ignores. */
     bool local_sessions;

@@ -15,7 +15,7 @@
 
 #include "base/log.h"
 #include "proto/zxid.h"
-#include "store/volume.h"
+#include "store/store_fs.h"
 
 struct checkpoint;
 struct checkpoint_files;

@@ -38,6 +38,6 @@ store_libstore_a_SOURCES = \
 	store/state.c store/state.h \
 	store/store.c store/store.h store/store_internal.h \
 	store/verify.c store/verify.h \
-	store/volume.c store/volume.h
+	store/store_fs.c store/store_fs.h
 EXTRA_DIST += store/README store/old/README
 store_libs = store/libstore.a $(proto_libs) $(LEVELDB_LIBS)

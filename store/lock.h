@@ -5,7 +5,7 @@
 #ifndef CORRAL_STORE_LOCK_H
 #define CORRAL_STORE_LOCK_H
 
-#include "store/volume.h"
+#include "store/store_fs.h"
 
 struct lock {
     int fd; /* The lock file, or -1 if the lock is not held. */

@@ -12,7 +12,7 @@
 
 #include "base/buf.h"
 #include "proto/zxid.h"
-#include "store/volume.h"
+#include "store/store_fs.h"
 
 /* Identifies a batch header. It is larger than any valid record length, which
  * occupies the same position in a record. */

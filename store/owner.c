@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "store/volume.h"
+#include "store/store_fs.h"
 
 void owner_inherit_from_parent(const char *path)
 {

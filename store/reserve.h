@@ -4,7 +4,7 @@
 #ifndef CORRAL_STORE_RESERVE_H
 #define CORRAL_STORE_RESERVE_H
 
-#include "store/volume.h"
+#include "store/store_fs.h"
 
 struct reserve {
     struct store_fs *fs;

@@ -10,7 +10,7 @@
 
 #include "base/buf.h"
 #include "proto/record.h"
-#include "store/volume.h"
+#include "store/store_fs.h"
 
 enum run_kind { RUN_BASE = 1, RUN_DELTA = 2 };
 

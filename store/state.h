@@ -6,7 +6,7 @@
 #define CORRAL_STORE_STATE_H
 
 #include "proto/zxid.h"
-#include "store/volume.h"
+#include "store/store_fs.h"
 
 enum { STATE_SIZE = 128, STATE_SLOTS = 2 };
 

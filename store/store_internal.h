@@ -11,7 +11,7 @@
 #include "store/reserve.h"
 #include "store/state.h"
 #include "store/store.h"
-#include "store/volume.h"
+#include "store/store_fs.h"
 
 struct store {
     struct store_fs fs;

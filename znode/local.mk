@@ -11,7 +11,7 @@ znode_libznode_a_SOURCES = \
 	znode/dirty.c znode/dirty.h \
 	znode/ephemeral.c znode/ephemeral.h \
 	znode/fence.c znode/fence.h \
-	znode/queue_mark.c znode/queue_mark.h \
+	znode/queue_lock.c znode/queue_lock.h \
 	znode/load.c \
 	znode/node.c znode/node.h \
 	znode/pending.c znode/pending.h \

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "client-lib/admin/found.h"
+#include "client-lib/admin/find_results.h"
 #include "client-lib/admin/session_list.h"
 
 #define FIELD(name) offsetof(struct zk_find_request, name)

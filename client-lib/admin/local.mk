@@ -5,8 +5,8 @@ client_lib_admin_libadmin_a_SOURCES = \
 	client-lib/admin/fence_change.c client-lib/admin/fence_change.h \
 	client-lib/admin/fence_list.c client-lib/admin/fence_list.h \
 	client-lib/admin/find_conditions.c client-lib/admin/find_conditions.h \
-	client-lib/admin/forget.c client-lib/admin/forget.h \
-	client-lib/admin/found.c client-lib/admin/found.h \
+	client-lib/admin/redact.c client-lib/admin/redact.h \
+	client-lib/admin/find_results.c client-lib/admin/find_results.h \
 	client-lib/admin/history_json.c client-lib/admin/history_json.h \
 	client-lib/admin/json.c client-lib/admin/json.h \
 	client-lib/admin/load_merge.c client-lib/admin/load_merge.h \

@@ -68,7 +68,7 @@ struct watch_removal {
 int calls_remove_watches(zhandle_t *zh, const struct watch_removal *removal,
                          const struct reply_callback *answer);
 
-/* ---- answers.c: copying results into the structs of Apache's API ---- */
+/* ---- results.c: copying results into the structs of Apache's API ---- */
 
 void answers_copy_stat(const struct corral_stat *from, struct Stat *to);
 /* Copies a string into a buffer of the given size, truncating it if necessary

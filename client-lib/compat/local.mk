@@ -14,7 +14,7 @@ client_lib_compat_libcompat_la_SOURCES = \
 	client-lib/compat/access.c \
 	client-lib/compat/acls.c \
 	client-lib/compat/adaptor.h \
-	client-lib/compat/answers.c \
+	client-lib/compat/results.c \
 	client-lib/compat/async.c \
 	client-lib/compat/calls.c client-lib/compat/calls.h \
 	client-lib/compat/constants.c \

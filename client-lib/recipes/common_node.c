@@ -7,7 +7,7 @@
 #include "base/slice.h"
 #include "client-lib/make_path.h"
 #include "client-lib/reason.h"
-#include "client-lib/recipes/owned.h"
+#include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/retry.h"
 
 enum {

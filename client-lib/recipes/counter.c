@@ -19,7 +19,7 @@
 #include "base/mem.h"
 #include "base/parse.h"
 #include "client-lib/reason.h"
-#include "client-lib/recipes/owned.h"
+#include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/wait.h"
 

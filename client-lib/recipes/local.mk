@@ -10,7 +10,7 @@ recipes_sources = \
 	client-lib/recipes/claim_api.c \
 	client-lib/recipes/claim_queue.c \
 	client-lib/recipes/claim_queue.h \
-	client-lib/recipes/claim_show.c \
+	client-lib/recipes/claim_contenders.c \
 	client-lib/recipes/common.c \
 	client-lib/recipes/common.h \
 	client-lib/recipes/common_node.c \
@@ -25,8 +25,8 @@ recipes_sources = \
 	client-lib/recipes/identity.h \
 	client-lib/recipes/member.c \
 	client-lib/recipes/members.c \
-	client-lib/recipes/owned.c \
-	client-lib/recipes/owned.h \
+	client-lib/recipes/owned_delete.c \
+	client-lib/recipes/owned_delete.h \
 	client-lib/recipes/partition.c \
 	client-lib/recipes/partition.h \
 	client-lib/recipes/partition_plan.c \

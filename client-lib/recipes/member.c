@@ -11,7 +11,7 @@
 
 #include "base/mem.h"
 #include "client-lib/make_path.h"
-#include "client-lib/recipes/owned.h"
+#include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/retry.h"
 #include "client-lib/recipes/settled.h"
 #include "client-lib/wait.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/recipes/owned.h"
+#include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/partition.h"
 
 /* Changes a partition's step, updates the member's partition count, and cancels

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/recipes/owned.h"
+#include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/queue.h"
 #include "client-lib/wait.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/mem.h"
 #include "client-lib/reason.h"
-#include "client-lib/recipes/owned.h"
+#include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/queue.h"
 #include "client-lib/wait.h"
 

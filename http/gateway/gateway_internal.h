@@ -15,8 +15,8 @@
 
 #include "base/list.h"
 #include "client-lib/admin/fence_list.h"
-#include "client-lib/admin/forget.h"
-#include "client-lib/admin/found.h"
+#include "client-lib/admin/redact.h"
+#include "client-lib/admin/find_results.h"
 #include "client-lib/admin/json.h"
 #include "client-lib/admin/reports.h"
 #include "http/csrf.h"

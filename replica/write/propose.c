@@ -2,7 +2,7 @@
  * zab or rejects it. */
 #include "base/check.h"
 #include "replica/replica_internal.h"
-#include "znode/queue_mark.h"
+#include "znode/queue_lock.h"
 
 /* The amount by which a transaction may exceed jute.maxbuffer. */
 #define TXN_SIZE_EXTRA (64 * 1024)

@@ -158,7 +158,7 @@ extern const char admin_version_labels[];
 /* The command implementations, grouped by source file. */
 admin_fn admin_ruok, admin_isro, admin_reset_conn_stats,
     admin_reset_server_stats, admin_digests, admin_get_trace_mask,
-    admin_set_trace_mask;                    /* short.c */
+    admin_set_trace_mask;                    /* short_commands.c */
 admin_fn admin_srvr, admin_stat, admin_cons; /* stat.c */
 admin_fn admin_conf, admin_envi, admin_dirs, admin_initial_conf,
     admin_properties; /* info.c */

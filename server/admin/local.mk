@@ -16,7 +16,7 @@ server_admin_sources = \
 	server/admin/mntr_quota.c \
 	server/admin/scrape.c \
 	server/admin/series.c \
-	server/admin/short.c \
+	server/admin/short_commands.c \
 	server/admin/stat.c \
 	server/admin/version.c \
 	server/admin/watches.c \

@@ -244,7 +244,7 @@ void net_memory_init(struct net_client *net);
  * caller must not hold a pointer to any connection. */
 void net_memory_enforce_limit(struct net_client *net);
 
-/* word.c */
+/* four_letter.c */
 /* Starts the four-letter command in conn->input, which also holds any data that
  * followed the command. */
 void four_letter_begin(struct net_client *net, struct client_conn *conn);

@@ -15,5 +15,5 @@ server_clients_sources = \
 	server/clients/client_socket.c server/clients/client_socket.h \
 	server/clients/socket_input.c \
 	server/clients/socket_output.c \
-	server/clients/word.c
+	server/clients/four_letter.c
 EXTRA_DIST += server/clients/README

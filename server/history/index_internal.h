@@ -9,7 +9,7 @@
 #include "base/bytes.h"
 #include "base/map.h"
 #include "server/history/index.h"
-#include "store/volume.h"
+#include "store/store_fs.h"
 
 /* The record types of the index. The type is the first byte of each key. */
 enum key_kind {

@@ -324,7 +324,7 @@ static int receive_snapshot(struct follow *follow)
 
 /* Handles TRUNC by making the replica discard its history. We hold only
  * transactions that were committed, or that were taken from the logs of a
- * stopped ZooKeeper ensemble that was later restarted (see order.c). An empty
+ * stopped ZooKeeper ensemble that was later restarted (see command.c). An empty
  * synchronization is sent first, because the replica discards its history only
  * while it has a leader. */
 static int handle_trunc(struct follow *follow)

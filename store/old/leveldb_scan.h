@@ -11,7 +11,7 @@
 
 #include "base/buf.h"
 #include "base/map.h"
-#include "store/volume.h"
+#include "store/store_fs.h"
 
 /* Describes whether a file ends in an incomplete write, and where to truncate
  * it. */

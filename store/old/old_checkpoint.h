@@ -3,7 +3,7 @@
 #ifndef CORRAL_STORE_OLD_CHECKPOINT_H
 #define CORRAL_STORE_OLD_CHECKPOINT_H
 
-#include "store/volume.h"
+#include "store/store_fs.h"
 
 /* The length of a key's prefix in the LevelDB format. The prefix consists of
  * the record type (1 byte) and the generation (4 bytes). */

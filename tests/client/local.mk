@@ -19,7 +19,7 @@ tests_client_recipes_LDADD = $(client_libs)
 tests_client_recipes_base_SOURCES = tests/client/test_recipes_base.c
 tests_client_recipes_base_LDADD = $(client_libs)
 check_PROGRAMS += tests/client-pressed
-tests_client_pressed_SOURCES = tests/client/pressed.c
+tests_client_pressed_SOURCES = tests/client/contention.c
 tests_client_pressed_LDADD = $(client_libs)
 
 # What tests/system/client/test_client_recipes.py drives.

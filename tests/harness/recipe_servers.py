@@ -103,7 +103,7 @@ def run_program(name: str, *words: str) -> str:
 
 
 def pressed(name: str) -> Callable[[], None]:
-    """A test of tests/client/pressed.c."""
+    """A test of tests/client/contention.c."""
     @on_each
     def test(address: Address, zk: Kazoo, path: str) -> None:
         run_program('client-pressed', '%s:%d' % address, name)

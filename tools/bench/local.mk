@@ -4,7 +4,7 @@ corral_bench_SOURCES = \
 	tools/bench/bench.h \
 	tools/bench/conn.c \
 	tools/bench/gap.c \
-	tools/bench/hist.c \
+	tools/bench/histogram.c \
 	tools/bench/keys.c \
 	tools/bench/main.c \
 	tools/bench/report.c \

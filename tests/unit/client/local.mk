@@ -5,14 +5,14 @@ tests_unit_client_SOURCES = \
 	tests/support/certificates.c tests/support/certificates.h \
 	tests/unit/client/fake.c tests/unit/client/fake.h \
 	tests/unit/client/test_code.c \
-	tests/unit/client/test_follower.c \
+	tests/unit/client/test_subscription.c \
 	tests/unit/client/test_history.c \
 	tests/unit/client/test_hosts.c \
 	tests/unit/client/test_hosts_rounds.c \
 	tests/unit/client/test_moment_text.c \
 	tests/unit/client/test_names.c \
 	tests/unit/client/test_result.c \
-	tests/unit/client/test_session_greet.c \
+	tests/unit/client/test_session_handshake.c \
 	tests/unit/client/test_session_reply.c \
 	tests/unit/client/test_session_sasl.c \
 	tests/unit/client/test_session_time.c \

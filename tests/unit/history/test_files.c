@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/prng.h"
-#include "past.h"
+#include "fixture.h"
 #include "server/history/index.h"
 #include "store/chapters.h"
 #include "store/remove_tree.h"

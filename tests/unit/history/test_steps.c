@@ -6,7 +6,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "past.h"
+#include "fixture.h"
 #include "proto/fence.h"
 
 TestSuite(history_steps, .init = past_init, .fini = past_finish);

@@ -3,11 +3,11 @@ check_PROGRAMS += tests/unit-http
 TESTS += tests/unit-http
 tests_unit_http_SOURCES = \
 	tests/support/certificates.c tests/support/certificates.h \
-	tests/unit/http/talk.c tests/unit/http/talk.h \
+	tests/unit/http/fixture.c tests/unit/http/fixture.h \
 	tests/unit/http/test_listener.c \
 	tests/unit/http/test_load_merge.c \
 	tests/unit/http/test_parse.c \
-	tests/unit/http/test_state.c
+	tests/unit/http/test_diagnose.c
 tests_unit_http_CFLAGS = $(test_cflags)
 tests_unit_http_LDADD = $(gateway_libs) $(unit_libs)
 endif

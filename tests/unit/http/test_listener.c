@@ -14,7 +14,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "io/tls/tls.h"
-#include "talk.h"
+#include "fixture.h"
 #include "tests/support/certificates.h"
 
 #define HOST "Host: 127.0.0.1\r\n"

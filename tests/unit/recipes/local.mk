@@ -3,7 +3,7 @@ check_PROGRAMS += tests/unit-recipes
 TESTS += tests/unit-recipes
 tests_unit_recipes_SOURCES = \
 	tests/unit/client/fake.c tests/unit/client/fake.h \
-	tests/unit/recipes/test_claim_line.c \
+	tests/unit/recipes/test_claim_queue.c \
 	tests/unit/recipes/test_identity.c \
 	tests/unit/recipes/test_partition.c \
 	tests/unit/recipes/test_partition_plan.c \

@@ -12,28 +12,28 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/rig.c tests/unit/replica/rig.h \
 	tests/unit/replica/test_administer.c \
 	tests/unit/replica/test_activity.c \
-	tests/unit/replica/test_ahead.c \
+	tests/unit/replica/test_client_ahead.c \
 	tests/unit/replica/test_authenticate.c \
 	tests/unit/replica/test_audit.c \
 	tests/unit/replica/test_bounds.c \
 	tests/unit/replica/test_budget.c \
-	tests/unit/replica/test_copy.c \
+	tests/unit/replica/test_builder.c \
 	tests/unit/replica/test_digests.c \
 	tests/unit/replica/test_ensemble.c \
 	tests/unit/replica/test_expire.c \
-	tests/unit/replica/test_feed.c \
+	tests/unit/replica/test_observer_master.c \
 	tests/unit/replica/test_fences.c \
 	tests/unit/replica/test_find.c \
 	tests/unit/replica/test_forward.c \
-	tests/unit/replica/test_guests.c \
+	tests/unit/replica/test_learner_sessions.c \
 	tests/unit/replica/test_handshake.c \
 	tests/unit/replica/test_history.c \
 	tests/unit/replica/test_hostile.c \
 	tests/unit/replica/test_inspect.c \
-	tests/unit/replica/test_lazy.c \
+	tests/unit/replica/test_delayed_commit.c \
 	tests/unit/replica/test_learner.c \
 	tests/unit/replica/test_limits.c \
-	tests/unit/replica/test_linear.c \
+	tests/unit/replica/test_linearizable.c \
 	tests/unit/replica/test_local.c \
 	tests/unit/replica/test_members.c \
 	tests/unit/replica/test_members_change.c \
@@ -47,13 +47,13 @@ tests_unit_replica_SOURCES = \
 	tests/unit/replica/test_samples.c \
 	tests/unit/replica/test_scheduler.c \
 	tests/unit/replica/test_sessions.c \
-	tests/unit/replica/test_slices.c \
+	tests/unit/replica/test_long_work.c \
 	tests/unit/replica/test_slow.c \
 	tests/unit/replica/test_snap.c \
-	tests/unit/replica/test_storm.c \
-	tests/unit/replica/test_turns.c \
+	tests/unit/replica/test_random_load.c \
+	tests/unit/replica/test_fair_queue.c \
 	tests/unit/replica/test_watches.c \
-	tests/unit/replica/test_who.c
+	tests/unit/replica/test_author.c
 tests_unit_replica_CFLAGS = $(test_cflags)
 tests_unit_replica_LDADD = $(text_libs) $(replica_libs) $(unit_libs)
 endif

@@ -3,10 +3,10 @@ if UNIT_TESTS
 check_PROGRAMS += tests/unit-scenarios
 TESTS += tests/unit-scenarios
 tests_unit_scenarios_SOURCES = \
-	tests/unit/scenarios/scene.c tests/unit/scenarios/scene.h \
+	tests/unit/scenarios/scenario.c tests/unit/scenarios/scenario.h \
 	tests/unit/scenarios/test_elections.c \
 	tests/unit/scenarios/test_failover.c \
-	tests/unit/scenarios/test_feed.c \
+	tests/unit/scenarios/test_observer_master.c \
 	tests/unit/scenarios/test_golden.c \
 	tests/unit/scenarios/test_members.c \
 	tests/unit/scenarios/test_recovery.c \

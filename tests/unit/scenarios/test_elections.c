@@ -1,7 +1,7 @@
 /* Tests of historical bugs 30 to 45: elections, hangs and limits. */
 #include <criterion/criterion.h>
 
-#include "tests/unit/scenarios/scene.h"
+#include "tests/unit/scenarios/scenario.h"
 
 /* 31, ZOOKEEPER-764: an observer is counted, or elected. */
 Test(scenario_31, observers_make_no_quorum_and_no_leader)

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "tests/sim/sim_internal.h"
-#include "tests/unit/scenarios/scene.h"
+#include "tests/unit/scenarios/scenario.h"
 
 #define TRIES 40
 #define LOAD 10 /* writes on their way */

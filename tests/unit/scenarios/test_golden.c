@@ -3,7 +3,7 @@
  * keep it. */
 #include <criterion/criterion.h>
 
-#include "tests/unit/scenarios/scene.h"
+#include "tests/unit/scenarios/scenario.h"
 
 Test(golden, election_and_discovery_of_an_empty_ensemble)
 {

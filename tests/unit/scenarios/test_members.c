@@ -2,7 +2,7 @@
  * rule of docs/zab.md#members has one. */
 #include <criterion/criterion.h>
 
-#include "tests/unit/scenarios/scene.h"
+#include "tests/unit/scenarios/scenario.h"
 
 /* Voters, observers, and machines that are no members yet. */
 static struct sim *begin_with(unsigned voters, unsigned observers,

@@ -3,7 +3,7 @@
  * between. */
 #include <criterion/criterion.h>
 
-#include "tests/unit/scenarios/scene.h"
+#include "tests/unit/scenarios/scenario.h"
 
 #define POINTS_STEP 3 /* of the events that are tried as a crash's moment */
 

@@ -2,7 +2,7 @@
  * that differs between servers. */
 #include <criterion/criterion.h>
 
-#include "tests/unit/scenarios/scene.h"
+#include "tests/unit/scenarios/scenario.h"
 
 /* 46, ZOOKEEPER-2355: a follower dies in the middle of the close of a session
  * and keeps its ephemeral for ever. */

@@ -8,7 +8,7 @@ check_PROGRAMS += tests/unit-server-net tests/unit-server-net-threads
 TESTS += tests/unit-server-net tests/unit-server-net-threads
 tests_unit_server_net_SOURCES = \
 	tests/unit/server/net_rig.c tests/unit/server/net_rig.h \
-	tests/unit/server/test_due.c \
+	tests/unit/server/test_deferred_timer.c \
 	tests/unit/server/test_event_log.c \
 	tests/unit/server/test_net.c \
 	tests/unit/server/test_net_listen.c
@@ -51,14 +51,14 @@ tests_unit_server_SOURCES = \
 	tests/unit/server/config_rig.c tests/unit/server/config_rig.h \
 	tests/unit/server/test_config.c \
 	tests/unit/server/test_config_ensemble.c \
-	tests/unit/server/test_config_found.c \
-	tests/unit/server/test_config_slips.c \
+	tests/unit/server/test_config_existing.c \
+	tests/unit/server/test_config_typos.c \
 	tests/unit/server/test_config_tls.c \
 	tests/unit/server/test_descriptors.c \
 	tests/support/certificates.c tests/support/certificates.h \
 	tests/unit/server/test_jaas.c \
 	tests/unit/server/test_memory.c \
-	tests/unit/server/test_recent.c \
+	tests/unit/server/test_recent_stats.c \
 	tests/unit/server/test_migrate_login.c \
 	tests/unit/server/test_members_file.c \
 	tests/unit/server/test_notify.c \

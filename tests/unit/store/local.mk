@@ -6,13 +6,13 @@ tests_unit_store_SOURCES = \
 	tests/unit/store/store_test.c tests/unit/store/store_test.h \
 	tests/unit/store/test_archive.c \
 	tests/unit/store/test_checkpoint.c \
-	tests/unit/store/test_damage.c \
+	tests/unit/store/test_corruption.c \
 	tests/unit/store/test_log.c \
 	tests/unit/store/test_members.c \
 	tests/unit/store/test_old.c \
 	tests/unit/store/test_open.c \
 	tests/unit/store/test_reserve.c \
-	tests/unit/store/test_set_aside.c
+	tests/unit/store/test_quarantine.c
 tests_unit_store_CFLAGS = $(test_cflags)
 tests_unit_store_LDADD = $(store_libs) $(unit_libs)
 endif

@@ -9,7 +9,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "store/volume.h"
+#include "store/store_fs.h"
 #include "store_test.h"
 #include "tests/support/step.h"
 

@@ -9,12 +9,12 @@ tests_unit_tools_SOURCES = \
 	tests/unit/tools/test_cli_parents.c \
 	tests/unit/tools/test_cli_text.c \
 	tests/unit/tools/test_line_diff.c \
-	tests/unit/tools/test_hist.c \
+	tests/unit/tools/test_histogram.c \
 	tests/unit/tools/test_migrate.c \
 	tools/corral/migrate/migrate.c tools/corral/migrate/attempt.c \
 	tools/corral/migrate/status.c server/migrate/cluster.c \
 	tools/corral/backup/backup_file.c \
-	tools/bench/hist.c tools/bench/bench.h \
+	tools/bench/histogram.c tools/bench/bench.h \
 	$(corral_parse_sources)
 tests_unit_tools_CFLAGS = $(test_cflags) $(EVENT_CFLAGS) $(CJSON_CFLAGS)
 tests_unit_tools_LDADD = $(gateway_libs) $(proto_libs) $(unit_libs)

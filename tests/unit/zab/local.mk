@@ -18,7 +18,7 @@ tests_unit_zab_SOURCES = \
 	tests/unit/zab/test_election.c \
 	tests/unit/zab/test_election_members.c \
 	tests/unit/zab/test_follower.c \
-	tests/unit/zab/test_history.c \
+	tests/unit/zab/test_proposal_cache.c \
 	tests/unit/zab/test_hostile.c \
 	tests/unit/zab/test_leader.c \
 	tests/unit/zab/test_learner.c \
@@ -33,7 +33,7 @@ tests_unit_zab_SOURCES = \
 	tests/unit/zab/test_sync_observer.c \
 	tests/unit/zab/test_text.c \
 	tests/unit/zab/test_zab.c \
-	tests/unit/zab/weather.c tests/unit/zab/weather.h
+	tests/unit/zab/fault_schedule.c tests/unit/zab/fault_schedule.h
 tests_unit_zab_CFLAGS = $(test_cflags)
 tests_unit_zab_LDADD = $(text_libs) $(zab_libs) $(unit_libs)
 endif

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "tests/support/step.h"
-#include "tests/unit/zab/weather.h"
+#include "tests/unit/zab/fault_schedule.h"
 
 #define SEEDS 400
 #define STORMS 40  /* and a calm behind every other */

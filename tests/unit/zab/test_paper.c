@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/unit/zab/weather.h"
+#include "tests/unit/zab/fault_schedule.h"
 #include "zab/proposal_cache.h"
 
 #define MAX (NET_SERVERS_MAX + 1)

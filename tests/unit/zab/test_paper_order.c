@@ -5,7 +5,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "tests/unit/zab/weather.h"
+#include "tests/unit/zab/fault_schedule.h"
 #include "zab/proposal_cache.h"
 
 /* The zxid at each place, from the first server that delivered there. */

@@ -3,7 +3,7 @@
 #ifndef CORRAL_TOOLS_CORRAL_ENSEMBLE_REPORTS_H
 #define CORRAL_TOOLS_CORRAL_ENSEMBLE_REPORTS_H
 
-#include "client-lib/admin/forget.h"
+#include "client-lib/admin/redact.h"
 #include "client-lib/admin/reports.h"
 #include "client-lib/admin/servers.h"
 #include "tools/corral/cli.h"

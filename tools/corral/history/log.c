@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "client-lib/admin/forget.h"
+#include "client-lib/admin/redact.h"
 #include "client-lib/admin/history_json.h"
 #include "client-lib/admin/plan_json.h"
 #include "client-lib/history/entries.h"

@@ -8,7 +8,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "client-lib/admin/find_conditions.h"
-#include "client-lib/admin/found.h"
+#include "client-lib/admin/find_results.h"
 #include "proto/path.h"
 #include "tools/corral/nodes/search.h"
 #include "tools/corral/output.h"

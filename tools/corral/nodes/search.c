@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "client-lib/admin/found.h"
+#include "client-lib/admin/find_results.h"
 #include "client-lib/find_nodes.h"
 #include "tools/corral/pipeline.h"
 

@@ -4,7 +4,7 @@
 #ifndef CORRAL_TOOLS_CORRAL_NODES_SEARCH_H
 #define CORRAL_TOOLS_CORRAL_NODES_SEARCH_H
 
-#include "client-lib/admin/found.h"
+#include "client-lib/admin/find_results.h"
 #include "tools/corral/cli.h"
 
 /* One search result: a matching znode, or the totals of a subtree. */

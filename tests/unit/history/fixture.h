@@ -4,8 +4,8 @@
  * "create /a DATA", "set /a DATA", "delete /a", "acl /a", "ephemeral /a DATA"
  * or "close"; "; " joins the parts of a multi. An ACL is "@NAME" at the end:
  * all permissions for the digest NAME:hash. */
-#ifndef CORRAL_TESTS_UNIT_HISTORY_PAST_H
-#define CORRAL_TESTS_UNIT_HISTORY_PAST_H
+#ifndef CORRAL_TESTS_UNIT_HISTORY_FIXTURE_H
+#define CORRAL_TESTS_UNIT_HISTORY_FIXTURE_H
 
 #include <criterion/criterion.h>
 

@@ -1,5 +1,5 @@
 /* Drawn schedules of faults for a net, with calm between them. */
-#include "tests/unit/zab/weather.h"
+#include "tests/unit/zab/fault_schedule.h"
 
 #include <criterion/criterion.h>
 #include <stdlib.h>

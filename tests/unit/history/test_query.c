@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/clock.h"
-#include "past.h"
+#include "fixture.h"
 #include "server/history/index.h"
 #include "znode/tree.h"
 

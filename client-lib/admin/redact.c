@@ -1,6 +1,6 @@
 /* Sends a redaction request to every server, and reports where copies of the
  * redacted values remain. */
-#include "client-lib/admin/forget.h"
+#include "client-lib/admin/redact.h"
 
 #include <corral/history.h>
 

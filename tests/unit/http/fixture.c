@@ -1,5 +1,5 @@
 /* A listener on a free port, and plain sockets that talk to it. */
-#include "talk.h"
+#include "fixture.h"
 
 #include <arpa/inet.h>
 #include <criterion/criterion.h>

@@ -1,7 +1,7 @@
 /* Scenarios: a simulated ensemble (tests/sim) driven by hand, its checkers on,
  * without faults but those of the test. Whatever the checkers find fails it. */
-#ifndef CORRAL_TESTS_UNIT_SCENARIOS_SCENE_H
-#define CORRAL_TESTS_UNIT_SCENARIOS_SCENE_H
+#ifndef CORRAL_TESTS_UNIT_SCENARIOS_SCENARIO_H
+#define CORRAL_TESTS_UNIT_SCENARIOS_SCENARIO_H
 
 #include "replica/inspect.h"
 #include "tests/sim/client.h"

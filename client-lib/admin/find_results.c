@@ -1,5 +1,5 @@
 /* Matches, measures and formats the results of find and du. */
-#include "client-lib/admin/found.h"
+#include "client-lib/admin/find_results.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* Drives a store and its history. */
-#include "past.h"
+#include "fixture.h"
 
 #include <ftw.h>
 #include <glob.h>

@@ -1,8 +1,8 @@
 /* Provides the parts of find and du that the CLI and the HTTP gateway share:
  * the names of the znode kinds, client-side matching, size totals and JSON
  * output. This module performs no I/O. */
-#ifndef CORRAL_CLIENT_LIB_ADMIN_FOUND_H
-#define CORRAL_CLIENT_LIB_ADMIN_FOUND_H
+#ifndef CORRAL_CLIENT_LIB_ADMIN_FIND_RESULTS_H
+#define CORRAL_CLIENT_LIB_ADMIN_FIND_RESULTS_H
 
 #include "client-lib/admin/json.h"
 #include "client-lib/find_nodes.h"

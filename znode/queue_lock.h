@@ -9,8 +9,8 @@
  * That limit does not hold under a quota, because a multi can replace a lock
  * znode with another znode. Lock znodes are therefore subject to a separate,
  * higher ceiling. */
-#ifndef CORRAL_ZNODE_QUEUE_MARK_H
-#define CORRAL_ZNODE_QUEUE_MARK_H
+#ifndef CORRAL_ZNODE_QUEUE_LOCK_H
+#define CORRAL_ZNODE_QUEUE_LOCK_H
 
 #include "base/arena.h"
 #include "proto/client.h"

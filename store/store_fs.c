@@ -1,6 +1,6 @@
 /* Wraps the file system calls of store/, and records a message for the first
  * error. */
-#include "store/volume.h"
+#include "store/store_fs.h"
 
 #include <errno.h>
 #include <fcntl.h>

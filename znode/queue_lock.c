@@ -1,5 +1,5 @@
 /* Recognizes requests that lock an item of a queue. */
-#include "znode/queue_mark.h"
+#include "znode/queue_lock.h"
 
 #include <string.h>
 

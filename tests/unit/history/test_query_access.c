@@ -1,5 +1,5 @@
 /* The history tells nothing that a get would not. */
-#include "past.h"
+#include "fixture.h"
 #include "proto/fence.h"
 
 TestSuite(history_rights, .init = past_init, .fini = past_finish);

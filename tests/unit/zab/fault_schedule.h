@@ -1,7 +1,7 @@
 /* Drawn schedules for a net: storms, and a calm before every other one, in
  * which all is mended and given some time. */
-#ifndef CORRAL_TESTS_UNIT_ZAB_WEATHER_H
-#define CORRAL_TESTS_UNIT_ZAB_WEATHER_H
+#ifndef CORRAL_TESTS_UNIT_ZAB_FAULT_SCHEDULE_H
+#define CORRAL_TESTS_UNIT_ZAB_FAULT_SCHEDULE_H
 
 #include "tests/unit/zab/net.h"
 

@@ -1,6 +1,6 @@
 /* Deletes an ephemeral znode of this session without accidentally deleting
  * another session's znode of the same name. */
-#include "client-lib/recipes/owned.h"
+#include "client-lib/recipes/owned_delete.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* A simulated ensemble that a test drives by hand. */
-#include "tests/unit/scenarios/scene.h"
+#include "tests/unit/scenarios/scenario.h"
 
 #include <criterion/criterion.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* Observers that followers feed cost their leader nothing. */
 #include <criterion/criterion.h>
 
-#include "tests/unit/scenarios/scene.h"
+#include "tests/unit/scenarios/scenario.h"
 
 #define WRITES 100
 

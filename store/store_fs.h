@@ -6,8 +6,8 @@
  * The functions use plain libc calls with full paths, so that the power failure
  * test can intercept them. The disk thread uses this layer, and other threads
  * may read only the counters. */
-#ifndef CORRAL_STORE_VOLUME_H
-#define CORRAL_STORE_VOLUME_H
+#ifndef CORRAL_STORE_STORE_FS_H
+#define CORRAL_STORE_STORE_FS_H
 
 #include <dirent.h>
 

@@ -1,8 +1,8 @@
 /* Redacts old values from the history of every server in an ensemble, for the
  * CLI and the HTTP gateway. The request blocks, so it must not be made on a
  * client's thread. */
-#ifndef CORRAL_CLIENT_LIB_ADMIN_FORGET_H
-#define CORRAL_CLIENT_LIB_ADMIN_FORGET_H
+#ifndef CORRAL_CLIENT_LIB_ADMIN_REDACT_H
+#define CORRAL_CLIENT_LIB_ADMIN_REDACT_H
 
 #include "client-lib/admin/reports.h"
 
