@@ -15,9 +15,9 @@
 
 #include "base/list.h"
 #include "client-lib/admin/fence_list.h"
-#include "client-lib/admin/redact.h"
 #include "client-lib/admin/find_results.h"
 #include "client-lib/admin/json.h"
+#include "client-lib/admin/redact.h"
 #include "client-lib/admin/reports.h"
 #include "http/csrf.h"
 #include "http/gateway/background.h"

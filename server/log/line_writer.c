@@ -19,8 +19,9 @@
 #include "store/owner.h"
 
 #define QUEUE_SIZE ((size_t)1 << 20)
-#define POLL_INTERVAL_MS 1000 /* polling interval for reporting dropped lines \
-                               */
+#define POLL_INTERVAL_MS                                 \
+    1000 /* polling interval for reporting dropped lines \
+          */
 #define FLUSH_TIMEOUT_MS \
     2000 /* a flush fails after this long without progress */
 #define FILE_MODE 0640

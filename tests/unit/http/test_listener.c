@@ -13,8 +13,8 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "io/tls/tls.h"
 #include "fixture.h"
+#include "io/tls/tls.h"
 #include "tests/support/certificates.h"
 
 #define HOST "Host: 127.0.0.1\r\n"

@@ -159,7 +159,8 @@ static int command(const char *name)
     return found->run(&cli, &args);
 }
 
-/* ---- our servers: server/migrate/command.c --------------------------------- */
+/* ---- our servers: server/migrate/command.c ---------------------------------
+ */
 
 static bool read_id(const char *text, uint8_t id[PEER_CLUSTER_ID_SIZE])
 {

@@ -6,8 +6,9 @@
 
 #include "base/mem.h"
 
-#define CONTEXT_LINES 2 /* Unchanged context lines shown around each change. \
-                         */
+#define CONTEXT_LINES                                      \
+    2 /* Unchanged context lines shown around each change. \
+       */
 /* Maximum number of cells in the LCS table. If more are needed, all lines
  * between the common prefix and suffix are reported as changed. */
 #define TABLE_MAX ((size_t)4 << 20)

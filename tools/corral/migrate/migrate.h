@@ -145,8 +145,8 @@ void migration_poll_servers(struct migration *migration);
  * would run on the wrong machine. */
 const struct zookeeper_host *
 migration_find_local_host(const struct migration *migration);
-/* Sends a migration command to a Corral server (see server/migrate/command.c). On
- * failure, returns false and sets server->why. */
+/* Sends a migration command to a Corral server (see server/migrate/command.c).
+ * On failure, returns false and sets server->why. */
 bool migration_send_command(struct migration *migration,
                             struct migration_server *server,
                             struct slice command);
