@@ -241,7 +241,7 @@ void handshake_begin(struct corral *client, int64_t now_ms);
 void handshake_handle_reply(struct corral *client, struct slice frame);
 /* Marks the connection as established, resends credentials and watches, and
  * notifies the application. */
-void handshake_complete(struct corral *client);
+void handshake_finish(struct corral *client);
 /* Handles a frame received after sending closeSession for a stale session. */
 void handshake_on_stale_reply(struct corral *client, struct slice frame);
 /* Records the session in the state file, and sends the session and its
@@ -268,7 +268,7 @@ int64_t handshake_oldest_auth_ms(const struct conn *conn);
 
 /* ---- login.c ------------------------------------------------------------- */
 
-/* Starts SASL authentication, which ends either by calling handshake_complete()
+/* Starts SASL authentication, which ends either by calling handshake_finish()
  * or by closing the connection. */
 void login_begin(struct corral *client);
 void login_handle_reply(struct corral *client, struct slice frame);

@@ -196,7 +196,7 @@ static void resend_auths_and_watches(struct corral *client)
                              &link->set_watches.bytes);
 }
 
-void handshake_complete(struct corral *client)
+void handshake_finish(struct corral *client)
 {
     struct conn *conn = &client->conn;
     struct search *search = &conn->search;
@@ -268,7 +268,7 @@ void handshake_handle_reply(struct corral *client, struct slice frame)
     if (conn->user != NULL) {
         login_begin(client);
     } else {
-        handshake_complete(client);
+        handshake_finish(client);
     }
 }
 

@@ -58,7 +58,7 @@ void login_tick(struct corral *client)
         sasl_encode_request(login->sasl, login->xid, &client->conn.link.urgent);
     } else if (status == SASL_DONE) {
         login_end(login);
-        handshake_complete(client);
+        handshake_finish(client);
     } else {
         (void)snprintf(search->reason_text, sizeof(search->reason_text),
                        "SASL: %s", sasl_reason(login->sasl));
@@ -89,7 +89,7 @@ void login_handle_reply(struct corral *client, struct slice frame)
             break;
         case SASL_DONE:
             login_end(login);
-            handshake_complete(client);
+            handshake_finish(client);
             break;
         case SASL_FAILED:
             fail_authentication(client, sasl_reason(login->sasl));

@@ -33,7 +33,8 @@ bool replay_parse_target(const char *text, struct replay_target *end);
 /* Loads the backup's tree and replays the archived transactions that follow it,
  * up to end. The caller must destroy *tree. On failure, reports the error, sets
  * *tree to NULL and returns the exit status. */
-int replay(struct cli *cli, struct backup_file *file, const char *archive,
-           const struct replay_target *end, struct tree **tree);
+int replay_archive(struct cli *cli, struct backup_file *file,
+                   const char *archive, const struct replay_target *end,
+                   struct tree **tree);
 
 #endif

@@ -112,7 +112,7 @@ static int replay_if_requested(struct cli *cli, const struct cli_args *args,
                                "(2026-01-31T12:00:00Z)",
                                at);
     }
-    return replay(cli, file, archive, &end, tree);
+    return replay_archive(cli, file, archive, &end, tree);
 }
 
 /* Reads all fences (subtree ACLs) and returns the client's result code. If any
