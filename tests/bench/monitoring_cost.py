@@ -148,7 +148,7 @@ def watches(member: Member, count: int) -> Iterator[None]:
 
         def ping() -> None:
             while not done.wait(5):
-                client.send(b'\xff\xff\xff\xfe\0\0\0\x0b')
+                client.send(zkwire.request(-2, 'ping'))
 
         thread = threading.Thread(target=ping)
         thread.start()
