@@ -84,7 +84,8 @@ class Loops:
         library = os.path.join(directory, 'loop_time.so')
         subprocess.run(
             ['cc', '-std=c11', '-D_GNU_SOURCE', '-O2', '-shared', '-fPIC',
-             '-o', library, os.path.join(rig.ROOT, 'bench', 'loop_time.c')],
+             '-o', library, os.path.join(os.path.dirname(__file__),
+                                         'loop_time.c')],
             check=True)
         self.env = {'LD_PRELOAD': library, 'LOOP_TIME': directory}
 
