@@ -199,6 +199,8 @@ def main():
         args.namespaces = why is None
         if why:
             print('without a follower that is cut off: ' + why)
+        else:  # The other parts use 127.0.0.1, also in the new namespace.
+            netns.run(['ip', 'link', 'set', 'lo', 'up'])
     args.kinds = kinds(not args.corral_only)
     verdict = Verdict()
     table = Table()
