@@ -1,22 +1,21 @@
 #!/usr/bin/python3
-"""What an operator's questions cost all others: the p99 of their requests,
-half of them writes, at a fixed rate to three servers with a million znodes
-and 10,000 sessions, alone and while a question is asked again and again.
+"""Measures how administrative queries affect the p99 latency of other clients.
 
-    tests/bench/admin_query_cost.py [QUESTION...]
+    tests/bench/admin_query_cost.py [QUERY...]
 
-Needs 4 GB of memory. Runs with and without the question alternate, and the
-ratio is the median of those of neighbours. The question is asked beside the
-servers, with the lowest priority: it leaves them the CPU. Exits with 1 when
-the ratio is over 2, or when a server's loop took a step of over 20 ms.
+Three servers with a million znodes and 10,000 sessions receive gets and sets
+at a fixed rate. Runs without and with a continuously repeated query alternate,
+and the ratio is the median of the rounds. The query command runs at the lowest
+priority, so that it does not take CPU time from the servers. The script needs
+4 GB of memory. It exits with status 1 if a ratio exceeds 2, or if a step of an
+event loop takes more than 20 ms.
 
-On a machine without idle CPU the p99 says little of the servers. "Wait for a
-loop" does: for so long a request finds the event loop at work (p99, of the
-server where it is longest), in CPU time, which others do not change."""
+The p99 latency is unreliable on a machine without idle CPU time. The column
+"wait for a loop" is not affected by other processes: it is the p99 of the CPU
+time for which a request waits for the busiest event loop."""
 
 import argparse
 import array
-import contextlib
 import os
 import resource
 import statistics
@@ -25,18 +24,21 @@ import sys
 import tempfile
 import threading
 import time
+from contextlib import ExitStack
 from typing import Dict, List, NamedTuple
 
 import rig
+from benchlib import (Options, Table, bench_command, compare, cpu_us,
+                      logged_slow_steps, p99_ms, per_second, times)
 from harness.ensemble import Ensemble
-from harness.programs import CORRAL, CORRAL_BENCH
+from harness.programs import CORRAL
 
 CONFIG = 'maxClientCnxns=0\nadministrators=ip:127.0.0.1\n'
 
 
 class Question(NamedTuple):
-    arguments: List[str]  # of corral
-    to_all: bool          # the servers; else the leader alone
+    arguments: List[str]  # The arguments of corral.
+    to_all: bool          # Whether to query all servers or only the leader.
 
 
 QUESTIONS: Dict[str, Question] = {
@@ -48,7 +50,7 @@ QUESTIONS: Dict[str, Question] = {
 
 
 class Asker:
-    """Asks from with to its end."""
+    """Repeats a query for the duration of a with block."""
 
     def __init__(self, hosts: str, question: Question) -> None:
         self.command = ['nice', '-n', '19', CORRAL, '--quiet',
@@ -77,7 +79,7 @@ class Asker:
 
 
 class Loops:
-    """What the servers' loops do, as loop_time.c counts it."""
+    """Reads the histograms of step durations that loop_time.c records."""
 
     def __init__(self, directory: str) -> None:
         self.directory = directory
@@ -100,9 +102,12 @@ class Loops:
 
 def wait_ms(before: 'array.array[int]', after: 'array.array[int]',
             seconds: float) -> float:
-    """What 1 % of the requests wait longer for, if they come at any time."""
+    """Returns the p99 of the time for which a request waits for the event
+    loop, assuming that requests arrive at random times."""
     step_ms = 0.01
-    longer = waiting = 0  # pieces of work; steps in which one has so much left
+    # longer counts the loop steps that reach this bucket. waiting counts the
+    # intervals of step_ms in which a step has at least that much time left.
+    longer = waiting = 0
     for steps in range(len(after) - 1, 0, -1):
         longer += after[steps] - before[steps]
         waiting += longer
@@ -112,97 +117,81 @@ def wait_ms(before: 'array.array[int]', after: 'array.array[int]',
 
 
 class Load(NamedTuple):
-    """Of the others."""
+    """The results of one run of the fixed-rate load."""
     p99_ms: float
-    cores: float    # that all servers take
-    wait_ms: float  # for a loop
-
-
-def steps(e: Ensemble) -> List[str]:
-    return [line for member in e.servers
-            for line in member.log_text().splitlines()
-            if 'event=slow_step' in line]
+    cores: float    # The CPU usage of all servers.
+    wait_ms: float  # The result of wait_ms() for the busiest server.
 
 
 def ask(e: Ensemble, loops: Loops, name: str, args: argparse.Namespace,
-        verdict: rig.Verdict) -> None:
+        table: Table, verdict: rig.Verdict) -> None:
     def measure() -> Load:
         began, before = time.monotonic(), loops.read(e)
         result = rig.bench(e.servers, '%s --keep -r %d' % (
             args.load, args.rate), seconds=args.seconds)
         took = time.monotonic() - began
-        return Load(float(result['latency_us']['p99']) / 1000,
-                    float(result['server_cpu_us_per_operation']) *
-                    float(result['per_second']) / 1e6,
+        return Load(p99_ms(result), cpu_us(result) * per_second(result) / 1e6,
                     max(wait_ms(*counts, took)
                         for counts in zip(before, loops.read(e))))
 
+    def run(busy: bool, _: int) -> Load:
+        with ExitStack() as stack:
+            asker = (stack.enter_context(Asker(hosts, question)) if busy
+                     else None)
+            load = measure()
+        if asker:
+            durations.extend(asker.seconds)
+            verdict.bar('%s: answered %s' % (name, asker.failure),
+                        not asker.failure)
+        print('p99 %.2f ms' % load.p99_ms, file=sys.stderr)
+        return load
+
     question = QUESTIONS[name]
     hosts = rig.hosts(e.servers) if question.to_all else e.leader().hosts
-    calm: List[Load] = []
-    busy: List[Load] = []
-    took: List[float] = []
-    before = len(steps(e))
-    for _ in range(args.rounds):
-        calm.append(measure())
-        with Asker(hosts, question) as asker:
-            busy.append(measure())
-        took += asker.seconds
-        verdict.bar('%s: answered %s' % (name, asker.failure),
-                    not asker.failure)
-        print('p99 %.2f ms, %.2f ms' % (calm[-1].p99_ms, busy[-1].p99_ms),
-              file=sys.stderr)
-    ratio = statistics.median(
-        b.p99_ms / a.p99_ms for a, b in zip(calm, busy))
-    print('| `%s` | %.2g s | %.2g | %.2f, %.2f | %.3g | %.3g | %.2f x |' % (
-        ' '.join(question.arguments), statistics.median(took),
-        statistics.median(b.cores - a.cores for a, b in zip(calm, busy)),
-        statistics.median(a.wait_ms for a in calm),
-        statistics.median(b.wait_ms for b in busy),
-        statistics.median(a.p99_ms for a in calm),
-        statistics.median(b.p99_ms for b in busy), ratio), flush=True)
-    slow = steps(e)[before:]
+    durations: List[float] = []
+    before = len(logged_slow_steps(e.servers))
+    loads = compare((False, True), run, args.rounds)
+    p99 = loads.map(lambda load: load.p99_ms)
+    ratio = p99.ratio(False, True)
+    table.row('`%s`' % ' '.join(question.arguments),
+              '%.2g s' % statistics.median(durations),
+              '%.2g' % statistics.median(
+                  b.cores - a.cores for a, b in zip(*loads.values())),
+              '%.2f, %.2f' % (*loads.map(lambda x: x.wait_ms).medians(),),
+              *p99.medians(), times(ratio))
+    slow = logged_slow_steps(e.servers)[before:]
     print(*slow[:10], sep='\n', file=sys.stderr)
     verdict.bar('%s: p99 at most doubled: %.2f x' % (name, ratio), ratio <= 2)
     verdict.bar('%s: steps of over 20 ms: %d' % (name, len(slow)), not slow)
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument('questions', nargs='*', metavar='QUESTION',
+    parser = Options(__doc__, sessions=10000, rounds=5, seconds=5.0, rate=500)
+    parser.add_argument('questions', nargs='*', metavar='QUERY',
                         default=[*QUESTIONS], help=', '.join(QUESTIONS))
-    parser.add_argument('--nodes', type=int, default=1000000)
-    parser.add_argument('--sessions', type=int, default=10000)
-    parser.add_argument('--rounds', type=int, default=5)
-    parser.add_argument('--seconds', type=float, default=5)
-    parser.add_argument('--rate', type=int, default=500,
-                        help='requests per second')
-    parser.add_argument('--load', default='mixed --reads 50',
-                        help='of corral-bench')
+    parser.add('nodes', 1000000, 'the number of znodes')
+    parser.add('load', 'mixed --reads 50', 'the workload of corral-bench')
     args = parser.parse_args()
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     verdict = rig.Verdict()
-    with contextlib.ExitStack() as stack:
+    with ExitStack() as stack:
         loops = Loops(stack.enter_context(tempfile.TemporaryDirectory()))
         e = stack.enter_context(
             rig.ensemble('corral', config=CONFIG, env=loops.env))
         rig.bench(e.servers, 'populate --keep -k %d' % args.nodes)
         idle = subprocess.Popen(
-            [CORRAL_BENCH, '-s', rig.hosts(e.servers), '--json',
-             '--no-progress', '-t', '86400', 'idle', '-c',
-             str(args.sessions)], stdout=subprocess.DEVNULL)
+            bench_command(e.hosts, '-t 86400 idle -c %d' % args.sessions),
+            stdout=subprocess.DEVNULL)
         try:
             rig.wait_for(lambda: sum(
                 int(m.metrics()['zk_num_alive_connections'])
                 for m in e.servers) >= args.sessions, 'the sessions', 120)
-            print('| question | takes | cores of the servers | wait for a '
-                  'loop, ms: calm, meanwhile | p99 ms, calm | p99 ms, '
-                  'meanwhile | ratio |\n|---|---|---|---|---|---|---|',
-                  flush=True)
+            table = Table('question', 'takes', 'cores of the servers',
+                          'wait for a loop, ms: calm, meanwhile',
+                          'p99 ms, calm', 'p99 ms, meanwhile', 'ratio')
             for name in args.questions:
-                ask(e, loops, name, args, verdict)
+                ask(e, loops, name, args, table, verdict)
         finally:
             idle.kill()
             idle.wait()

@@ -1,30 +1,27 @@
 #!/usr/bin/python3
-"""What a backup costs the other clients: the p99 of 5,000 sets a second on
-three servers, alone and while `corral backup` copies them again and again.
+"""Measures how backups affect the p99 latency of other clients.
 
-    tests/bench/backup.py [--rounds N] [--seconds S] [--znodes N] [--rate N]
-                    [--place DIR]
+Three servers receive 5,000 sets per second. Short runs without and with
+continuous `corral backup` commands alternate, and the order changes every
+round. The ratio is the median of the rounds. By default the data is stored in
+memory, because disk latency varies more between runs than a backup changes it.
+The script also prints the server CPU time of a backup. It exits with status 1
+if the ratio exceeds 1.1."""
 
-Short runs without and with backups
-alternate, each second pair the other way round, and the ratio is the median of
-those of neighbours. The data are in memory (--place), as the latency of a disk
-differs more from run to run than by a backup. Also prints what a backup takes
-of the CPU of its server. Exits with 1 when the ratio is over 1.1."""
-
-import argparse
-import statistics
 import subprocess
 import sys
 import tempfile
 import threading
-from typing import Any, List
+from contextlib import ExitStack
+from typing import Any
 
+from benchlib import ABBA, Options, Table, compare, p99_ms, times
 from rig import Verdict, bench, ensemble
 from harness.programs import CORRAL
 
 
 class Backups:
-    """One after the other, from with to its end."""
+    """Takes backups continuously for the duration of a with block."""
 
     def __init__(self, hosts: str) -> None:
         self.command = [CORRAL, '--quiet', '-s', hosts, 'backup', '-']
@@ -55,7 +52,7 @@ class Backups:
 
 
 def cpu_ms(server: Any, hosts: str) -> float:
-    """Of a server without other work, for each megabyte of a backup."""
+    """Returns the CPU time that an idle server uses per MB of a backup."""
     before = server.cpu_s()
     size = len(subprocess.run(
         [CORRAL, '--quiet', '-s', hosts, 'backup', '--rate', '0',
@@ -65,17 +62,10 @@ def cpu_ms(server: Any, hosts: str) -> float:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument('--rounds', type=int, default=10)
-    parser.add_argument('--seconds', type=float, default=3)
-    parser.add_argument('--znodes', type=int, default=200000)
-    parser.add_argument('--rate', type=int, default=5000)
-    parser.add_argument('--place', default='/dev/shm')
+    parser = Options(__doc__, rounds=10, seconds=3.0, znodes=200000, rate=5000)
+    parser.add('place', '/dev/shm', 'the parent of the data directories')
     args = parser.parse_args()
     verdict = Verdict()
-    alone: List[float] = []
-    copied: List[float] = []
 
     with tempfile.TemporaryDirectory(dir=args.place) as place, \
             ensemble('corral', directory=place,
@@ -83,28 +73,23 @@ def main() -> int:
         keys = '-k %d -b 1000' % args.znodes
         bench(e.servers, 'populate --keep ' + keys)
 
-        def p99_ms() -> float:
-            result = bench(e.servers, 'set --keep -c 50 -r %d %s' % (
-                args.rate, keys), seconds=args.seconds)
-            return float(result['latency_us']['p99']) / 1000
+        def run(busy: bool, _: int) -> float:
+            with ExitStack() as stack:
+                backups = (stack.enter_context(Backups(e.hosts)) if busy
+                           else None)
+                ms = p99_ms(bench(e.servers, 'set --keep -c 50 -r %d %s' % (
+                    args.rate, keys), seconds=args.seconds))
+            print('p99 %.3g ms' % ms, 'with backups (%.0f MB)' % (
+                backups.bytes / 1e6) if backups else 'alone', flush=True)
+            return ms
 
         print('one backup takes %.1f ms of CPU for each MB' %
               cpu_ms(e.servers[0], e.servers[0].hosts), flush=True)
-        for i in range(2 * args.rounds):
-            if i % 4 in (0, 3):
-                alone.append(p99_ms())
-            else:
-                with Backups(e.hosts) as backups:
-                    copied.append(p99_ms())
-            if i % 2 == 1:
-                print('p99 ms: alone %.3g, with backups %.3g (%.0f MB)' % (
-                    alone[-1], copied[-1], backups.bytes / 1e6), flush=True)
-    ratio = statistics.median(b / a for a, b in zip(alone, copied))
-    print('| work | figure | alone | with backups | ratio |\n'
-          '|---|---|---|---|---|')
-    print('| {:,} set/s, three servers | p99 ms | {:.3g} | {:.3g} | {:.2f} x |'
-          .format(args.rate, statistics.median(alone),
-                  statistics.median(copied), ratio))
+        p99 = compare((False, True), run, args.rounds, ABBA)
+    ratio = p99.ratio(False, True)
+    Table('work', 'figure', 'alone', 'with backups', 'ratio').row(
+        '{:,} set/s, three servers'.format(args.rate), 'p99 ms',
+        *p99.medians(), times(ratio))
     verdict.bar('p99 at most 1.1 x: %.2f x' % ratio, ratio <= 1.1)
     return verdict.status()
 

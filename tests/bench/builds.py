@@ -1,26 +1,25 @@
-"""Two builds of corrald side by side, for compare.py --against: server
-CPU per operation of the new one as a share of the old one's.
+"""Compares the server CPU time per operation of two builds of corrald, for
+compare.py --against.
 
-Each round measures both builds, one directly after the other and the old one
-first in every second round, so that what else the machine does meets both. A
-row is the median of the rounds' ratios. Its range misses the true ratio on
-either side in one case of fifty at most; a build is worse where all of the
-range lies above the limit. Fewer than six rounds cannot tell."""
+Each round measures both builds, and the order changes every round so that
+other load on the machine affects both equally. Each row shows the median of
+the ratios of the rounds, and a confidence interval that misses the true ratio
+with a probability of at most 2% on each side. The new build is worse if the
+whole interval is above LIMIT. This requires at least six rounds."""
 
 import math
 import os
 import statistics
-import sys
-from typing import Callable, Dict, List, NamedTuple, Sequence, Tuple
+from typing import Callable, List, NamedTuple, Sequence
 
-ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
-sys.path.insert(0, os.path.join(ROOT, 'tests'))
-from harness.corral_server import CorralServer  # noqa: E402
+from benchlib import (BAAB, STANDALONE_CONFIG, Report, Table, compare, cpu_us,
+                      times)
+from harness.corral_server import CorralServer
 
 LIMIT = 1.05
 CHANCE = 0.02
 
-# name, label, arguments of corral-bench. Rounds are short: the warm-up, too.
+# Each load has a name, a label and the arguments of corral-bench.
 LOADS = [
     ('get-deep', 'get 100 B, 10 x 100', 'get -c 10 -d 100'),
     ('get-wide', 'get 100 B, 50 x 1', 'get -c 50 -d 1'),
@@ -34,16 +33,16 @@ LOADS = [
 ]
 WARMUP_S = 0.2
 
-# What measures: tests/bench/compare.py has it. Server, arguments, seconds.
-Bench = Callable[[CorralServer, str, float], Dict[str, float]]
+# Runs corral-bench, given the server, the arguments and the duration.
+Bench = Callable[[CorralServer, str, float], Report]
 
 
 class Build(CorralServer):  # type: ignore[misc]
-    """A corrald of a given path instead of the built one."""
+    """A standalone server that runs the given corrald executable."""
 
-    def __init__(self, program: str, config: str) -> None:
+    def __init__(self, program: str) -> None:
         self.program = os.path.abspath(program)
-        super().__init__(config=config)
+        super().__init__(STANDALONE_CONFIG)
 
     def command(self) -> List[str]:
         arguments: List[str] = super().command()[1:]
@@ -60,10 +59,11 @@ class Row(NamedTuple):
         return self.least > LIMIT
 
 
-def place(rounds: int) -> int:
-    """The range's ends, counted from the ends of the sorted ratios: 2 is the
-    second smallest and the second largest, 0 means too few rounds. As many
-    rounds lie below the true ratio as coins fall on one side."""
+def bound_rank(rounds: int) -> int:
+    """Returns the rank of the interval's bounds among the sorted ratios. For
+    example, 2 selects the second smallest and the second largest, and 0 means
+    that there are too few rounds. The number of ratios below the true ratio
+    follows a binomial distribution."""
     chance, count = 0.0, 0
     while count < rounds:
         chance += math.comb(rounds, count) / 2 ** rounds
@@ -75,41 +75,30 @@ def place(rounds: int) -> int:
 
 def judge(ratios: Sequence[float]) -> Row:
     ordered = sorted(ratios)
-    end = place(len(ordered))
+    end = bound_rank(len(ordered))
     if end == 0:
         return Row(statistics.median(ordered), 0, math.inf)
     return Row(statistics.median(ordered), ordered[end - 1], ordered[-end])
 
 
-def measure(bench: Bench, builds: Tuple[CorralServer, CorralServer],
-            arguments: str, rounds: int,
-            seconds: float) -> Tuple[List[float], List[float]]:
-    """Microseconds of CPU per operation of each build, round by round."""
-    cpu: Tuple[List[float], List[float]] = ([], [])
-    for number in range(rounds):
-        for side in ((0, 1) if number % 2 else (1, 0)):
-            result = bench(builds[side], '%s -w %g --path /bench-%d' % (
-                arguments, WARMUP_S, number), seconds)
-            cpu[side].append(result['server_cpu_us_per_operation'])
-    return cpu
-
-
-def compare(bench: Bench, old: str, new: str, config: str, rounds: int,
-            seconds: float, only: Sequence[str]) -> int:
-    """Prints the table; 1 when a row is worse, else 0."""
-    print('| work | server CPU, us each: old | new | ratio | its range | |')
-    print('|---|---|---|---|---|---|')
+def report(bench: Bench, old: str, new: str, rounds: int, seconds: float,
+           only: Sequence[str]) -> int:
+    """Prints the table. Returns 1 if any row is worse, and 0 otherwise."""
+    table = Table('work', 'server CPU, us each: old', 'new', 'ratio',
+                  'its range', '')
     worse = 0
     for name, label, arguments in LOADS:
         if only and name not in only:
             continue
-        # Fresh servers for each row: none measures what the last one left.
-        with Build(old, config) as before, Build(new, config) as after:
-            cpu = measure(bench, (before, after), arguments, rounds, seconds)
-        row = judge([b / a for a, b in zip(*cpu)])
+        # Use fresh servers, so that earlier loads do not affect this one.
+        with Build(old) as before, Build(new) as after:
+            cpu = compare((before, after), lambda server, number: bench(
+                server, '%s -w %g --path /bench-%d' % (
+                    arguments, WARMUP_S, number), seconds),
+                rounds, BAAB).map(cpu_us)
+        row = judge(cpu.ratios(before, after))
         worse += row.worse
-        print('| %s | %.3g | %.3g | %.2f x | %.2f to %.2f | %s |' % (
-            label, statistics.median(cpu[0]), statistics.median(cpu[1]),
-            row.ratio, row.least, row.most, 'WORSE' if row.worse else ''),
-            flush=True)
+        table.row(label, *cpu.medians(), times(row.ratio),
+                  '%.2f to %.2f' % (row.least, row.most),
+                  'WORSE' if row.worse else '')
     return 1 if worse else 0

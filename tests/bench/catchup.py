@@ -17,12 +17,11 @@ dead    a follower is killed, frozen, or cut off without a word (its own network
 
 Exits 1 when a bar does not hold."""
 
-import argparse
 import contextlib
-import statistics
 import sys
 
 import rig
+from benchlib import Options, compare, cpu_us, p99_us
 from rig import (Gap, Table, Verdict, bench, ensemble, kinds, timed,
                  wait_all_in_sync, wait_in_sync)
 import netns  # rig knows where it is
@@ -45,20 +44,20 @@ def behind(table, verdict, args):
 
 
 def one_behind(table, verdict, args, keys):
-    seconds = {kind: [] for kind in args.kinds}
+    def run(kind, _):
+        e = ensembles[kind]
+        bench(e.servers, 'populate -k %d --keep' % keys)
+        wait_all_in_sync(e)
+        victim = another(e)
+        victim.kill()
+        bench([m for m in e.servers if m is not victim],
+              'set -c 10 -d 100 -w 0 -k %d -n %d --keep' % (keys, args.writes))
+        return timed(start_in_sync, e, victim)
+
     with contextlib.ExitStack() as stack:
         ensembles = {kind: stack.enter_context(ensemble(kind))
                      for kind in args.kinds}
-        for _ in range(args.rounds):
-            for kind, e in ensembles.items():
-                bench(e.servers, 'populate -k %d --keep' % keys)
-                wait_all_in_sync(e)
-                victim = another(e)
-                victim.kill()
-                bench([m for m in e.servers if m is not victim],
-                      'set -c 10 -d 100 -w 0 -k %d -n %d --keep' % (
-                          keys, args.writes))
-                seconds[kind].append(timed(start_in_sync, e, victim))
+        seconds = compare(args.kinds, run, args.rounds)
     work = 'a follower that was down for {:,} writes to {:,} keys'.format(
         args.writes, keys)
     ratio = table.row(work, 's from its start until in sync', seconds)
@@ -145,48 +144,44 @@ def dead(table, verdict, args):
 
 
 def one_dead(table, verdict, args, e, faults, name):
-    whole, without = [], []
-    for _ in range(args.runs):
-        victim = another(e)
-        others = [m for m in e.servers if m is not victim]
-        for results in (whole, without):
-            if results is without:
-                faults.begin(name, victim)
-            results.append(bench(
-                others, 'set -c 10 -r %d --keep' % args.rate,
-                seconds=args.seconds))
-            if results is without:
-                faults.end(name, victim)
-    for figure, get in (
-            ('CPU of the others, us each',
-             lambda r: r['server_cpu_us_per_operation']),
-            ('p99 us', lambda r: r['latency_us']['p99'])):
-        before, after = ([get(r) for r in runs] for runs in (whole, without))
+    victim = None
+
+    def run(faulty, _):
+        nonlocal victim
+        if faulty:
+            faults.begin(name, victim)
+        else:
+            victim = another(e)
+        result = bench([m for m in e.servers if m is not victim],
+                       'set -c 10 -r %d --keep' % args.rate,
+                       seconds=args.seconds)
+        if faulty:
+            faults.end(name, victim)
+        return result
+
+    results = compare((False, True), run, args.runs)
+    for figure, get in (('CPU of the others, us each', cpu_us),
+                        ('p99 us', p99_us)):
+        values = results.map(get)
         if args.verbose:
-            print(figure, *('%.0f:%.0f' % pair for pair in zip(before, after)))
-        # Runs next to each other are compared, for the machine's moods.
-        cost = statistics.median(b / a for a, b in zip(before, after))
+            print(figure, *('%.0f:%.0f' % p for p in zip(*values.values())))
+        cost = values.ratio(False, True)
         table.plain('%d set/s, a follower %s' % (args.rate, name), figure,
-                    statistics.median(before), statistics.median(after), cost)
+                    *values.medians(), cost)
         verdict.bar('a follower %s: %s: at most 1.05 x: %.2f x' % (
             name, figure, cost), cost <= 1.05)
 
 
 def main():
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser = Options(__doc__, corral_only=False, rate=2000, seconds=10.0,
+                     verbose=False)
     parser.add_argument('parts', nargs='*')
-    parser.add_argument('--corral-only', action='store_true')
-    parser.add_argument('--rounds', type=int, default=3, help='of behind')
-    parser.add_argument('--writes', type=int, default=200000, help='of behind')
-    parser.add_argument('--znodes', type=int, default=1000000, help='of empty')
-    parser.add_argument('--size', type=int, default=1000, help='of empty')
-    parser.add_argument('--rate', type=int, default=2000)
-    parser.add_argument('--runs', type=int, default=5, help='of dead')
-    parser.add_argument('--seconds', type=float, default=10)
-    parser.add_argument('--faults', default='killed,frozen,cut off',
-                        help='of dead')
-    parser.add_argument('--verbose', action='store_true')
+    parser.add('rounds', 3, 'of behind')
+    parser.add('writes', 200000, 'of behind')
+    parser.add('znodes', 1000000, 'of empty')
+    parser.add('size', 1000, 'of empty')
+    parser.add('runs', 5, 'of dead')
+    parser.add('faults', 'killed,frozen,cut off', 'of dead')
     args = parser.parse_args()
     parts = args.parts or ['behind', 'empty', 'dead']
     known = {'behind': behind, 'empty': empty, 'dead': dead}

@@ -14,20 +14,18 @@ outstanding is measured against a server that is stopped (SIGSTOP). Needs
 Debian's libzookeeper-mt-dev; the drop-in is measured where its library is
 built."""
 
-import argparse
 import json
 import os
 import signal
-import statistics
 import subprocess
 import sys
 
-from rig import ROOT, Verdict, apache_server, shown
+from benchlib import (STANDALONE_CONFIG, Options, Table, compare, per_second,
+                      shown)
+from rig import Verdict, apache_server
+from harness.corral_server import CorralServer
+from harness.programs import BUILD
 
-sys.path.insert(0, os.path.join(ROOT, 'tests'))
-from harness.corral_server import CorralServer  # noqa: E402
-
-CONFIG = 'tickTime=2000\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n'
 LOADS = [(work, depth, by) for depth in (100, 1000) for work in ('get', 'set')
          for by in ('callback', 'main')]
 
@@ -87,35 +85,28 @@ def clients_of(build):
     return found
 
 
-def row(work, figure, clients, values):
+def row(table, work, figure, clients, values):
     """values: a list for each client. Gives the ratios to the first."""
-    medians = [statistics.median(v) for v in values]
+    medians = values.medians()
     ratios = [m / medians[0] for m in medians[1:]]
-    print('| %s | %s | %s |' % (work, figure, ' | '.join(
-        [shown(medians[0])] + ['%s (%.2f x)' % (shown(m), r)
-                               for m, r in zip(medians[1:], ratios)])),
-          flush=True)
+    table.row(work, figure, medians[0], *(
+        '%s (%.2f x)' % (shown(m), r) for m, r in zip(medians[1:], ratios)))
     return dict(zip([c.name for c in clients[1:]], ratios))
 
 
-def measure(args, clients, hosts, label):
+def measure(table, args, clients, hosts, label):
     """[(what, ratio of rates, ratio of CPU)]"""
     seen = []
     for work, depth, by in LOADS:
         if args.only and '%s-%d-%s' % (work, depth, by) not in args.only:
             continue
-        results = [[] for _ in clients]
-        for _ in range(args.rounds):
-            for side, client in enumerate(clients):
-                results[side].append(
-                    client.run(hosts, work, depth, args.seconds, by))
+        results = compare(clients, lambda client, _: client.run(
+            hosts, work, depth, args.seconds, by), args.rounds)
         title = '%s: %s 100 B, depth %d, from %s' % (
             label, work, depth, 'callbacks' if by == 'callback' else 'main')
-        rates = row(title, 'ops/s', clients,
-                    [[r['per_second'] for r in side] for side in results])
-        cpus = row(title, 'client CPU, us each', clients,
-                   [[r['user_us'] + r['system_us'] for r in side]
-                    for side in results])
+        rates = row(table, title, 'ops/s', clients, results.map(per_second))
+        cpus = row(table, title, 'client CPU, us each', clients,
+                   results.map(lambda r: r['user_us'] + r['system_us']))
         seen.append((title, rates['libcorral'], cpus['libcorral']))
     return seen
 
@@ -130,40 +121,34 @@ def judge(seen, rates_too):
     return verdict.status()
 
 
-def held(args, clients, server, hosts, label):
+def held(table, args, clients, server, hosts, label):
     for work in ('get', 'set'):
         if args.only and 'held' not in args.only:
             continue
-        row('%s: %s 100 B, %s without an answer' % (
+        row(table, '%s: %s 100 B, %s without an answer' % (
             label, work, '{:,}'.format(args.outstanding)),
             'bytes of memory each', clients,
-            [[client.hold(server, hosts, work, args.outstanding)]
-             for client in clients])
+            compare(clients, lambda client, _: client.hold(
+                server, hosts, work, args.outstanding), 1))
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--build', default=os.path.join(ROOT, 'build-tests',
-                                                        'gcc'))
-    parser.add_argument('--rounds', type=int, default=3)
-    parser.add_argument('--seconds', type=float, default=2)
-    parser.add_argument('--outstanding', type=int, default=1000000)
-    parser.add_argument('--only', type=lambda s: s.split(','),
-                        help='get-100-callback, set-1000-main, held, ...')
-    parser.add_argument('--apache', action='store_true',
-                        help="also on Apache's server, where it is the "
-                        'server that limits the rate')
+    parser = Options(__doc__, rounds=3, seconds=2.0)
+    parser.add('build', BUILD, 'the build directory')
+    parser.add('outstanding', 1000000, 'the requests that "held" sends')
+    parser.add('only', [], 'get-100-callback, set-1000-main, held, ...')
+    parser.add('apache', False, "also on Apache's server, where it is the "
+               'server that limits the rate')
     args = parser.parse_args()
     clients = clients_of(args.build)
     beside = []
-    print('| work | figure | %s |' % ' | '.join(c.name for c in clients))
-    print('|---|---|%s' % ('---|' * len(clients)), flush=True)
-    with CorralServer(CONFIG) as server:
-        seen = measure(args, clients, server.hosts, 'corrald')
-        held(args, clients, server, server.hosts, 'corrald')
+    table = Table('work', 'figure', *(c.name for c in clients))
+    with CorralServer(STANDALONE_CONFIG) as server:
+        seen = measure(table, args, clients, server.hosts, 'corrald')
+        held(table, args, clients, server, server.hosts, 'corrald')
     if args.apache:
         with apache_server.ApacheServer(heap='1g') as server:
-            beside = measure(args, clients, '127.0.0.1:%d' % server.port,
+            beside = measure(table, args, clients, server.hosts,
                              "Apache's server")
     return judge(seen, True) | judge(beside, False)
 

@@ -16,37 +16,18 @@ compares corrald with another build of it instead, in about five minutes, and
 exits with 1 when a row takes over 5 % more CPU (tests/bench/builds.py says how
 that is told from noise). It needs no Apache. """
 
-import argparse
-import json
-import os
-import socket
 import statistics
-import subprocess
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                                '..'))
-from harness import apache_server, corral_server  # noqa: E402
-from harness.programs import CORRALD, CORRAL_BENCH  # noqa: E402
-import builds  # noqa: E402
+import builds
+import rig
+from benchlib import (STANDALONE_CONFIG as CONFIG, Options, compare, cpu_us,
+                      per_second)
+from harness import apache_server, corral_server
+from harness.programs import CORRALD
 
-CONFIG = 'tickTime=2000\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n'
 MILLION = 1000000
-
-
-def word(address, text):
-    with socket.create_connection(address, 30) as s:
-        s.sendall(text.encode())
-        return s.makefile('rb').read().decode()
-
-
-def metric(address, name):
-    values = {}
-    for line in word(address, 'mntr').splitlines():
-        key, _, value = line.partition('\t')
-        values[key] = value
-    return float(values[name])
 
 
 def written_bytes(pid):
@@ -57,23 +38,13 @@ def written_bytes(pid):
     return 0
 
 
-def rss(pid):
-    with open('/proc/%d/statm' % pid) as f:
-        return int(f.read().split()[1]) * os.sysconf('SC_PAGE_SIZE')
-
-
 def bench(server, arguments, seconds=None):
-    command = [CORRAL_BENCH, '-s', '127.0.0.1:%d' % server.port,
-               '-p', str(server.pid), '--json', '--no-progress']
-    if seconds is not None:
-        command += ['-t', str(seconds)]
-    syncs = metric(server.address, 'zk_cnt_fsynctime')
+    syncs = float(server.metrics()['zk_cnt_fsynctime'])
     wrote = written_bytes(server.pid)
-    done = subprocess.run(command + arguments.split(), check=True,
-                          stdout=subprocess.PIPE)
-    result = json.loads(done.stdout)
+    result = rig.bench([server], arguments, seconds=seconds)
     operations = max(result['operations'], 1)
-    result['syncs'] = (metric(server.address, 'zk_cnt_fsynctime') - syncs) / operations
+    result['syncs'] = (float(server.metrics()['zk_cnt_fsynctime']) -
+                       syncs) / operations
     result['written'] = (written_bytes(server.pid) - wrote) / operations
     return result
 
@@ -91,30 +62,6 @@ def start_corral():
     return server
 
 
-class Table:
-    def __init__(self):
-        print('| work | figure | Apache | Corral | ratio |')
-        print('|---|---|---|---|---|')
-
-    def row(self, work, figure, apache, corral, better='less'):
-        a, c = statistics.median(apache), statistics.median(corral)
-        if c <= 0:
-            ratio = '-'
-        elif better == 'less':
-            ratio = '%.2f x' % (c / a)
-        else:
-            ratio = '%.1f x' % (c / a)
-        print('| %s | %s | %s | %s | %s |' % (work, figure, shown(a), shown(c),
-                                              ratio))
-        sys.stdout.flush()
-
-
-def shown(value):
-    if value >= 1000:
-        return '{:,.0f}'.format(value)
-    return '%.3g' % value
-
-
 LOADS = [
     # name, label, arguments, also latency
     ('get-deep', 'get 100 B, 10 x 100', 'get -c 10 -d 100', None),
@@ -128,60 +75,48 @@ LOADS = [
 ]
 
 
-def loads(table, args, apache, corral):
+def loads(table, args, servers):
     figures = {}
     for name, label, arguments, latency in LOADS:
         if args.only and name not in args.only:
             continue
-        results = ([], [])
-        for number in range(args.rounds):
-            for side, server in enumerate((apache, corral)):
-                extra = ''
-                if name == 'create-deep':
-                    extra = ' --path /create-%d' % number
-                results[side].append(bench(server, arguments + extra,
-                                           args.seconds))
-        figures[name] = results
-
-        def both(get):
-            return [[get(r) for r in side] for side in results]
-
+        if name == 'create-deep':
+            arguments += ' --path /create-{number}'
+        results = figures[name] = compare(servers, lambda kind, number: bench(
+            servers[kind], arguments.format(number=number), args.seconds),
+            args.rounds)
         unit = 'events' if name == 'watch' else 'ops'
-        table.row(label, unit + '/s', *both(lambda r: r['per_second']),
-                  better='more')
-        table.row(label, 'server CPU, us each', *both(
-            lambda r: r['server_cpu_us_per_operation']))
+        table.row(label, unit + '/s', results.map(per_second), better='more')
+        table.row(label, 'server CPU, us each', results.map(cpu_us))
         if latency == 'all':
-            table.row(label, 'time to all, ms, p50', *both(
+            table.row(label, 'time to all, ms, p50', results.map(
                 lambda r: r['time_to_all_us']['p50'] / 1000))
         elif latency:
-            table.row(label, 'latency us, %s' % latency, *both(
+            table.row(label, 'latency us, %s' % latency, results.map(
                 lambda r: r['latency_us'][latency]))
         if name.startswith(('set', 'create')):
-            table.row(label, 'syncs each', *both(lambda r: r['syncs']))
-            table.row(label, 'bytes written each', *both(
+            table.row(label, 'syncs each', results.map(lambda r: r['syncs']))
+            table.row(label, 'bytes written each', results.map(
                 lambda r: r['written']))
     return figures
 
 
-def half_rate(table, args, apache, corral, figures):
+def half_rate(table, args, servers, figures):
     """Set at half of what Apache does at most, at fixed times."""
     if args.only and 'half-rate' not in args.only:
         return
     if 'set-deep' in figures:
-        most = statistics.median(r['per_second']
-                                 for r in figures['set-deep'][0])
+        most = statistics.median(figures['set-deep'].map(per_second)['apache'])
     else:
-        most = bench(apache, 'set -c 10 -d 100', args.seconds)['per_second']
-    results = ([], [])
-    for _ in range(args.rounds):
-        for side, server in enumerate((apache, corral)):
-            results[side].append(bench(server, 'set -c 10 -r %d' % (most / 2),
-                                       args.seconds))
+        most = per_second(bench(servers['apache'], 'set -c 10 -d 100',
+                                args.seconds))
+    results = compare(servers, lambda kind, _: bench(
+        servers[kind], 'set -c 10 -r %d' % (most / 2), args.seconds),
+        args.rounds)
     for p in ('p50', 'p99'):
         table.row('set 100 B at %d /s (half of Apache\'s most)' % (most / 2),
                   'latency us, %s' % p,
-                  *[[r['latency_us'][p] for r in side] for side in results])
+                  results.map(lambda r: r['latency_us'][p]))
 
 
 def idle(table, args):
@@ -189,17 +124,17 @@ def idle(table, args):
     if args.only and 'idle' not in args.only:
         return
     count = 5000
-    figures = []
-    for start in (start_apache, start_corral):
+    figures = {}
+    for kind, start in (('apache', start_apache), ('corral', start_corral)):
         server = start()
         try:
             bench(server, 'idle -c 100 -t 0.5')
-            before = rss(server.pid)
+            before = server.rss_bytes()
             result = bench(server, 'idle -c %d -t 3' % count)
-            figures.append([(result['server_rss_bytes'] - before) / count])
+            figures[kind] = [(result['server_rss_bytes'] - before) / count]
         finally:
             server.close()
-    table.row('idle session', 'resident bytes', *figures)
+    table.row('idle session', 'resident bytes', figures)
 
 
 def cold_start(table, args):
@@ -214,8 +149,8 @@ def cold_start(table, args):
         corral.append(server.started_in * 1000)
         server.stop()
         server.close()
-    table.row('cold start, empty data', 'ms to the first answer', apache,
-              corral)
+    table.row('cold start, empty data', 'ms to the first answer',
+              {'apache': apache, 'corral': corral})
 
 
 def big(table, args):
@@ -224,9 +159,9 @@ def big(table, args):
     for name in ('apache', 'corral'):
         server = start_apache('4g') if name == 'apache' else start_corral()
         f = figures[name] = {}
-        empty = rss(server.pid)
+        empty = server.rss_bytes()
         bench(server, 'populate -k %d --keep' % MILLION)
-        f['populated'] = (rss(server.pid) - empty) / MILLION
+        f['populated'] = (server.rss_bytes() - empty) / MILLION
         result = bench(server, 'set -c 10 -r 5000 -k %d -w 2 --keep' % MILLION,
                        60 if args.seconds >= 5 else args.seconds)
         f['p99'] = result['latency_us']['p99'] / 1000
@@ -242,7 +177,7 @@ def big(table, args):
         server.start()
         f['restart'] = time.monotonic() - began
         bench(server, 'get -c 1 --keep', 1)
-        f['restarted'] = (rss(server.pid) - empty) / MILLION
+        f['restarted'] = (server.rss_bytes() - empty) / MILLION
         server.close()
     for key, work, figure in (
             ('populated', '1 M znodes of 100 B', 'resident B per znode'),
@@ -254,32 +189,28 @@ def big(table, args):
             ('max', '5,000 set/s over 1 M keys, 60 s', 'max ms'),
             ('written', '5,000 set/s over 1 M keys, 60 s',
              'bytes written each')):
-        table.row(work, figure, [figures['apache'][key]],
-                  [figures['corral'][key]])
+        table.row(work, figure, {name: [f[key]] for name, f in figures.items()})
 
 
 def main():
-    parser = argparse.ArgumentParser()
+    parser = Options(__doc__, only=[], against=None)
     parser.add_argument('--rounds', type=int, help='3; with --against 10')
     parser.add_argument('--seconds', type=float,
                         help='of each run: 5; with --against 1')
-    parser.add_argument('--only', type=lambda s: s.split(','), default=None)
-    parser.add_argument('--big', action='store_true')
-    parser.add_argument('--against', metavar='OLD_CORRALD')
+    parser.add('big', False, 'also measure a million znodes')
     args = parser.parse_args()
     if args.against:
-        return builds.compare(bench, args.against, CORRALD,
-                              CONFIG, args.rounds or 10, args.seconds or 1,
-                              args.only or ())
+        return builds.report(bench, args.against, CORRALD, args.rounds or 10,
+                             args.seconds or 1, args.only)
     args.rounds, args.seconds = args.rounds or 3, args.seconds or 5
-    table = Table()
-    apache, corral = start_apache(), start_corral()
+    table = rig.Table()
+    servers = {'apache': start_apache(), 'corral': start_corral()}
     try:
-        figures = loads(table, args, apache, corral)
-        half_rate(table, args, apache, corral, figures)
+        figures = loads(table, args, servers)
+        half_rate(table, args, servers, figures)
     finally:
-        apache.close()
-        corral.close()
+        for server in servers.values():
+            server.close()
     idle(table, args)
     cold_start(table, args)
     if args.big:

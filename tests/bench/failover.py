@@ -13,7 +13,6 @@ is another leader; for that it needs root and namespaces of its own. --check: a
 few of each, and only what must never be (a lost write, an expired session, a
 stale read) fails; else Corral's times have bars, too."""
 
-import argparse
 import os
 import statistics
 import sys
@@ -21,6 +20,7 @@ import tempfile
 import time
 
 import names
+from benchlib import Options, Table
 from rig import (Gap, Verdict, another_leader, ensemble, kinds, total,
                  wait_all_in_sync, wait_in_sync, wait_writing, wrongs)
 from harness import zkwire  # rig knows where it is
@@ -193,7 +193,7 @@ class Witness:
         return stale
 
 
-def one_fault(e, kind, name, number, args, verdict):
+def one_fault(table, e, kind, name, number, args, verdict):
     text, median_bar, worst_bar = FAULTS[name]
     wait_all_in_sync(e)
     try:
@@ -204,15 +204,15 @@ def one_fault(e, kind, name, number, args, verdict):
         return
     server = kind + (', by names' if args.name_server else '') + \
         (', TLS' if 'sslQuorum' in e.config else '')
-    print('| %s | %s | %d | %.0f | %.0f | %d | %d | %d | %d | %d | %s |' % (
-        text, server, len(gaps), statistics.median(gaps), max(gaps),
+    table.row(
+        text, server, len(gaps), round(statistics.median(gaps)),
+        round(max(gaps)),
         total(results, 'operations'), total(results, 'resumed'),
         total(results, 'retried'), total(results, 'expired'),
         sum(total(results, w) for w in ('lost', 'twice', 'zxids_back',
                                         'refused', 'unverified',
                                         'unanswered')),
-        '-' if name != 'stop' else sum(len(r['stale']) for r in results)),
-        flush=True)
+        '-' if name != 'stop' else sum(len(r['stale']) for r in results))
     if args.verbose:
         print('gaps in ms:', ' '.join('%.0f' % g for g in gaps))
         for r in results:
@@ -239,24 +239,17 @@ def one_fault(e, kind, name, number, args, verdict):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--apache', action='store_true',
-                        help='the same with Apache before it')
-    parser.add_argument('--names', action='store_true',
-                        help='the same behind it with names, without a name '
-                             'server')
-    parser.add_argument('--tls', action='store_true',
-                        help='the same behind it with TLS between servers')
-    parser.add_argument('--check', action='store_true')
-    parser.add_argument('--only', default='kill,term,stop')
-    parser.add_argument('--kills', type=int, default=20)
-    parser.add_argument('--terms', type=int, default=20)
-    parser.add_argument('--stops', type=int, default=10)
-    parser.add_argument('--frozen', type=float, default=3,
-                        help='seconds of a SIGSTOP; with Apache 20')
-    parser.add_argument('--rate', type=float, default=1000)
-    parser.add_argument('--connections', type=int, default=12)
-    parser.add_argument('--verbose', action='store_true')
+    parser = Options(__doc__, only=list(FAULTS), rate=1000.0, connections=12,
+                     verbose=False)
+    parser.add('apache', False, 'the same with Apache before it')
+    parser.add('names', False,
+               'the same behind it with names, without a name server')
+    parser.add('tls', False, 'the same behind it with TLS between servers')
+    parser.add('check', False, 'run the short test for CI')
+    parser.add('kills', 20, 'the number of SIGKILL faults')
+    parser.add('terms', 20, 'the number of SIGTERM faults')
+    parser.add('stops', 10, 'the number of SIGSTOP faults')
+    parser.add('frozen', 3.0, 'seconds of a SIGSTOP; with Apache 20')
     args = parser.parse_args()
     if args.names and not names.enter():
         print('no namespaces here: nothing by names')
@@ -265,10 +258,10 @@ def main():
         args.kills, args.terms, args.stops = 3, 1, 1
     counts = {'kill': args.kills, 'term': args.terms, 'stop': args.stops}
     verdict = Verdict()
-    print('| fault | server | times | median gap, ms | worst | writes '
-          'acknowledged | sessions resumed | writes sent again | expired | '
-          'lost, twice, unanswered | stale reads |')
-    print('|---|---|---|---|---|---|---|---|---|---|---|', flush=True)
+    table = Table('fault', 'server', 'times', 'median gap, ms', 'worst',
+                  'writes acknowledged', 'sessions resumed',
+                  'writes sent again', 'expired', 'lost, twice, unanswered',
+                  'stale reads')
     place = tempfile.TemporaryDirectory(prefix='corral-test-')
     sides = [(kind, None, '') for kind in kinds(args.apache)]
     if args.tls:
@@ -282,11 +275,12 @@ def main():
             frozen, args.frozen = args.frozen, max(args.frozen, 20)
         with ensemble(kind, config=config,
                       names=args.name_server and 'z%d.test') as e:
-            for name in args.only.split(','):
+            for name in args.only:
                 if args.check and args.name_server and name != 'kill':
                     continue  # what else there is to see takes too long for CI
                 if counts[name]:
-                    one_fault(e, kind, name, counts[name], args, verdict)
+                    one_fault(table, e, kind, name, counts[name], args,
+                              verdict)
         if kind == 'apache':
             args.frozen = frozen
         if args.name_server:

@@ -1,26 +1,28 @@
 #!/usr/bin/python3
-"""A killed holder's lock: how long until the next one has it, with and without
-corral guard, and what the guard's relay costs.
+"""Measures how soon the next waiter acquires the lock of a killed holder, with
+and without `corral guard`, and the cost of the guard's relay.
 
     tests/bench/guard.py [guarded] [unguarded] [relay] [--count 11]
 
-Holders in five languages (holders.py) have sessions of 30 s on three servers,
-Corral's or Apache ZooKeeper 3.9's. The next in line is a waiting kazoo client.
-A holder dies in one of these ways:
+Lock holders in five languages (see holders.py) open sessions of 30 s on three
+servers, which run Corral or Apache ZooKeeper 3.9. The next waiter is a kazoo
+client. A holder is terminated in one of these ways:
 
-    kill       by kill -9
-    memory     by the OOM killer, in a memory cgroup that has its guard, too.
-               Counted from the last look that saw no kill there
-    container  the first process of its PID namespace is killed; the guard is
-               outside
-    restart    the guard is that first process, and the container is started
-               again at once
+    kill       The holder receives SIGKILL.
+    memory     The OOM killer terminates the holder in a memory cgroup that
+               also contains its guard. The time is counted from the last poll
+               that showed no kill.
+    container  The init process of the holder's PID namespace is killed. The
+               guard runs outside the namespace.
+    restart    The guard is the init process that is killed, and the container
+               is restarted immediately.
 
-`corral lock` with a command and libcorral with a helper need no guard; they
-are measured with kill -9.
+`corral lock` with a command and libcorral with a helper process need no guard.
+They are measured with SIGKILL.
 
-Needs root; cc, mvn, go and npm install the clients and Apache's server into
---directory. Exit status 1: a target was missed."""
+The script needs root. It uses cc, mvn, go and npm to install the clients and
+Apache ZooKeeper into --directory. It exits with status 1 if a target is
+missed."""
 
 import argparse
 import contextlib
@@ -33,10 +35,11 @@ import sys
 import tempfile
 import threading
 import time
-from typing import Any, Dict, Iterator, List, NamedTuple, Optional
+from typing import Dict, Iterator, List, NamedTuple, Optional
 
 import rig
 import holders
+from benchlib import Options, Table, compare, cpu_us, p50_us
 from harness.corral_server import CorralServer
 from harness.processes import next_line
 from harness.programs import CORRAL
@@ -46,7 +49,7 @@ TARGET_MS = {'corral': 50, 'apache': 150}
 RELAY_US, RELAY_CPU = 60, 2.5
 DEATHS = ('kill', 'memory', 'container', 'restart')
 CONTAINER = ['unshare', '--pid', '--fork', '--kill-child', '--mount-proc']
-# A first process that is not the holder.
+# An init process that runs the holder as its child.
 INIT = ['sh', '-c', '"$@"; exit', 'init']
 LOCK = ['sh', '-c', 'exec "$0" -t 30s lock "$1" -- sh -c "echo held; cat"',
         CORRAL]
@@ -54,8 +57,8 @@ NUMBERS = itertools.count()
 
 
 class Cgroup:
-    """A memory cgroup. With version 1 it is below ours, whose limits stay in
-    force; version 2 allows that only beside ours."""
+    """A memory cgroup. With cgroup v1, it is a child of the current cgroup,
+    whose limits still apply. With v2, it has to be a sibling."""
 
     def __init__(self) -> None:
         with open('/proc/self/cgroup') as lines:
@@ -82,7 +85,7 @@ class Cgroup:
             file.write(str(value))
 
     def leave_room(self, size: int) -> None:
-        with contextlib.suppress(FileNotFoundError):  # a kernel without swap
+        with contextlib.suppress(FileNotFoundError):  # Swap may be disabled.
             self.write(self.swap, 0)
         self.write(self.limit, int(self.read(self.used)[0]) + size)
 
@@ -96,7 +99,7 @@ class Cgroup:
 
 
 def line_of_children(pid: int) -> List[int]:
-    """The process, its first child, that one's first child, and so on."""
+    """Returns the process and its chain of first children."""
     with open('/proc/%d/task/%d/children' % (pid, pid)) as file:
         children = file.read().split()
     return [pid] + (line_of_children(int(children[0])) if children else [])
@@ -104,18 +107,18 @@ def line_of_children(pid: int) -> List[int]:
 
 class Place(NamedTuple):
     hosts: str
-    zk: KazooClient  # of the next in line
-    directory: str   # for the guards' files
+    zk: KazooClient  # The client that waits for the locks.
+    directory: str   # Contains the state files of the guards.
 
 
 class Holder:
-    """One that has a lock, and the next one behind it."""
+    """A process that holds a lock, and the client that waits for it."""
 
     def __init__(self, place: Place, program: List[str], death: str,
                  guarded: bool) -> None:
         self.place = place
         self.death = death
-        # In the line of its processes.
+        # This is an index into the result of line_of_children().
         self.victim = {'kill': -1 if guarded else 0, 'container': -2,
                        'restart': 1}.get(death, 0)
         self.path = '/lock-%d' % next(NUMBERS)
@@ -150,7 +153,7 @@ class Holder:
             self.cgroup.remove()
 
     def queue_up(self) -> None:
-        """The next one, as soon as the lock is held."""
+        """Waits until the lock is held, and then starts the waiting client."""
         lock = self.place.zk.Lock(self.path, extra_lock_patterns=['-lock-'])
 
         def wait() -> None:
@@ -212,15 +215,15 @@ def place_on(kind: str) -> Iterator[Place]:
             zk.stop()
 
 
-def row(client: str, kind: str, gaps: List[List[float]]) -> None:
-    print('| %s | %s | %s |' % (client, kind.capitalize(), ' | '.join(
+def row(table: Table, client: str, kind: str, gaps: List[List[float]]) -> None:
+    table.row(client, kind.capitalize(), *(
         '{:,.0f} ({:,.0f})'.format(statistics.median(some), max(some))
-        for some in gaps)), flush=True)
+        for some in gaps))
 
 
 def guarded(kind: str, programs: Dict[str, List[str]], deaths: List[str],
-            count: int) -> float:
-    """Returns the greatest median."""
+            count: int, table: Table) -> float:
+    """Measures holders with a guard. Returns the highest median."""
     def one(place: Place, program: List[str], death: str,
             under_guard: bool = True) -> float:
         with Holder(place, program, death, under_guard) as holder:
@@ -233,7 +236,7 @@ def guarded(kind: str, programs: Dict[str, List[str]], deaths: List[str],
         for client, program in programs.items():
             gaps = [[one(place, program, death) for _ in range(count)]
                     for death in deaths]
-            row(client, kind, gaps)
+            row(table, client, kind, gaps)
             medians += map(statistics.median, gaps)
         if 'C' in programs and deaths[0] == 'kill':
             for name, program in (('`corral lock -- COMMAND`', LOCK),
@@ -241,14 +244,15 @@ def guarded(kind: str, programs: Dict[str, List[str]], deaths: List[str],
                                    programs['C'] + [CORRAL])):
                 kills = [one(place, program, 'kill', False)
                          for _ in range(count)]
-                row(name + ', no guard', kind, [kills])
+                row(table, name + ', no guard', kind, [kills])
                 medians.append(statistics.median(kills))
     return max(medians)
 
 
 def unguarded(kind: str, programs: Dict[str, List[str]], deaths: List[str],
-              count: int) -> None:
-    """The time-outs run side by side."""
+              count: int, table: Table) -> None:
+    """Measures holders without a guard. All their sessions time out
+    concurrently, which shortens the run."""
     def one(place: Place, program: List[str], death: str) -> Holder:
         holder = stack.enter_context(Holder(place, program, death, False))
         holder.queue_up()
@@ -260,22 +264,17 @@ def unguarded(kind: str, programs: Dict[str, List[str]], deaths: List[str],
                          for death in deaths]
                 for client, program in programs.items()}
         for client, by_death in dead.items():
-            row(client, kind, [[holder.gap_ms() for holder in some]
-                               for some in by_death])
+            row(table, client, kind, [[holder.gap_ms() for holder in some]
+                                      for some in by_death])
 
 
 class Endpoint(NamedTuple):
-    """What rig.bench() asks for."""
+    """The attributes of a server that rig.bench() uses."""
     hosts: str
     pid: int
 
 
 def relay(rounds: int, verdict: rig.Verdict) -> None:
-    def median(results: List[Any]) -> List[float]:
-        return [statistics.median(r['latency_us']['p50'] for r in results),
-                statistics.median(r['server_cpu_us_per_operation']
-                                  for r in results)]
-
     with CorralServer('maxClientCnxns=0') as server, \
             tempfile.TemporaryDirectory() as directory, subprocess.Popen(
                 [CORRAL, 'guard', '--servers', server.hosts, '--state',
@@ -283,14 +282,14 @@ def relay(rounds: int, verdict: rig.Verdict) -> None:
                  'echo $CORRAL_SERVERS; cat'],
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE) as guard:
         address = next_line(guard, 'the relay').decode().split(',')[0]
-        pairs = [[rig.bench([to], 'get -c 50 -r 2000', seconds=2, warmup=0.5)
-                  for to in (server, Endpoint(address, guard.pid))]
-                 for _ in range(rounds)]
-    (p50, cpu), (relay_p50, relay_cpu) = (
-        median([pair[side] for pair in pairs]) for side in (0, 1))
-    print('| get, 50 clients, 2,000/s | p50, us | its CPU, us each |\n'
-          '|---|---|---|\n| the server alone | %.0f | %.1f |\n'
-          '| the relay | %.0f | %.1f |' % (p50, cpu, relay_p50, relay_cpu))
+        results = compare(
+            (server, Endpoint(address, guard.pid)), lambda to, _: rig.bench(
+                [to], 'get -c 50 -r 2000', seconds=2, warmup=0.5), rounds)
+    p50, relay_p50 = results.map(p50_us).medians()
+    cpu, relay_cpu = results.map(cpu_us).medians()
+    table = Table('get, 50 clients, 2,000/s', 'p50, us', 'its CPU, us each')
+    table.row('the server alone', p50, cpu)
+    table.row('the relay', relay_p50, relay_cpu)
     verdict.bar('the relay adds %.0f us, at most %d' % (
         relay_p50 - p50, RELAY_US), relay_p50 - p50 <= RELAY_US)
     verdict.bar("it takes %.1f x the server's CPU, at most %.1f" % (
@@ -298,7 +297,7 @@ def relay(rounds: int, verdict: rig.Verdict) -> None:
 
 
 def install(args: argparse.Namespace) -> Dict[str, List[str]]:
-    """Returns the holders' commands."""
+    """Installs the clients, and returns the commands of the holders."""
     def folder(name: str) -> str:
         path = os.path.abspath(os.path.join(args.directory, name))
         os.makedirs(path, exist_ok=True)
@@ -311,37 +310,36 @@ def install(args: argparse.Namespace) -> Dict[str, List[str]]:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser = Options(__doc__)
     parser.add_argument('parts', nargs='*',
                         default=['guarded', 'unguarded', 'relay'])
-    parser.add_argument('--count', type=int, default=11,
-                        help='of each death with a guard; 3 at most without')
+    parser.add('count', 11, 'the repetitions; at most 3 without a guard')
     for name, values in (('kinds', TARGET_MS), ('deaths', DEATHS),
                          ('clients', holders.CLIENTS)):
         parser.add_argument('--' + name, nargs='+', choices=list(values),
                             default=list(values))
-    parser.add_argument('--directory', default=os.path.join(
-        rig.ROOT, 'build-tests', 'holders'))
+    parser.add('directory', os.path.join(rig.ROOT, 'build-tests', 'holders'),
+               'where to install the clients')
     args = parser.parse_args()
     if not set(args.parts) <= set(parser.get_default('parts')):
         parser.error('the parts are guarded, unguarded and relay')
     signal.signal(signal.SIGTERM, lambda *_: sys.exit('ended by a signal'))
     verdict = rig.Verdict()
     programs = {} if args.parts == ['relay'] else install(args)
-    head = '| ms: median (worst) | servers | %s |\n|---|---|%s' % (
-        ' | '.join(args.deaths), '---|' * len(args.deaths))
+    headings = ['ms: median (worst)', 'servers', *args.deaths]
     if 'guarded' in args.parts:
-        print('With a guard\n' + head, flush=True)
-        worst = {kind: guarded(kind, programs, args.deaths, args.count)
+        print('With a guard')
+        table = Table(*headings)
+        worst = {kind: guarded(kind, programs, args.deaths, args.count, table)
                  for kind in args.kinds}
         for kind, ms in worst.items():
             verdict.bar('on %s the greatest median is %.0f ms, at most %d' % (
                 kind, ms, TARGET_MS[kind]), ms <= TARGET_MS[kind])
     if 'unguarded' in args.parts:
-        print('Without\n' + head, flush=True)
+        print('Without a guard')
+        table = Table(*headings)
         for kind in args.kinds:
-            unguarded(kind, programs, args.deaths, min(args.count, 3))
+            unguarded(kind, programs, args.deaths, min(args.count, 3), table)
     if 'relay' in args.parts:
         relay(args.count, verdict)
     return verdict.status()

@@ -1,9 +1,9 @@
-"""Installs the programs of guard_holders/ with their clients, for guard.py.
+"""Installs the lock holders in guard_holders/ and their client libraries.
 
-Each takes the lock whose path is its last argument, at the servers of
-CORRAL_SERVERS and with a session of 30 s, and prints "held". After a line on
-its input it takes memory until it is killed. At the end of its input it
-exits."""
+guard.py runs these programs. Each one connects to CORRAL_SERVERS with a
+session timeout of 30 s, acquires the lock whose path is its last argument, and
+prints "held". After it reads a line of input, it allocates memory until it is
+killed. It exits at the end of its input."""
 
 import os
 import shutil
@@ -35,14 +35,15 @@ def jars(directory: str, *names: str) -> str:
 
 
 def apache_server(directory: str) -> str:
-    """The folder with its jars. It leaves two of them to its user."""
+    """Downloads Apache ZooKeeper and two libraries that it needs but does not
+    include. Returns the directory of the jars."""
     return jars(directory, ZOOKEEPER, NO_LOGS,
                 'io.dropwizard.metrics:metrics-core:4.1.12.1',
                 'org.xerial.snappy:snappy-java:1.1.10.5')
 
 
 def c(directory: str) -> List[str]:
-    """With the libcorral of the build."""
+    """Links the holder with the libcorral of the build directory."""
     run(directory, 'cc', '-O2', '-o', 'holder', os.path.join(HERE, 'holder.c'),
         '-I', os.path.join(HERE, '../../../client-lib'), '-L', LIBRARIES,
         '-Wl,-rpath,' + LIBRARIES, '-lcorral')
@@ -50,7 +51,7 @@ def c(directory: str) -> List[str]:
 
 
 def kazoo(directory: str) -> List[str]:
-    """Debian's, as in the tests."""
+    """Uses Debian's kazoo package, as the tests do."""
     return [sys.executable, os.path.join(HERE, 'kazoo_holder.py')]
 
 
@@ -58,7 +59,7 @@ def java(directory: str) -> List[str]:
     path = os.path.join(jars(directory, NO_LOGS, ZOOKEEPER, CURATOR), '*')
     run(directory, 'javac', '-nowarn', '-cp', path, '-d', '.',
         os.path.join(HERE, 'Holder.java'))
-    # Without its file in /tmp, which has the same name in each PID namespace.
+    # Disable the perf data file, whose name collides between PID namespaces.
     return ['java', '-XX:-UsePerfData', '-XX:TieredStopAtLevel=1',
             '-cp', '%s:%s' % (directory, path), 'Holder']
 
@@ -77,6 +78,6 @@ def node(directory: str) -> List[str]:
     return ['node', shutil.copy(os.path.join(HERE, 'holder.cjs'), directory)]
 
 
-# Each fills a directory, and returns the command.
+# Each function installs a holder into a directory and returns its command.
 CLIENTS: Dict[str, Callable[[str], List[str]]] = {
     'C': c, 'kazoo': kazoo, 'Java': java, 'Go': go, 'Node': node}

@@ -1,14 +1,11 @@
 #!/usr/bin/python3
-"""A large tree from ZooKeeper to Corral and back: how long each command takes,
-and how much memory.
+"""Measures the time and memory of moving a large tree to ZooKeeper and back.
 
-    tests/bench/import.py [--znodes 1000000] [--size 100]
-
-A corrald is filled; corrald --export writes its tree, ZooKeeper starts from
-that, writes a snapshot of its own and some transactions, and is killed;
-corrald --import reads its directory, and corrald serves it. Nothing may be
-lost. For a million znodes, it needs 4 GB of memory and 2 GB of disk. Not in
-CI."""
+The script fills a corrald and exports its tree with corrald --export. Apache
+ZooKeeper starts from the export, writes a snapshot and further transactions,
+and is killed. corrald --import then reads ZooKeeper's directory, and corrald
+must serve the same number of znodes. A million znodes need 4 GB of memory and
+2 GB of disk space."""
 
 import argparse
 import os
@@ -19,15 +16,14 @@ import tempfile
 import time
 from typing import Tuple
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, '..'))
-from harness import apache_server, zkwire  # noqa: E402
-from harness.corral_server import CorralServer  # noqa: E402
-from harness.programs import CORRALD, CORRAL_BENCH  # noqa: E402
+from benchlib import Options
+from harness import apache_server, zkwire
+from harness.corral_server import CorralServer
+from harness.programs import CORRALD, CORRAL_BENCH
 
 
 def timed(*command: str) -> None:
-    """Runs it, and prints its seconds, CPU seconds and peak memory."""
+    """Runs a command, and prints its elapsed time and CPU time."""
     began = time.monotonic()
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     done = subprocess.run(['/usr/bin/env', *command], stdout=subprocess.PIPE,
@@ -40,7 +36,8 @@ def timed(*command: str) -> None:
 
 
 def peak(command: Tuple[str, ...]) -> None:
-    """The same in a process of its own, whose children are only this one."""
+    """Also prints the peak memory of the command. An intermediate process runs
+    it, because getrusage() returns the maximum over all children."""
     code = ('import resource, subprocess, sys; '
             'subprocess.run(sys.argv[1:], check=True); '
             'print("== peak memory: %d MB" % (resource.getrusage('
@@ -53,14 +50,13 @@ def count(address: Tuple[str, int]) -> int:
     assert conn.handshake()
     reply, _ = conn.call(1, 'getAllChildrenNumber', path=b'/')
     conn.close()
-    found: int = reply[3]['value']
+    found: int = reply.body['value']
     return found
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--znodes', type=int, default=1000000)
-    parser.add_argument('--size', type=int, default=100)
+    parser = Options(__doc__, znodes=1000000)
+    parser.add('size', 100, 'the bytes of data in each znode')
     args = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix='bench-import-') as place:
         run(place, args)

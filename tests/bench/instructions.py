@@ -1,28 +1,26 @@
 #!/usr/bin/python3
-"""How many instructions of corrald a request takes, as a Markdown table.
+"""Compares the instructions per request of corrald and an older build.
 
-    tests/bench/instructions.py OLD_CORRALD [--count N] [--rounds N]
+callgrind, which is part of valgrind, counts the instructions of a whole
+process. Each server therefore runs twice, with N and with 3N sequential
+requests, and the difference is attributed to the requests. Timers can only add
+instructions, so the table shows the minimum of the rounds. Build both servers
+with the same options.
 
-Compares the built corrald with OLD_CORRALD, and needs valgrind. callgrind
-counts the instructions of a whole process. So each server runs twice, with N
-and with 3 N requests, one after the other on one connection; the difference
-belongs to the requests. Timers run meanwhile and can only add to it, so the
-least of the rounds is printed. Exits with 1 when a request takes over 3 %
-more. Build both servers alike. The older one needs no fences: gets behind and
-beside one are compared with its plain gets, and may take 5 % more."""
+The script exits with status 1 if a request takes over 3% more instructions.
+Gets inside and outside a subtree ACL (fence) are compared with plain gets of
+the older build, and may take 5% more."""
 
-import argparse
 import functools
 import os
 import re
 import sys
 from typing import Callable, Dict, List, Tuple
 
-ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
-sys.path.insert(0, os.path.join(ROOT, 'tests'))
-from harness import zkwire  # noqa: E402
-from harness.corral_server import CorralServer  # noqa: E402
-from harness.programs import CORRALD  # noqa: E402
+from benchlib import Options, Table
+from harness import zkwire
+from harness.corral_server import CorralServer
+from harness.programs import CORRALD
 
 MOST, MOST_WITH_A_FENCE = 1.03, 1.05
 DATA = b'x' * 100
@@ -35,12 +33,11 @@ class Counted(CorralServer):  # type: ignore[misc]
                          config, deadline_s=120.0)
 
     def command(self) -> List[str]:
-        return ['valgrind', '--tool=callgrind',
-                '--callgrind-out-file=/dev/null', os.path.abspath(self.corrald)
-                ] + list(super().command())[1:]
+        return ['valgrind', '--tool=callgrind', os.path.abspath(self.corrald),
+                *super().command()[1:]]
 
     def count(self) -> int:
-        """Ends the server. callgrind says its count last."""
+        """Stops the server, and returns the total that callgrind logs."""
         self.stop(120.0)
         found = re.findall(r'Collected : (\d+)', self.log_text())
         assert found, self.log_text()[-2000:]
@@ -55,7 +52,7 @@ def connected(server: CorralServer) -> zkwire.Conn:
 
 def made(conn: zkwire.Conn) -> None:
     reply, _ = conn.call(1, 'create', path='/n', data=DATA)
-    assert reply is not None and reply[2] == 0, reply
+    assert reply is not None and reply.err == 0, reply
 
 
 def get(server: CorralServer, count: int) -> None:
@@ -67,18 +64,19 @@ def get(server: CorralServer, count: int) -> None:
 
 
 def get_with_a_fence(name: str, server: CorralServer, count: int) -> None:
-    """The fence lets this machine's clients in by their address."""
+    """Runs gets with a subtree ACL on /NAME that admits local clients."""
     conn = connected(server)
-    with open(os.path.join(server.data_dir, 'operator.auth')) as file:
+    with open(server.operator_file) as file:
         scheme, password = file.read().strip().split(':', 1)
     conn.call(-4, 'auth', scheme=scheme, auth=password)
     for path, acl in (('', (31, 'super', 'fences')),
                       ('/%2F' + name, (31, 'ip', '127.0.0.1'))):
         reply, _ = conn.call(1, 'create', path='/zookeeper/fences' + path,
                              acl=[acl])
-        assert reply is not None and reply[2] == 0, reply
+        assert reply is not None and reply.err == 0, reply
     conn.close()
-    server.restart()  # or the operator and the client would take turns
+    # Restart, because a second identity would activate fair queuing.
+    server.restart()
     get(server, count)
 
 
@@ -98,7 +96,7 @@ def connect(server: CorralServer, count: int) -> None:
 
 
 Load = Callable[[CorralServer, int], None]
-# For the older server, and for ours.
+# Each row has one load for the older build and one for the current build.
 LOADS: Dict[str, Tuple[Load, Load]] = {
     'get 100 B': (get, get),
     'get behind a fence': (get, functools.partial(get_with_a_fence, 'n')),
@@ -122,14 +120,12 @@ def per_request(corrald: str, load: Load, count: int,
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument('old')
-    parser.add_argument('--count', type=int, default=2000)
-    parser.add_argument('--rounds', type=int, default=3)
+    parser = Options(__doc__, rounds=3)
+    parser.add_argument('old', metavar='OLD_CORRALD')
+    parser.add('count', 2000, 'the number of requests, N')
     args = parser.parse_args()
     more = False
-    print('| instructions | old | new | ratio |\n|---|---|---|---|')
+    table = Table('instructions', 'old', 'new', 'ratio')
     for name, loads in LOADS.items():
         old, new = [min(per_request(corrald, load, args.count)
                         for _ in range(args.rounds))
@@ -137,8 +133,7 @@ def main() -> int:
                     zip((args.old, CORRALD), loads)]
         more |= new / old > (MOST if loads[0] is loads[1]
                              else MOST_WITH_A_FENCE)
-        print('| %s | %.0f | %.0f | %.3f |' % (name, old, new, new / old),
-              flush=True)
+        table.row(name, old, new, '%.3f' % (new / old))
     return 1 if more else 0
 
 

@@ -1,17 +1,17 @@
 #!/usr/bin/python3
-"""What one large piece of work costs all others: their writes at a fixed rate
-to three servers, alone and while
+"""Measures how one large operation affects the writes of other clients.
 
-  list    one client lists a parent with a million children, five times;
-  close   a session with 100,000 ephemeral nodes ends;
-  expire  the leader expires 50,000 sessions at once, as it does when a new
-          one has waited for clients that do not come back.
+Three servers receive writes at a fixed rate, first alone and then during one
+of these operations:
 
-    tests/bench/large_requests.py [list] [close] [expire]
+  list    A client lists a znode with a million children five times.
+  close   A session with 100,000 ephemeral znodes is closed.
+  expire  A new leader expires 50,000 sessions at once, because their clients
+          have not reconnected.
 
-Needs 3 GB of memory. Exits 1 when a write was lost, when a p99 is over twice
-that of the calm load before, or when a server's loop took a step of over 20
-ms."""
+The script needs 3 GB of memory. It exits with status 1 if a write is lost, if
+the p99 latency more than doubles, or if a step of an event loop takes more
+than 20 ms."""
 
 import argparse
 import os
@@ -19,17 +19,18 @@ import socket
 import struct
 import sys
 import time
-from typing import Any, Callable, Dict, Iterator
+from typing import Callable, Dict, Iterator
 
-import rig  # it knows where the next ones are
+import rig
+from benchlib import Options, Report, Table, logged_slow_steps, p99_us, times
 from harness import zkwire
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
 
 CONFIG = 'maxSessionTimeout=600000\n'
 PIPELINED = 1000
-BATCH = 10000  # sessions of one corral-bench: below usual limits of files
-LOAD_S = 10.0  # the work happens within it
+BATCH = 10000  # Sessions per corral-bench, to stay below the open file limit.
+LOAD_S = 10.0  # The operation runs within this period.
 LISTS = 5
 
 
@@ -65,8 +66,8 @@ def close_session(e: Ensemble, args: argparse.Namespace) -> Iterator[None]:
 
 
 def expire_sessions(e: Ensemble, args: argparse.Namespace) -> Iterator[None]:
-    """They are open, but without connections; a new leader waits for each
-    its whole time-out."""
+    """Leaves sessions without connections, and replaces the leader. The new
+    leader grants all of them a full timeout, so they expire together."""
     for _ in range(0, args.sessions, BATCH):
         rig.bench(e.servers, 'idle -c %d --timeout %d' % (
             BATCH, args.timeout_ms), seconds=0.01, warmup=0)
@@ -87,36 +88,34 @@ def sessions(member: Member) -> int:
     return int(member.metrics()['zk_global_sessions'])
 
 
+# A part prepares its operation, yields, and then performs the operation.
 Part = Callable[[Ensemble, argparse.Namespace], Iterator[None]]
 PARTS: Dict[str, Part] = {
     'list': list_children, 'close': close_session, 'expire': expire_sessions}
 
 
-def run(name: str, args: argparse.Namespace, verdict: rig.Verdict) -> None:
-    with rig.ensemble('corral', config=CONFIG) as e:
-        def load(during: Callable[[], object]) -> Dict[str, Any]:
-            with rig.Gap(e.servers, '-c 20 -d 10 -w 1 -r %d' %
-                         args.rate) as gap:
-                end = time.monotonic() + LOAD_S
-                time.sleep(LOAD_S / 4)
-                during()
-                time.sleep(max(0, end - time.monotonic()))
-                result: Dict[str, Any] = gap.finish()
-                return result
+def run(name: str, args: argparse.Namespace, table: Table,
+        verdict: rig.Verdict) -> None:
+    def load(operation: Callable[[], object]) -> Report:
+        def during() -> None:
+            end = time.monotonic() + LOAD_S
+            time.sleep(LOAD_S / 4)
+            operation()
+            time.sleep(max(0, end - time.monotonic()))
 
+        return rig.gap_report(e.servers, '-r %d' % args.rate, during)
+
+    with rig.ensemble('corral', config=CONFIG) as e:
         part = PARTS[name](e, args)
         next(part)
-        os.sync()  # what was written before shall not delay the load
+        os.sync()  # Prevent writeback of the setup from delaying the load.
         calm = load(lambda: None)
         busy = load(lambda: next(part, None))
-        steps = [line for member in e.servers
-                 for line in member.log_text().splitlines()
-                 if 'event=slow_step' in line]
-    ratio = busy['latency_us']['p99'] / calm['latency_us']['p99']
-    print('| {} | {:.3g} ({:.3g}) | {:.3g} ({:.3g}) | {:.2f} x |'.format(
-        name, *(result['latency_us'][figure] / 1000
-                for figure in ('p99', 'max') for result in (busy, calm)),
-        ratio), flush=True)
+        steps = logged_slow_steps(e.servers)
+    ratio = p99_us(busy) / p99_us(calm)
+    table.row(name, *('%.3g (%.3g)' % (busy['latency_us'][figure] / 1000,
+                                       calm['latency_us'][figure] / 1000)
+                      for figure in ('p99', 'max')), times(ratio))
     print(*steps[:10], sep='\n')
     wrong = rig.wrongs(busy)
     verdict.bar('%s: nothing lost %s' % (name, ' '.join(wrong)), not wrong)
@@ -125,20 +124,17 @@ def run(name: str, args: argparse.Namespace, verdict: rig.Verdict) -> None:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser = Options(__doc__, sessions=50000, rate=1000)
     parser.add_argument('parts', nargs='*', metavar='PART', default=[*PARTS])
-    parser.add_argument('--children', type=int, default=1000000)
-    parser.add_argument('--ephemerals', type=int, default=100000)
-    parser.add_argument('--sessions', type=int, default=50000)
-    parser.add_argument('--timeout-ms', type=int, default=60000)
-    parser.add_argument('--rate', type=int, default=1000)
+    parser.add('children', 1000000, 'the number of children to list')
+    parser.add('ephemerals', 100000, 'the ephemeral znodes of the session')
+    parser.add('timeout-ms', 60000, 'the timeout of the expiring sessions')
     args = parser.parse_args()
     verdict = rig.Verdict()
-    print('| %d set/s while | p99 ms (calm) | max ms | ratio |\n'
-          '|---|---|---|---|' % args.rate)
+    table = Table('%d set/s while' % args.rate, 'p99 ms (calm)', 'max ms',
+                  'ratio')
     for name in args.parts:
-        run(name, args, verdict)
+        run(name, args, table, verdict)
     return verdict.status()
 
 

@@ -1,14 +1,13 @@
 #!/usr/bin/python3
-"""What a change of members costs under a fixed rate of writes: the longest
-time without an acknowledged write, over all connections, beside as much time
-without a change.
+"""Measures how long membership changes interrupt a fixed rate of writes.
 
-    members.py [--rounds N] [--rate N] [--connections N] [--verbose]
+The figure is the longest time without an acknowledged write on any connection.
+It is compared with a period of the same length without a change.
 
-Needs kazoo. In each round one server becomes three, then five; a follower and
-the leader are removed; each of the three others is replaced by an empty
-machine. All by `corral member`. Each acknowledged write is looked for behind
-each change. Exits with 1 when a median is over its bar, or something was
+Each round uses `corral member` to grow one server to three and then to five,
+to remove a follower and the leader, and to replace each remaining server with
+an empty one. All acknowledged writes are verified after each change. The
+script exits with status 1 if a median exceeds its target or a write is
 lost."""
 
 import argparse
@@ -17,12 +16,13 @@ import sys
 import time
 from typing import Callable, Dict, List, NamedTuple
 
+from benchlib import Options, Table
 from rig import (CONFIG, Gap, Verdict, another_leader, total, wait_writing,
                  wrongs)
 from harness.ensemble import Growing, Member
 
 SERVERS = 5
-# what is done: the most that its median may be, in ms
+# The highest allowed median gap for each change, in milliseconds.
 BARS = {
     'one server becomes three': 50,
     'three become five': 50,
@@ -41,7 +41,7 @@ class Seen(NamedTuple):
 
 
 class Round:
-    """A fresh ensemble, and its members so far."""
+    """Applies every change to a fresh ensemble, and tracks its members."""
 
     def __init__(self, e: Growing, args: argparse.Namespace,
                  seen: Dict[str, List[Seen]]) -> None:
@@ -51,7 +51,8 @@ class Round:
         self.members = e.servers[:1]
 
     def measure(self, what: str, change: Callable[[], None]) -> None:
-        """A load for each: its connections are spread over who is there."""
+        """Starts a new load for the change, so that the connections are spread
+        over the current members."""
         with Gap(self.members, '-w 0.5 -c %d -r %g' % (
                 self.args.connections, self.args.rate)) as gap:
             began = time.monotonic()
@@ -60,7 +61,7 @@ class Round:
             wait_writing(self.e)
             took_s = time.monotonic() - began
             gap.mark('control')
-            time.sleep(took_s)  # a stretch of the same length, to compare
+            time.sleep(took_s)  # The control period has the same length.
             result = gap.finish()
         _, changed, control = result['marks']
         self.seen[what].append(Seen(changed['longest_gap_ms'],
@@ -104,7 +105,7 @@ class Round:
             joining.start()
         self.measure('one server becomes three',
                      lambda: self.add(*servers[1:3]))
-        self.e.alone = False  # who starts without data joins the others
+        self.e.alone = False  # From now on, an empty server joins the others.
         self.measure('three become five', lambda: self.add(*servers[3:]))
         for name, leads in (('a follower', False), ('the leader', True)):
             member = self.one_of(leads)
@@ -112,7 +113,7 @@ class Round:
                          lambda: self.remove(member, leads))
             member.stop()
         old = list(self.members)
-        while old:  # the leader comes last
+        while old:  # Replace the leader last.
             leader = self.e.leader()
             member = [m for m in old if m is not leader or len(old) == 1][0]
             old.remove(member)
@@ -122,30 +123,24 @@ class Round:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument('--rounds', type=int, default=10)
-    parser.add_argument('--rate', type=float, default=1000)
-    parser.add_argument('--connections', type=int, default=12)
-    parser.add_argument('--verbose', action='store_true')
-    args = parser.parse_args()
+    args = Options(__doc__, rounds=10, rate=1000.0, connections=12,
+                   verbose=False).parse_args()
     seen: Dict[str, List[Seen]] = {what: [] for what in BARS}
     for _ in range(args.rounds):
         with Growing(servers=SERVERS, config=CONFIG) as e:
             Round(e, args, seen).run()
 
     verdict = Verdict()
-    print('| change | times | median gap, ms | worst | without a change: '
-          'median | worst | s, median | writes acknowledged |')
-    print('|---|---|---|---|---|---|---|---|')
+    table = Table('change', 'times', 'median gap, ms', 'worst',
+                  'without a change: median', 'worst', 's, median',
+                  'writes acknowledged')
     for what, found in seen.items():
         gaps = [s.gap_ms for s in found]
         control = [s.control_ms for s in found]
-        print('| %s | %d | %.0f | %.0f | %.0f | %.0f | %.1f | %d |' % (
-            what, len(found), statistics.median(gaps), max(gaps),
-            statistics.median(control), max(control),
-            statistics.median(s.took_s for s in found),
-            total([s.result for s in found], 'operations')))
+        table.row(what, len(found), statistics.median(gaps), max(gaps),
+                  statistics.median(control), max(control),
+                  statistics.median(s.took_s for s in found),
+                  total([s.result for s in found], 'operations'))
     for what, found in seen.items():
         median = statistics.median(s.gap_ms for s in found)
         verdict.bar('%s: median <= %d ms: %.0f' % (what, BARS[what], median),

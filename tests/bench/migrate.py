@@ -1,13 +1,11 @@
 #!/usr/bin/python3
-"""What clients notice when Corral takes the place of a running ZooKeeper
-ensemble: 50 of them (kazoo, Java, libcorral) hold locks and ephemerals, watch
-and write. Prints the time from ZooKeeper's last acknowledgement to Corral's
-first on a fresh connection, and the longest time without one that clients had.
+"""Measures the interruption when Corral replaces a live ZooKeeper ensemble.
 
-    tests/bench/migrate.py [--clients N] [--znodes N] [--check]
-
-Needs Debian's zookeeper and kazoo, and a JDK for clients in Java. --check:
-fails above two seconds."""
+Fifty clients (kazoo, Java and libcorral) hold locks and ephemeral znodes, set
+watches and write. The script prints the time from ZooKeeper's last
+acknowledgement to Corral's first acknowledgement on a new connection, and the
+longest time for which each kind of client waited. It needs Debian's zookeeper
+and kazoo packages, and a JDK for the Java clients."""
 
 import argparse
 import os
@@ -22,21 +20,19 @@ import threading
 import time
 from typing import Any, List, Tuple
 
-ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
-sys.path.insert(0, os.path.join(ROOT, 'tests'))
-from harness import apache_server, migration, zkwire  # noqa: E402
-from harness.checks import wait_for  # noqa: E402
-from harness.kazoo_client import Kazoo  # noqa: E402
-from harness.migration import Migration  # noqa: E402
-from harness.programs import CORRAL  # noqa: E402
+from benchlib import Options
+from harness import SOURCE, apache_server, migration, zkwire
+from harness.checks import wait_for
+from harness.kazoo_client import Kazoo
+from harness.migration import Migration
+from harness.programs import CORRAL
 
 LOCKS = 5
 SLOWEST_MS = 2000
 
 
 class Meter:
-    """Writes all the time: when each write was acknowledged, in which epoch.
-    """
+    """Writes continuously, and records the time and epoch of each reply."""
 
     def __init__(self, hosts: str, number: int) -> None:
         self.zk = Kazoo(hosts, timeout=migration.SESSION_S)
@@ -54,7 +50,7 @@ class Meter:
 
 
 class Lines:
-    """A client as a process: a command each time the last one is answered."""
+    """A client process that repeats a command after each reply."""
 
     def __init__(self, command: List[str], first: List[str],
                  again: str) -> None:
@@ -76,7 +72,7 @@ class Lines:
         self.process.stdin.flush()
         while True:
             answer = self.process.stdout.readline()
-            if not answer.startswith('!'):  # Java's events
+            if not answer.startswith('!'):  # Skip the events of Java clients.
                 return answer.strip()
 
     def run(self) -> None:
@@ -95,7 +91,7 @@ class Lines:
 
 
 class Prober(threading.Thread):
-    """Asks Corral's ports for a session and a write, each time anew."""
+    """Opens new sessions on Corral's ports until a write succeeds."""
 
     def __init__(self, addresses: List[Any]) -> None:
         super().__init__(daemon=True)
@@ -126,12 +122,12 @@ class Prober(threading.Thread):
 
 
 def compile_java(place: str) -> List[str]:
-    """The command of a client in Java; []: there is no compiler."""
+    """Returns the command of the Java client, or [] without a compiler."""
     if shutil.which('javac') is None:
         return []
     jars = apache_server.class_path()
     subprocess.run(['javac', '-cp', jars, '-d', place, os.path.join(
-        ROOT, 'tests', 'interop', 'java', 'Client.java')], check=True)
+        SOURCE, 'tests', 'interop', 'java', 'Client.java')], check=True)
     return ['java', '-Xmx64m', '-cp', jars + ':' + place, 'Client']
 
 
@@ -152,7 +148,7 @@ def start_lines(m: Migration, count: int, java: List[str]) -> List[Lines]:
 
 
 def longest(acks: List[float]) -> float:
-    """In ms."""
+    """Returns the longest interval between acknowledgements in ms."""
     return max(b - a for a, b in zip(acks, acks[1:])) * 1000
 
 
@@ -184,7 +180,7 @@ def measure(args: argparse.Namespace, place: str) -> float:
         meters = [Meter(m.hosts, i) for i in range(3)]
         for client in clients:
             client.watch()
-        time.sleep(3)  # as they work
+        time.sleep(3)  # Let the clients reach a steady state.
         old = meters[0].acks[-1][1]
         prober = Prober([member.address for member in m.new.servers])
         prober.start()
@@ -192,7 +188,7 @@ def measure(args: argparse.Namespace, place: str) -> float:
         wait_for(lambda: prober.first, 'a fresh connection')
         for meter in meters:
             wait_for(lambda: meter.acks[-1][1] > old, 'writes', 60)
-        time.sleep(3)  # for the slowest client
+        time.sleep(3)  # Include the reconnection of the slowest client.
         Kazoo(m.new.hosts, timeout=migration.SESSION_S).set('/watched', b'new')
         for client in clients:
             wait_for(lambda: client.events, 'an event of the watch')
@@ -218,11 +214,9 @@ def measure(args: argparse.Namespace, place: str) -> float:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument('--clients', type=int, default=50)
-    parser.add_argument('--znodes', type=int, default=1000)
-    parser.add_argument('--check', action='store_true')
+    parser = Options(__doc__, znodes=1000)
+    parser.add('clients', 50, 'the number of clients')
+    parser.add('check', False, 'fail if the interruption exceeds two seconds')
     args = parser.parse_args()
     with tempfile.TemporaryDirectory() as place:
         gap_ms = measure(args, place)

@@ -1,29 +1,26 @@
 #!/usr/bin/python3
-"""What those who look on cost: the p99 of sets at a fixed rate to three
-servers, alone and while
+"""Measures how monitoring affects the p99 latency of sets on three servers.
 
-  - ten clients scrape /metrics of each server each second;
-  - a hundred consoles are open: each has the event stream of a node that is
-    being written, reads it again when it has changed, and asks every two
-    seconds how the ensemble is;
-  - one client asks the leader for /commands/watches_by_path of a million
-    watches, once in the middle of each run.
+The monitoring load has three parts:
 
-    monitoring_cost.py [--rounds N] [--seconds S] [--watches N] [--rate N]
+  - Ten clients scrape /metrics of each server once per second.
+  - A hundred web consoles are open. Each console watches a znode that is being
+    written, reads it after it changes, and polls the status every two seconds.
+  - In the middle of each run, one client requests /commands/watches_by_path
+    from the leader, which has a million watches.
 
-Runs without and with them alternate, and the
-ratio is the median of those of neighbours. Exits with 1 when it is over 2, or
-when a server's loop took a step of over 20 ms."""
+Runs without and with this load alternate, and the ratio is the median of the
+rounds. The script exits with status 1 if the ratio exceeds 2, or if a step of
+an event loop takes more than 20 ms."""
 
-import argparse
 import contextlib
 import http.client
-import statistics
 import sys
 import threading
 import time
 from typing import Callable, Dict, Iterator, List
 
+from benchlib import Options, Table, compare, logged_slow_steps, p99_ms, times
 from rig import Verdict, bench, ensemble
 from harness import zkwire
 from harness.checks import wait_for
@@ -42,8 +39,8 @@ clientMemoryMax=4G
 '''
 
 
-class Onlookers:
-    """All of them, from with to its end."""
+class Monitors:
+    """Runs the monitoring load for the duration of a with block."""
 
     def __init__(self, members: List[Member], leader: Member,
                  seconds: float) -> None:
@@ -80,7 +77,7 @@ class Onlookers:
 
     def again(self, port: int, path: str, every_s: float,
               offset_s: float) -> None:
-        """On one connection, as browsers and Prometheus do."""
+        """Polls a path over one connection, as browsers and Prometheus do."""
         link = http.client.HTTPConnection('127.0.0.1', port, timeout=30)
         due = time.monotonic() + offset_s
         while not self.stop.wait(max(0, due - time.monotonic())):
@@ -114,7 +111,7 @@ class Onlookers:
         self.count('/commands/watches_by_path')
         link.close()
 
-    def __enter__(self) -> 'Onlookers':
+    def __enter__(self) -> 'Monitors':
         for number in range(CONSOLES):
             port = self.ports[number % len(self.ports)]
             self.spawn(self.console, port, '%s/k%07d' % (KEYS, number))
@@ -138,7 +135,7 @@ class Onlookers:
 
 @contextlib.contextmanager
 def watches(member: Member, count: int) -> Iterator[None]:
-    """One client's, of nodes that do not exist."""
+    """Keeps one session open that watches nonexistent znodes."""
     done = threading.Event()
     with zkwire.Conn(member.address, 300) as client:
         assert client.handshake(timeout=40000)
@@ -160,42 +157,32 @@ def watches(member: Member, count: int) -> Iterator[None]:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument('--rounds', type=int, default=5)
-    parser.add_argument('--seconds', type=float, default=10)
-    parser.add_argument('--watches', type=int, default=1000000)
-    parser.add_argument('--rate', type=int, default=1000)
+    parser = Options(__doc__, rounds=5, seconds=10.0, rate=1000)
+    parser.add('watches', 1000000, 'the number of watches on the leader')
     args = parser.parse_args()
     verdict = Verdict()
-    alone: List[float] = []
-    watched: List[float] = []
+
+    def run(busy: bool, _: int) -> float:
+        with contextlib.ExitStack() as stack:
+            monitors = stack.enter_context(
+                Monitors(e.servers, leader, args.seconds)) if busy else None
+            ms = p99_ms(bench(e.servers, 'set --keep -r %d' % args.rate,
+                              seconds=args.seconds))
+        if monitors:
+            verdict.bar('everybody was answered', not monitors.failure)
+        print('p99 %.2f ms' % ms, file=sys.stderr)
+        return ms
 
     with ensemble('corral', config=CONFIG) as e:
-        def p99_ms() -> float:
-            result = bench(e.servers, 'set --keep -r %d' % args.rate,
-                           seconds=args.seconds)
-            return float(result['latency_us']['p99']) / 1000
-
         bench(e.servers, 'populate --keep')
         leader = e.leader()
         with watches(leader, args.watches):
-            for _ in range(args.rounds):
-                alone.append(p99_ms())
-                with Onlookers(e.servers, leader,
-                               args.seconds) as onlookers:
-                    watched.append(p99_ms())
-                verdict.bar('everybody was answered', not onlookers.failure)
-                print('p99 %.2f ms, %.2f ms' % (alone[-1], watched[-1]),
-                      file=sys.stderr)
-        steps = [line for member in e.servers
-                 for line in member.log_text().splitlines()
-                 if 'event=slow_step' in line]
-    ratio = statistics.median(b / a for a, b in zip(alone, watched))
-    print('| work | figure | alone | watched | ratio |\n|---|---|---|---|---|')
-    print('| {:,} set/s, three servers | p99 ms | {:.3g} | {:.3g} | {:.2f} x |'
-          .format(args.rate, statistics.median(alone),
-                  statistics.median(watched), ratio))
+            p99 = compare((False, True), run, args.rounds)
+        steps = logged_slow_steps(e.servers)
+    ratio = p99.ratio(False, True)
+    Table('work', 'figure', 'alone', 'watched', 'ratio').row(
+        '{:,} set/s, three servers'.format(args.rate), 'p99 ms',
+        *p99.medians(), times(ratio))
     print(*steps, sep='\n')
     verdict.bar('p99 at most doubled: %.2f x' % ratio, ratio <= 2)
     verdict.bar('steps of over 20 ms: %d' % len(steps), not steps)

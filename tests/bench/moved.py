@@ -8,16 +8,11 @@ All sessions are on one server of three, which is killed: a follower, then the
 leader. A few of them write all the time. Exits 1 when a session of Corral's
 expired or a write was lost."""
 
-import argparse
 import sys
 
-from rig import (Gap, Table, Verdict, ensemble, kinds, wait_all_in_sync,
-                 wait_for, wrongs)
-
-
-def another_leads(e, victim):
-    return wait_for(lambda: [m for m in e.voters if m is not victim and
-                             m.mode() == 'leader'], 'a leader', 60)
+from benchlib import Options, Results
+from rig import (Gap, Table, Verdict, another_leader, ensemble, kinds,
+                 wait_all_in_sync, wait_for, wrongs)
 
 
 def open_sessions(e):
@@ -33,7 +28,7 @@ def move(e, victim, args):
                  args.sessions, args.rate)) as gap:
         gap.mark('moved')
         victim.kill()
-        another_leads(e, victim)
+        another_leader(e, victim)
         wait_for(lambda: open_sessions(e) >= args.sessions,
                  'all sessions to be open again', 120)
         result = gap.finish()
@@ -43,14 +38,10 @@ def move(e, victim, args):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--sessions', type=int, default=5000)
-    parser.add_argument('--rate', type=float, default=500)
-    parser.add_argument('--rounds', type=int, default=3)
-    parser.add_argument('--corral-only', action='store_true')
-    args = parser.parse_args()
+    args = Options(__doc__, sessions=5000, rate=500.0, rounds=3,
+                   corral_only=False).parse_args()
     names = ('follower', 'leader')
-    figures = {name: {} for name in names}
+    figures = {name: Results() for name in names}
     verdict = Verdict()
     for kind in kinds(not args.corral_only):
         with ensemble(kind) as e:
@@ -68,10 +59,7 @@ def main():
                         result['resumed'] >= args.sessions)
     table = Table()
     for name in names:
-        def each(get):
-            return {kind: [get(r) for r in results]
-                    for kind, results in figures[name].items()}
-
+        each = figures[name].map
         work = '{:,} sessions move, their server (the {}) was killed'.format(
             args.sessions, name)
         table.row(work, 'ms until all are resumed',

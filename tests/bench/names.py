@@ -1,5 +1,5 @@
-"""Host names in a network of this process's own: a name server that can be
-gone while servers look for each other, and is silent for one family."""
+"""A DNS server in a private network namespace. Tests can stop it while servers
+resolve each other's names, and it never replies to IPv6 queries."""
 
 import os
 import socket
@@ -15,8 +15,8 @@ ADDRESS, IPV6_ADDRESS = 1, 28
 
 
 def enter() -> bool:
-    """Runs this program anew where it may have names of its own; there, and
-    only there, True."""
+    """Executes this program again in new mount and network namespaces. Returns
+    true inside them, and false if they cannot be created."""
     if os.environ.get(INSIDE):
         return True
     if subprocess.run(['unshare', '-mn', 'true'], stdout=subprocess.DEVNULL,
@@ -27,8 +27,8 @@ def enter() -> bool:
 
 
 class NameServer:
-    """Every name is 127.0.0.1, and none has an IPv6 address: nobody answers
-    for that. In the place of the machine's name server."""
+    """Resolves every name to 127.0.0.1. It replaces the resolver configuration
+    of the mount namespace, so call enter() first."""
 
     def __init__(self) -> None:
         self.socket: Optional[socket.socket] = None
@@ -51,7 +51,7 @@ class NameServer:
             self.thread.start()
 
     def gone(self) -> None:
-        """Nobody has the port."""
+        """Stops the server and closes its port."""
         if self.socket is not None:
             self.socket.sendto(b'', self.socket.getsockname())
             self.thread.join()

@@ -1,34 +1,34 @@
 #!/usr/bin/python3
-"""What a loud identity costs a quiet one, as a Markdown table.
+"""Measures how a noisy identity affects the latency of a quiet identity.
 
-    tests/bench/noisy_neighbour.py [--against OLD_CORRALD] [--alone] [CASE...]
+The noisy ("loud") identity has 1,000 connections that send requests as fast as
+they receive replies. The quiet identity sends 1,000 gets or sets per second on
+one connection, and its latency is counted from the time when a request was
+due. The ratio compares its p99 latency under this load with its p99 latency on
+the idle servers, which is measured before and after. The script exits with
+status 1 if a ratio of the current build exceeds 3.
 
-The loud identity has 1,000 connections, which ask as fast as they get answers.
-The quiet one has one connection, with 1,000 gets or sets a second; its latency
-counts from the time when a request was due. The ratio compares its p99 beside
-the loud one with its p99 on the same servers without any other client, which
-is measured before and after. Exits with 1 when a ratio of corrald is over 3.
-
-Needs root. Clients and servers share a machine here, and their fight for it
-must not be what is measured. So the event loop of the quiet one's server has a
-core to itself. On the other cores the quiet one runs at real-time priority,
-and the loud one in the time that is left."""
+The script needs root. To keep competition for CPU time out of the results, the
+event loop of the quiet client's server has a dedicated core. On the other
+cores, the quiet client runs at real-time priority and the noisy client runs at
+idle priority."""
 
 import argparse
 import contextlib
 import ctypes
-import json
 import os
 import statistics
 import struct
 import subprocess
 import sys
-from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
+from typing import Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 import rig
+from benchlib import (Options, Table, bench_command, finish_bench, p99_us,
+                      per_second, shown, start_bench)
 from harness.checks import wait_for
 from harness.ensemble import Ensemble, Member
-from harness.programs import CORRALD, CORRAL_BENCH
+from harness.programs import CORRALD
 
 MOST = 3.0
 CONFIG = 'maxClientCnxns=0\nmaxSessionTimeout=3600000\n'
@@ -62,21 +62,22 @@ CASES = {
 
 
 class Figures(NamedTuple):
-    calm_us: Dict[str, float]  # p99, by the quiet one's work
+    calm_us: Dict[str, float]  # The p99 latency for each of QUIET_WORKS.
     loud_us: Dict[str, float]
-    rate: float                # of the loud one
+    rate: float                # The throughput of the noisy identity.
 
 
 def command(member: Member, user: str, *words: object) -> List[str]:
-    """Sessions that a run leaves must not expire during a later one."""
-    return [CORRAL_BENCH, '-s', member.hosts, '--json', '--no-progress',
-            '--keep', '--digest', user + ':secret', '--timeout', '3600000',
-            *map(str, words)]
+    """Uses a long session timeout, so that the sessions of one run do not
+    expire during a later run."""
+    return bench_command(
+        member.hosts, '--keep --digest %s:secret --timeout 3600000' % user
+    ) + [str(word) for word in words]
 
 
 def set_nice(pid: int, nice: int) -> None:
-    """Of a process that has a session of its own: Linux may divide the CPU
-    among sessions first."""
+    """Sets the priority of a session leader. This includes its autogroup,
+    because Linux may divide CPU time among sessions first."""
     for thread in os.listdir('/proc/%d/task' % pid):
         with contextlib.suppress(ProcessLookupError):
             os.setpriority(os.PRIO_PROCESS, int(thread), nice)
@@ -86,8 +87,9 @@ def set_nice(pid: int, nice: int) -> None:
 
 
 def give_way(pid: int) -> None:
-    """Lets every thread that wakes up take this process's CPU at once: it
-    counts as idle, and Linux 6.12 preempts one that asks for long slices."""
+    """Lets any thread that wakes up preempt the process immediately. The
+    process gets the idle policy and requests long time slices, which makes
+    Linux 6.12 preempt it sooner."""
     number = SCHED_SETATTR.get(os.uname().machine)
     if number is not None:
         attributes = struct.pack('IIQiIQQQ', 48, os.SCHED_OTHER, 0, 0, 0,
@@ -98,8 +100,8 @@ def give_way(pid: int) -> None:
 
 @contextlib.contextmanager
 def awake(core: int) -> Iterator[None]:
-    """A virtual core that sleeps may take milliseconds to wake up, which would
-    make the calm p99 high and the ratio low."""
+    """Keeps a core busy. An idle virtual core can take milliseconds to wake
+    up, which would raise the baseline latency and lower the ratio."""
     with subprocess.Popen(['setpriv', '--pdeathsig', 'KILL', 'sh', '-c',
                            'while :; do :; done'],
                           start_new_session=True) as process:
@@ -122,7 +124,7 @@ def place(e: Ensemble, name: str) -> Member:
 
 
 def pin(e: Ensemble, name: str) -> Member:
-    """Gives that server, whose loop has LOOP_CORE to itself from now on."""
+    """Dedicates LOOP_CORE to the event loop of a server, and returns it."""
     chosen = place(e, name)
     for member in e.servers:
         for thread in map(int, os.listdir('/proc/%d/task' % member.pid)):
@@ -136,32 +138,23 @@ def sessions(member: Member) -> int:
     return int(member.metrics().get('zk_global_sessions', 0))
 
 
-def result(process: 'subprocess.Popen[bytes]') -> Any:
-    out, _ = process.communicate()
-    if process.returncode != 0:
-        raise SystemExit('%r ended with %d' % (process.args,
-                                               process.returncode))
-    return json.loads(out)
-
-
 def quiet(member: Member, seconds: float) -> Dict[str, float]:
-    return {work: result(subprocess.Popen(
+    return {work: p99_us(finish_bench(start_bench(
         ['chrt', '--fifo', '10'] + command(
             member, 'quiet', '--filled', '-c', 1, '-r', 1000, '-w', WARMUP_S,
-            '-t', seconds, work), stdout=subprocess.PIPE))['latency_us']['p99']
+            '-t', seconds, work))))
         for work in QUIET_WORKS}
 
 
 @contextlib.contextmanager
 def loud(member: Member, case: Case, seconds: float,
-         args: argparse.Namespace) -> Iterator['subprocess.Popen[bytes]']:
-    """Gives the process when all its sessions are open."""
+         args: argparse.Namespace) -> Iterator['subprocess.Popen[str]']:
+    """Starts the noisy load, and yields it when all its sessions are open."""
     goal = sessions(member) + args.connections
-    with subprocess.Popen(
+    with start_bench(
             command(member, 'loud', '--filled', '-c', args.connections,
                     '-d', case.depth, '-w', WARMUP_S, '-t', seconds,
-                    case.work),
-            stdout=subprocess.PIPE, start_new_session=True) as process:
+                    case.work), start_new_session=True) as process:
         try:
             set_nice(process.pid, args.loud_nice)
             give_way(process.pid)
@@ -189,14 +182,14 @@ def ensemble(servers: int, corrald: str,
 
 def beside(e: Ensemble, case: Case,
            args: argparse.Namespace) -> Tuple[Dict[str, float], float]:
-    """The quiet one's p99, and the loud one's rate."""
+    """Returns the quiet client's p99 latencies and the noisy client's rate."""
     seconds = len(QUIET_WORKS) * (WARMUP_S + args.seconds) + args.spare
     member = pin(e, case.quiet_at)
     with loud(place(e, case.loud_at), case, seconds, args) as process:
         p99 = quiet(member, args.seconds)
         if process.poll() is not None:
             raise SystemExit('the load ended too early: raise --spare')
-        return p99, result(process)['per_second']
+        return p99, per_second(finish_bench(process))
 
 
 def medians(runs: List[Dict[str, float]]) -> Dict[str, float]:
@@ -226,7 +219,7 @@ def rates_alone(corrald: str, names: List[str], servers: int,
                 args: argparse.Namespace) -> Dict[str, float]:
     def rate(case: Case) -> float:
         with loud(pin(e, case.loud_at), case, args.seconds, args) as process:
-            return float(result(process)['per_second'])
+            return per_second(finish_bench(process))
 
     with ensemble(servers, corrald, args) as e:
         return {name: statistics.median(rate(CASES[name])
@@ -235,7 +228,7 @@ def rates_alone(corrald: str, names: List[str], servers: int,
 
 
 def title(case: Case, connections: int) -> str:
-    load = '%s, %s x %d' % (case.work, rig.shown(connections), case.depth)
+    load = '%s, %s x %d' % (case.work, shown(connections), case.depth)
     if case.servers == 1:
         return load + ', one server'
     if case.loud_at == case.quiet_at:
@@ -243,34 +236,27 @@ def title(case: Case, connections: int) -> str:
     return '%s, at different followers' % load
 
 
-def cells(figures: Optional[Figures], work: str) -> str:
+def cells(figures: Optional[Figures], work: str) -> List[str]:
     if figures is None:
-        return '- | - | -'
+        return ['-'] * 3
     calm, beside_loud = figures.calm_us[work], figures.loud_us[work]
-    return '%s, %s | %.1f x | %s' % (
-        rig.shown(calm), rig.shown(beside_loud), beside_loud / calm,
-        rig.shown(figures.rate))
+    return ['%s, %s' % (shown(calm), shown(beside_loud)),
+            '%.1f x' % (beside_loud / calm), shown(figures.rate)]
 
 
 def arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser = Options(__doc__, against=None, connections=1000, seconds=2.0,
+                     rounds=3)
     parser.add_argument('cases', nargs='*', metavar='CASE',
                         help=', '.join(CASES))
-    parser.add_argument('--against', metavar='OLD_CORRALD')
-    parser.add_argument('--alone', action='store_true',
-                        help='the rate of the loud identity without another')
-    parser.add_argument('--awake', action='store_true',
-                        help='let no core sleep, for a lower calm p99')
-    parser.add_argument('--connections', type=int, default=1000)
-    parser.add_argument('--seconds', type=float, default=2)
-    parser.add_argument('--rounds', type=int, default=3)
-    parser.add_argument('--spare', type=float, default=0.7,
-                        help='seconds of load for the quiet one to connect')
+    parser.add('alone', False, 'measure only the rate of the noisy identity')
+    parser.add('awake', False, 'keep all cores busy, for a lower baseline')
+    parser.add('spare', 0.7, 'extra seconds of load, in which the quiet '
+               'client connects')
     parser.add_argument('--config', action='append', default=[],
                         metavar='KEY=VALUE', help='a line of the zoo.cfg')
-    parser.add_argument('--loud-nice', type=int, default=0,
-                        help='the servers have %d' % SERVERS_NICE)
+    parser.add('loud-nice', 0, 'the nice value of the noisy client; the '
+               'servers have %d' % SERVERS_NICE)
     args = parser.parse_args()
     for name in set(args.cases) - set(CASES):
         parser.error('no such case: %s' % name)
@@ -284,12 +270,12 @@ def main() -> int:
     missed = False
     if not OTHER_CORES:
         raise SystemExit('two cores are needed')
-    os.sched_setaffinity(0, OTHER_CORES)  # of the clients, too
+    os.sched_setaffinity(0, OTHER_CORES)  # The clients inherit this.
     if args.alone:
-        print('| alone | requests/s | old build |\n|---|---|---|')
+        table = Table('alone', 'requests/s', 'old build')
     else:
-        print('| loud | quiet | p99 us: calm, meanwhile | ratio | loud/s '
-              '| old build: p99 us | ratio | loud/s |\n' + '|---' * 8 + '|')
+        table = Table('loud', 'quiet', 'p99 us: calm, meanwhile', 'ratio',
+                      'loud/s', 'old build: p99 us', 'ratio', 'loud/s')
     for servers in 1, 3:
         names = [name for name in args.cases or CASES
                  if CASES[name].servers == servers]
@@ -297,10 +283,8 @@ def main() -> int:
             rates = rates_alone(new, names, servers, args)
             old_rates = rates_alone(old, names, servers, args) if old else {}
             for name in names:
-                print('| %s | %s | %s |' % (
-                    title(CASES[name], args.connections),
-                    rig.shown(rates[name]),
-                    rig.shown(old_rates.get(name, '-'))), flush=True)
+                table.row(title(CASES[name], args.connections), rates[name],
+                          old_rates.get(name, '-'))
         elif names:
             ours = measure(new, names, servers, args)
             theirs = measure(old, names, servers, args) if old else {}
@@ -308,10 +292,9 @@ def main() -> int:
                 for work in QUIET_WORKS:
                     missed |= (ours[name].loud_us[work] >
                                MOST * ours[name].calm_us[work])
-                    print('| %s | %s | %s | %s |' % (
-                        title(CASES[name], args.connections), work,
-                        cells(ours[name], work),
-                        cells(theirs.get(name), work)), flush=True)
+                    table.row(title(CASES[name], args.connections), work,
+                              *cells(ours[name], work),
+                              *cells(theirs.get(name), work))
     return 1 if missed else 0
 
 

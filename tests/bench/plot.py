@@ -1,5 +1,5 @@
-"""A picture of how figures grow with the number of znodes: lines on log-log
-axes, as an SVG that follows the reader's light or dark scheme."""
+"""Draws figures against the number of znodes on log-log axes. The SVG follows
+the reader's light or dark color scheme."""
 
 import math
 from typing import Dict, List, NamedTuple, Sequence, Tuple
@@ -26,18 +26,18 @@ class Panel(NamedTuple):
     title: str
     left: int
     right: int
-    units: Dict[int, str]  # the text beside each power of ten
+    units: Dict[int, str]  # The axis label of each power of ten.
     lines: Dict[str, Points]
 
 
 def span(values: Sequence[float]) -> Tuple[int, int]:
-    """The powers of ten around them."""
+    """Returns the exponents of the powers of ten that enclose the values."""
     return (math.floor(math.log10(min(values))),
             math.ceil(math.log10(max(values))))
 
 
 def apart(wanted: Dict[str, float]) -> Dict[str, float]:
-    """Moves labels down until none covers another."""
+    """Moves labels down until they do not overlap."""
     placed: Dict[str, float] = {}
     last = -math.inf
     for name in sorted(wanted, key=lambda name: wanted[name]):

@@ -9,13 +9,13 @@ import subprocess
 import sys
 import time
 
-ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
-for folder in ('', 'chaos'):
-    sys.path.insert(0, os.path.join(ROOT, 'tests', folder))
-from harness import apache_server  # noqa: E402
-from harness.checks import ServerFailed, wait_for  # noqa: E402
-from harness.ensemble import Ensemble  # noqa: E402
-from harness.programs import CORRAL_BENCH  # noqa: E402
+import benchlib
+from harness import SOURCE as ROOT, apache_server
+from harness.checks import ServerFailed, wait_for
+from harness.ensemble import Ensemble
+from harness.gap_load import FAULTS
+
+sys.path.insert(0, os.path.join(ROOT, 'tests', 'chaos'))
 
 # As users have them, not as the tests: segments of the usual size.
 CONFIG = 'preAllocSize=65536\n'
@@ -48,28 +48,21 @@ def hosts(members):
 def bench(members, arguments, pids_of=None, seconds=None, warmup=None):
     """One run of corral-bench on these servers; its JSON. The CPU is that of
     pids_of, else of the members."""
-    pids = ','.join(str(m.pid) for m in pids_of or members)
-    command = [CORRAL_BENCH, '-s', hosts(members), '-p', pids, '--json',
-               '--no-progress']
-    if seconds is not None:
-        command += ['-t', str(seconds)]
     if warmup is not None:
-        command += ['-w', str(warmup)]
-    done = subprocess.run(command + arguments.split(), stdout=subprocess.PIPE)
-    if done.returncode != 0:
-        raise SystemExit('corral-bench %s: status %d: %s' % (
-            arguments, done.returncode, done.stdout.decode()))
-    return json.loads(done.stdout)
+        arguments = '-w %s %s' % (warmup, arguments)
+    if seconds is not None:
+        arguments = '-t %s %s' % (seconds, arguments)
+    return benchlib.finish_bench(benchlib.start_bench(benchlib.bench_command(
+        hosts(members), arguments, [m.pid for m in pids_of or members])))
 
 
 class Gap:
     """corral-bench gap: writes by resumed sessions while things happen."""
 
     def __init__(self, members, arguments):
-        self.process = subprocess.Popen(
-            [CORRAL_BENCH, '-s', hosts(members), '--json', '--no-progress',
-             '--marks', '--keep', 'gap'] + arguments.split(),
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.process = benchlib.start_bench(benchlib.bench_command(
+            hosts(members), '--marks --keep gap ' + arguments),
+            stdin=subprocess.PIPE)
         if self.process.stdout.readline() != 'running\n':
             raise SystemExit('corral-bench gap did not begin')
 
@@ -96,13 +89,17 @@ class Gap:
         self.close()
 
 
-WRONG = ('expired', 'lost', 'twice', 'zxids_back', 'refused', 'unverified',
-         'unanswered')
+def gap_report(members, arguments, during):
+    """Calls during() under a load of pipelined writes. Returns the report of
+    the load."""
+    with Gap(members, '-c 20 -d 10 -w 1 ' + arguments) as gap:
+        during()
+        return gap.finish()
 
 
 def wrongs(result):
     """What must be 0 after a fault that leaves a quorum."""
-    return ['%s=%d' % (name, result[name]) for name in WRONG if result[name]]
+    return ['%s=%d' % (name, result[name]) for name in FAULTS if result[name]]
 
 
 def total(results, name):
@@ -154,20 +151,12 @@ def timed(call, *arguments):
     return time.monotonic() - began
 
 
-def shown(value):
-    if isinstance(value, str):
-        return value
-    if value >= 1000:
-        return '{:,.0f}'.format(value)
-    return '%.3g' % value
-
-
 class Table:
     """Work | figure | Apache | Corral | ratio, as docs/bench.md has it."""
 
     def __init__(self):
-        print('| work | figure | Apache | Corral | ratio |')
-        print('|---|---|---|---|---|', flush=True)
+        self.table = benchlib.Table('work', 'figure', 'Apache', 'Corral',
+                                    'ratio')
 
     def row(self, work, figure, figures, better='less'):
         """figures: {kind: list of measured}. The medians are printed; gives
@@ -177,16 +166,15 @@ class Table:
         apache, corral = medians.get('apache'), medians.get('corral')
         ratio = corral / apache if apache and corral is not None else None
         shape = '%.2f x' if better == 'less' else '%.1f x'
-        print('| %s | %s | %s | %s | %s |' % (
-            work, figure, '-' if apache is None else shown(apache),
-            '-' if corral is None else shown(corral),
-            '-' if ratio is None else shape % ratio), flush=True)
+        self.table.row(work, figure, medians.get('apache', '-'),
+                       medians.get('corral', '-'),
+                       '-' if ratio is None else shape % ratio)
         return ratio
 
     def plain(self, work, figure, before, after, ratio):
         """Corral with itself; the columns are before and after."""
-        print('| %s | %s | whole: %s | %s | %.2f x |' % (
-            work, figure, shown(before), shown(after), ratio), flush=True)
+        self.table.row(work, figure, 'whole: ' + benchlib.shown(before), after,
+                       benchlib.times(ratio))
 
 
 class Verdict:

@@ -1,13 +1,13 @@
 #!/usr/bin/python3
-"""A hundred thousand idle sessions of 30 s: what one server needs for each,
-and how long they take to move to the others of three when theirs is killed.
+"""Measures the cost of 100,000 idle sessions, and the time they take to move.
 
-    tests/bench/sessions.py [--sessions 100000]
+The first part measures the memory and CPU time that one server needs for
+sessions with a timeout of 30 s. The second part kills one of three servers,
+and measures how long its sessions take to resume on the other two.
 
-Each session is a connection, so that a process must be allowed as many files
-(ulimit -n). Where it is not, there are as many sessions as it may have; to see
-what the pings of all cost, these then ping more often. Exits 1 when a target
-is missed."""
+Each session needs a file descriptor. If `ulimit -n` is too low, the script
+opens fewer sessions and makes them ping more often, so that the total rate of
+pings stays the same. It exits with status 1 if a target is missed."""
 
 import argparse
 import resource
@@ -15,8 +15,8 @@ import sys
 
 import moved
 import rig
-from builds import Build  # rig knows where the next ones are
-from compare import CONFIG
+from benchlib import Options
+from builds import Build
 from harness.programs import CORRALD
 
 TIMEOUT_MS = 30000
@@ -32,7 +32,7 @@ def allowed(wanted: int) -> int:
 
 
 def idle(count: int, args: argparse.Namespace, verdict: rig.Verdict) -> None:
-    with Build(CORRALD, CONFIG) as server:
+    with Build(CORRALD) as server:
         rig.bench([server], 'idle -c 100', seconds=0.5)
         before = server.rss_bytes()
         result = rig.bench([server], 'idle -c %d --timeout %d' % (
@@ -63,11 +63,8 @@ def move(count: int, args: argparse.Namespace, verdict: rig.Verdict) -> None:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--sessions', type=int, default=100000)
-    parser.add_argument('--seconds', type=float, default=20)
-    parser.add_argument('--rate', type=float, default=500)
-    args = parser.parse_args()
+    args = Options(__doc__, sessions=100000, seconds=20.0,
+                   rate=500.0).parse_args()
     verdict = rig.Verdict()
     count = allowed(args.sessions)
     idle(count, args, verdict)

@@ -1,35 +1,35 @@
 #!/usr/bin/python3
-"""One server with a million znodes and with ten: what grows faster than the
-data.
+"""Measures how the costs of one server grow with the number of znodes.
 
     tests/bench/size.py [--sizes 1000000,10000000] [--against OLD_CORRALD]
-
-For each size a fresh corrald is filled by 10 x 100 creates of 100 B, changes
-znodes at a fixed rate for a minute, so that the checkpoint's files are merged,
-is killed and starts again. --against does the same with an older build, whose
-figures stand in brackets. For ten million znodes, it needs 5 GB of memory, 20
-GB of disk, and 4 minutes for each build. Exits 1 when a target is missed.
-
     tests/bench/size.py --curve docs/size.svg
 
-draws the server's CPU and memory over a thousand to ten million znodes."""
+For each size, the script fills a fresh corrald with znodes of 100 B, updates
+them at a fixed rate for a minute so that checkpoint files are merged, and then
+kills and restarts the server. The figures of an older build appear in
+parentheses. Ten million znodes need 5 GB of memory, 20 GB of disk space and 4
+minutes for each build. The script exits with status 1 if a target is missed.
+
+With --curve, the script instead plots the server's CPU time and memory for a
+thousand to ten million znodes."""
 
 import argparse
 import os
 import re
 import sys
 import time
-from typing import Any, Callable, Dict, List, NamedTuple, Optional
+from typing import Callable, Dict, List, NamedTuple, Optional
 
 import plot
 import rig
-from builds import Build  # rig knows where what it needs is
-from compare import CONFIG, written_bytes
+from benchlib import Options, Table, cpu_us, shown, times
+from builds import Build
+from compare import written_bytes
 from harness.programs import CORRALD
 
-# A step of the loop that takes longer is in the server's log.
+# The server logs steps of the event loop that take longer than this.
 LOGGED_MS = 20
-# For a second: less is what an idle server does.
+# A server that uses less CPU time than this per second is idle.
 QUIET_CPU_S = 0.05
 SECONDS = {-5: '0.01 ms', -4: '0.1 ms', -3: '1 ms', -2: '10 ms', -1: '100 ms',
            0: '1 s', 1: '10 s', 2: '100 s', 3: '1,000 s'}
@@ -43,7 +43,8 @@ class Row(NamedTuple):
     name: str
     text: str
     target: str
-    # Of the least size, the greatest, and the greatest with the old build.
+    # Checks the target, given the figures for the smallest size, the largest
+    # size, and the largest size with the old build.
     holds: Callable[[float, float, Optional[float]], bool]
 
 
@@ -66,7 +67,7 @@ ROWS = [
 
 
 def settle(server: Build) -> None:
-    """Until the checkpoint's files are merged."""
+    """Waits until the server has finished merging its checkpoint files."""
     def quiet() -> bool:
         before = server.cpu_s()
         time.sleep(1)
@@ -83,15 +84,15 @@ def longest_step(server: Build) -> float:
 def measure(program: str, znodes: int, args: argparse.Namespace) -> Figures:
     keys = '-k %d -b %d --keep ' % (znodes, args.bytes)
     figures: Figures = {}
-    with Build(program, CONFIG) as server:
+    with Build(program) as server:
         server.deadline_s = 600
         empty = server.rss_bytes()
 
         def load(name: str, arguments: str, seconds: float) -> None:
             wrote = written_bytes(server.pid)
-            done: Dict[str, Any] = rig.bench(
+            done = rig.bench(
                 [server], keys + arguments, seconds=seconds, warmup=0)
-            figures[name + '_us'] = done['server_cpu_us_per_operation']
+            figures[name + '_us'] = cpu_us(done)
             figures[name + '_written'] = (
                 written_bytes(server.pid) - wrote) / done['operations']
 
@@ -112,30 +113,26 @@ def start(server: Build) -> None:
 
 
 def show(sizes: List[int], new: List[Figures], old: List[Figures]) -> int:
-    verdict = rig.Verdict()
-    print('| figure | %s | ratio | target |' % ' | '.join(
-        '{:,}'.format(size) for size in sizes))
-    print('|---|' + '---|' * (len(sizes) + 2))
+    missed = False
+    table = Table('figure', *map('{:,}'.format, sizes), 'ratio', 'target')
     for row in ROWS:
         values = [figures[row.name] for figures in new]
         before = [figures[row.name] for figures in old]
-        cells = [rig.shown(value) for value in values]
+        cells = [shown(value) for value in values]
         if old:
-            cells = ['%s (%s)' % (cell, rig.shown(value))
+            cells = ['%s (%s)' % (cell, shown(value))
                      for cell, value in zip(cells, before)]
         holds = row.holds(values[0], values[-1],
                           before[-1] if before else None)
-        ratio = '%.2f x' % (values[-1] / values[0]) if values[0] else '-'
-        print('| %s | %s | %s | %s%s |' % (
-            row.text, ' | '.join(cells), ratio, row.target,
-            '' if holds else ', **missed**'), flush=True)
-        if not holds:
-            verdict.failed.append(row.text)
-    return verdict.status()
+        table.row(row.text, *cells,
+                  times(values[-1] / values[0]) if values[0] else '-',
+                  row.target + ('' if holds else ', **missed**'))
+        missed |= not holds
+    return 1 if missed else 0
 
 
 def cpu_s(pid: int) -> float:
-    """Of a process so far, finer than its ticks."""
+    """Returns the CPU time of a process, more precisely than clock ticks."""
     total = 0
     for task in os.listdir('/proc/%d/task' % pid):
         with open('/proc/%d/task/%s/schedstat' % (pid, task)) as stat:
@@ -148,9 +145,9 @@ def draw(path: str) -> None:
         name: [] for name in ('create', 'get', 'set', 'restart', 'memory')}
     for znodes in (10 ** power for power in range(3, 8)):
         keys = '-c 10 -d 100 --keep -k %d ' % znodes
-        # So few take no time that can be measured.
+        # Send enough requests to make their CPU time measurable.
         count = min(max(znodes, 100000), 1000000)
-        with Build(CORRALD, CONFIG) as server:
+        with Build(CORRALD) as server:
             server.deadline_s = 600
             rig.bench([server], 'set -c 10 -d 100 --path /first --keep',
                       seconds=1)
@@ -167,7 +164,7 @@ def draw(path: str) -> None:
             server.kill()
             start(server)
             lines['restart'].append((znodes, cpu_s(server.pid)))
-        print(*('%s %s' % (name, rig.shown(line[-1][1]))
+        print(*('%s %s' % (name, shown(line[-1][1]))
                 for name, line in lines.items()), flush=True)
     memory = {'': lines.pop('memory')}
     plot.write(path, [
@@ -176,14 +173,11 @@ def draw(path: str) -> None:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = Options(__doc__, rate=20000, seconds=60.0, against=None)
     parser.add_argument('--sizes', default=[1000000, 10000000],
                         type=lambda text: sorted(map(int, text.split(','))))
-    parser.add_argument('--bytes', type=int, default=100)
-    parser.add_argument('--rate', type=int, default=20000)
-    parser.add_argument('--seconds', type=float, default=60)
-    parser.add_argument('--against', metavar='OLD_CORRALD')
-    parser.add_argument('--curve', metavar='SVG')
+    parser.add('bytes', 100, 'the bytes of data in each znode')
+    parser.add('curve', None, 'the path of the SVG file to write')
     args = parser.parse_args()
     if args.curve:
         draw(args.curve)

@@ -1,21 +1,20 @@
 #!/usr/bin/python3
-"""A server with an empty disk takes a whole copy of ten million znodes while
-the two others serve 2,000 writes a second.
+"""Measures how an empty server synchronizes from a snapshot under load.
 
-    tests/bench/snapshot_transfer.py [--znodes 10000000] [--rate 2000]
-
-For ten million znodes, it needs 10 GB of memory and 20 GB of disk. Exits 1
-when it takes over 15 s, when the p99 of the writes more than doubles, or when
-a write is lost."""
+The snapshot has ten million znodes, and the other two servers handle 2,000
+writes per second meanwhile. This needs 10 GB of memory and 20 GB of disk
+space. The script exits with status 1 if the transfer takes more than 15 s, if
+the p99 latency of the writes more than doubles, or if a write is lost."""
 
 import argparse
 import os
 import shutil
 import sys
 import time
-from typing import Any, Callable, Dict, List
+from typing import Dict, List
 
 import rig
+from benchlib import Options, p99_ms, p99_us
 from harness.corral_server import CorralServer
 from harness.ensemble import Ensemble, Member
 
@@ -23,7 +22,7 @@ CALM_S = 5.0
 
 
 def fill(member: Member, args: argparse.Namespace) -> None:
-    """Alone: the others get copies of its directory."""
+    """Fills the member's directory by running a standalone server on it."""
     with CorralServer(directory=member.directory, config=rig.CONFIG) as server:
         rig.bench([server], 'populate --keep -k %d -b %d' % (
             args.znodes, args.bytes))
@@ -31,7 +30,7 @@ def fill(member: Member, args: argparse.Namespace) -> None:
 
 
 def threads(member: Member) -> Dict[str, float]:
-    """CPU seconds of each thread."""
+    """Returns the CPU seconds of the server by thread name."""
     found: Dict[str, float] = {}
     tasks = '/proc/%d/task' % member.pid
     for task in os.listdir(tasks):
@@ -49,48 +48,39 @@ def busy(before: Dict[str, float], after: Dict[str, float]) -> str:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--znodes', type=int, default=10000000)
-    parser.add_argument('--bytes', type=int, default=100)
-    parser.add_argument('--rate', type=int, default=2000)
+    parser = Options(__doc__, znodes=10000000, rate=2000)
+    parser.add('bytes', 100, 'the bytes of data in each znode')
     args = parser.parse_args()
     verdict = rig.Verdict()
     with Ensemble(config=rig.CONFIG) as e:
         first, second, empty = e.servers
         fill(first, args)
         shutil.copytree(first.data_dir, second.data_dir)
-        os.sync()  # else the servers' first syncs wait for all of it
+        os.sync()  # Otherwise the first fsync would wait for the whole copy.
         both: List[Member] = [first, second]
         for member in both:
             member.start()
         for member in both:
             member.wait_serving(120)
         leader = e.leader()
-
-        def load(during: Callable[[], object]) -> Dict[str, Any]:
-            with rig.Gap(both, '-c 20 -d 10 -w 1 -r %d --path /load' %
-                         args.rate) as gap:
-                during()
-                result: Dict[str, Any] = gap.finish()
-                return result
+        load = '-r %d --path /load' % args.rate
 
         def copy() -> None:
             empty.start()
             rig.wait_in_sync(e, empty, 600)
 
-        calm = load(lambda: time.sleep(CALM_S))
+        calm = rig.gap_report(both, load, lambda: time.sleep(CALM_S))
         before = threads(leader)
         began = time.monotonic()
-        meanwhile = load(copy)
+        meanwhile = rig.gap_report(both, load, copy)
         seconds = time.monotonic() - began
         print('CPU s of the leader: %s; of the other: %s' % (
             busy(before, threads(leader)), busy({}, threads(empty))))
-    ratio = meanwhile['latency_us']['p99'] / calm['latency_us']['p99']
+    ratio = p99_us(meanwhile) / p99_us(calm)
     print('{:,} znodes: {:.1f} s until in sync; p99 of {:,} writes/s {:.3g} ms'
-          ' ({:.3g} before)'.format(
-              args.znodes, seconds, args.rate,
-              meanwhile['latency_us']['p99'] / 1000,
-              calm['latency_us']['p99'] / 1000), flush=True)
+          ' ({:.3g} before)'.format(args.znodes, seconds, args.rate,
+                                    p99_ms(meanwhile), p99_ms(calm)),
+          flush=True)
     wrong = rig.wrongs(meanwhile)
     verdict.bar('in sync after 15 s', seconds <= 15)
     verdict.bar('p99 at most doubled: %.2f x' % ratio, ratio <= 2)

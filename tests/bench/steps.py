@@ -15,10 +15,10 @@ import sys
 import tempfile
 from typing import List
 
-import rig  # noqa: F401 (makes the modules of the tests importable)
+from admin_query_cost import Loops
+from benchlib import Options, Table
 from harness import expensive_requests as table
 from harness.ensemble import Ensemble
-from admin_query_cost import Loops
 
 TARGET_MS = 20
 ROUNDS = 3
@@ -33,7 +33,7 @@ def longest_step_ms(name: str, requests: List[bytes], ensemble: Ensemble,
         before = loops.read(ensemble)
         table.send(client, requests)
         table.disconnect(name, client)
-        for server in ensemble.servers:  # wait until all have applied it
+        for server in ensemble.servers:  # Wait until all have applied it.
             other = table.Client(server.address, logins=0)
             table.disconnect('sync', other)
         for old, new in zip(before, loops.read(ensemble)):
@@ -42,12 +42,15 @@ def longest_step_ms(name: str, requests: List[bytes], ensemble: Ensemble,
     return longest * BUCKET_MS
 
 
-def main(names: List[str]) -> int:
-    if names[:1] == ['--no-audit']:
-        names = names[1:]
+def main() -> int:
+    parser = Options(__doc__)
+    parser.add_argument('operations', nargs='*', metavar='OPERATION')
+    parser.add('no-audit', False, 'disable the audit log')
+    args = parser.parse_args()
+    if args.no_audit:
         table.CONFIG = table.CONFIG.replace('audit.enable=true',
                                             'audit.enable=false')
-    unknown = set(names) - set(table.ROWS)
+    unknown = set(args.operations) - set(table.ROWS)
     if unknown:
         sys.exit('unknown operation: ' + ', '.join(sorted(unknown)))
     worst = 0.0
@@ -55,16 +58,16 @@ def main(names: List[str]) -> int:
         loops = Loops(directory)
         with table.start(loops.env) as ensemble:
             table.build(ensemble.leader().address)
-            print('| Operation | Longest step (ms of CPU time) |\n|---|---|')
-            for name in names or table.ROWS:
+            output = Table('Operation', 'Longest step (ms of CPU time)')
+            for name in args.operations or table.ROWS:
                 requests = table.ROWS[name]()
                 step_ms = statistics.median(
                     longest_step_ms(name, requests, ensemble, loops)
                     for _ in range(ROUNDS))
                 worst = max(worst, step_ms)
-                print('| %s | %.1f |' % (name, step_ms), flush=True)
+                output.row(name, '%.1f' % step_ms)
     return 1 if worst > TARGET_MS else 0
 
 
 if __name__ == '__main__':
-    sys.exit(main(sys.argv[1:]))
+    sys.exit(main())

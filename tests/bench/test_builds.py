@@ -1,8 +1,27 @@
 #!/usr/bin/env python3
-"""When builds.py calls a build worse, and when it is only noise."""
+"""Tests the order and the statistics of the rounds of a benchmark."""
 import unittest
 
+import benchlib
 import builds
+
+
+class Compare(unittest.TestCase):
+    def test_the_variants_run_in_the_requested_order(self) -> None:
+        for order, wanted in ((benchlib.ABAB, 'a0 b0 a1 b1 a2 b2'),
+                              (benchlib.ABBA, 'a0 b0 b1 a1 a2 b2'),
+                              (benchlib.BAAB, 'b0 a0 a1 b1 b2 a2')):
+            calls = []
+            results = benchlib.compare(
+                'ab', lambda *call: calls.append('%s%d' % call), 3, order)
+            self.assertEqual(' '.join(calls), wanted)
+            self.assertEqual(list(results), ['a', 'b'])
+
+    def test_the_ratio_pairs_the_runs_of_each_round(self) -> None:
+        values = {'a': [1, 2, 10], 'b': [3, 2, 30]}
+        results = benchlib.compare(values, lambda v, n: values[v][n], 3)
+        self.assertEqual(results.medians(), [2, 3])
+        self.assertEqual(results.ratio('a', 'b'), 3)
 
 
 class Judge(unittest.TestCase):

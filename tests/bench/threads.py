@@ -1,36 +1,29 @@
 #!/usr/bin/python3
-"""What client threads take off the event loop, as a Markdown table.
+"""Measures how much work client threads take over from the event loop.
 
-    tests/bench/threads.py [--rounds N] [--seconds S] [--threads N[,N]]
+Each round measures every value of clientThreads. The table shows the medians
+of the event loop's CPU time per request, its requests per wakeup, the CPU time
+of the whole server, the throughput and the latency. CPU times carry over to
+other machines, whereas latency and throughput need an idle machine. The script
+exits with status 1 if a target is missed."""
 
-For each clientThreads, in turns: the CPU time
-of the loop's thread for a request and how many requests it takes each time it
-is woken up, both from /proc/PID/task, the CPU of the whole server, and the
-latency of a single client. The medians of the rounds are printed. CPU times
-travel to other machines; latencies and rates need a quiet one."""
-
-import argparse
-import json
-import os
 import statistics
-import subprocess
 import sys
 import time
-from typing import Dict, List, NamedTuple, Optional, Tuple
+from typing import List, NamedTuple, Optional
 
-ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
-sys.path.insert(0, os.path.join(ROOT, 'tests'))
-from harness.checks import wait_for  # noqa: E402
-from harness.corral_server import CorralServer  # noqa: E402
-from harness.programs import CORRAL_BENCH  # noqa: E402
+from benchlib import (STANDALONE_CONFIG, Options, Table, bench_command,
+                      compare, cpu_us, finish_bench, p50_us, per_second,
+                      start_bench)
+from harness.checks import wait_for
+from harness.corral_server import CorralServer
 
-CONFIG = 'tickTime=2000\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n' \
-         'clientThreads=%d\n'
+CONFIG = STANDALONE_CONFIG + 'clientThreads=%d\n'
 WARMUP_S = 0.5
 MISSED = '**missed**'
 ALONE = 'set 100 B, 1 x 1'
-# Label, arguments of corral-bench, the loop's microseconds for a request that
-# are allowed with client threads.
+# Each load has a label, the arguments of corral-bench, and the highest allowed
+# CPU time of the loop per request with client threads, in microseconds.
 LOADS = [
     ('get 100 B, 1,000 x 1', 'get -c 1000 -d 1', 0.8),
     ('set 100 B, 1,000 x 1', 'set -c 1000 -d 1', 2.0),
@@ -39,18 +32,18 @@ LOADS = [
     ('get 100 B, 1 x 1', 'get -c 1 -d 1', None),
     (ALONE, 'set -c 1 -d 1', None),
 ]
-P50_MOST = 1.3  # of ALONE: times that without client threads
+P50_MOST = 1.3  # For ALONE, relative to a server without client threads.
 
 
 class Loop(NamedTuple):
-    """What the loop's thread, the process's first, has used and done."""
+    """The counters of the event loop, which runs in the main thread."""
     cpu_us: float
     sleeps: int
     requests: int
 
 
 class Server(CorralServer):  # type: ignore[misc]
-    requests = 0  # before this round
+    requests = 0  # The number of requests before the current run.
 
 
 class Figures(NamedTuple):
@@ -65,19 +58,18 @@ def loop_of(server: Server) -> Loop:
     task = '/proc/%d/task/%d/' % (server.pid, server.pid)
     words = server.word('mntr').split()
     with open(task + 'schedstat') as f:
-        cpu_us = int(f.read().split()[0]) / 1000
+        used_us = int(f.read().split()[0]) / 1000
     with open(task + 'status') as f:
         sleeps = [line for line in f if line.startswith('voluntary')]
-    return Loop(cpu_us, int(sleeps[0].split()[1]),
+    return Loop(used_us, int(sleeps[0].split()[1]),
                 int(words[words.index('zk_packets_received') + 1]))
 
 
 def measure(server: Server, arguments: str, seconds: float) -> Figures:
-    """The loop is watched while all sessions are open and all keys there."""
-    bench = subprocess.Popen(
-        [CORRAL_BENCH, '-s', server.hosts, '-p', str(server.pid),
-         '--json', '--no-progress', '--keep', '-w', str(WARMUP_S),
-         '-t', str(seconds)] + arguments.split(), stdout=subprocess.PIPE)
+    """Samples the event loop after corral-bench has completed its setup."""
+    bench = start_bench(bench_command(
+        server.hosts, '--keep -w %s -t %s %s' % (WARMUP_S, seconds, arguments),
+        [server.pid]))
     opened = int(arguments.split()[2])
     wait_for(lambda: loop_of(server).requests > server.requests + 4 * opened,
              'the bench to begin', 60)
@@ -85,30 +77,23 @@ def measure(server: Server, arguments: str, seconds: float) -> Figures:
     before = loop_of(server)
     time.sleep(seconds / 2)
     after = loop_of(server)
-    result = json.loads(bench.communicate()[0])
-    assert bench.returncode == 0
+    result = finish_bench(bench)
     server.requests = loop_of(server).requests
     requests = max(after.requests - before.requests, 1)
     return Figures(
         loop_us=(after.cpu_us - before.cpu_us) / requests,
         per_wake_up=requests / max(after.sleeps - before.sleeps, 1),
-        server_us=result['server_cpu_us_per_operation'],
-        rate=result['per_second'],
-        p50_us=result['latency_us']['p50'])
+        server_us=cpu_us(result), rate=per_second(result),
+        p50_us=p50_us(result))
 
 
 def median(rounds: List[Figures]) -> Figures:
     return Figures(*(statistics.median(column) for column in zip(*rounds)))
 
 
-def shown(value: float) -> str:
-    return '{:,.0f}'.format(value) if value >= 100 else '%.3g' % value
-
-
 def judged(label: str, most: Optional[float], figures: Figures,
            without: Optional[Figures]) -> str:
-    """The target of a row with client threads, if it has one, and what came of
-    it."""
+    """Describes the target of a row, if any, and whether it was met."""
     if most is not None:
         return 'loop ≤ %g us, %s' % (most, outcome(figures.loop_us <= most))
     if label == ALONE and without is not None:
@@ -123,33 +108,26 @@ def outcome(met: bool) -> str:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser()
-    parser.add_argument('--rounds', type=int, default=3)
-    parser.add_argument('--seconds', type=float, default=3)
-    parser.add_argument('--threads', default='0,1,2')
+    parser = Options(__doc__, rounds=3, seconds=3.0)
+    parser.add('threads', '0,1,2', 'the values of clientThreads')
     args = parser.parse_args()
     numbers = [int(number) for number in args.threads.split(',')]
     servers = {number: Server(CONFIG % number) for number in numbers}
     missed = 0
-    print('| work | clientThreads | loop, us each | requests per wake-up | '
-          'server CPU, us each | ops/s | p50 us | target |')
-    print('|---|---|---|---|---|---|---|---|')
+    table = Table('work', 'clientThreads', 'loop, us each',
+                  'requests per wake-up', 'server CPU, us each', 'ops/s',
+                  'p50 us', 'target')
     try:
         for label, arguments, most in LOADS:
-            found: Dict[int, List[Figures]] = {n: [] for n in numbers}
-            for _ in range(args.rounds):
-                for number in numbers:
-                    found[number].append(
-                        measure(servers[number], arguments, args.seconds))
+            found = compare(numbers, lambda number, _: measure(
+                servers[number], arguments, args.seconds), args.rounds)
             for number in numbers:
                 figures = median(found[number])
                 target = '' if number == 0 else judged(
                     label, most, figures,
                     median(found[0]) if 0 in found else None)
                 missed += MISSED in target
-                row: Tuple[str, ...] = (label, str(number)) + tuple(
-                    shown(value) for value in figures) + (target,)
-                print('| %s |' % ' | '.join(row), flush=True)
+                table.row(label, number, *figures, target)
     finally:
         for server in servers.values():
             server.close()

@@ -10,11 +10,11 @@ ensemble, A B A B, and the medians are printed with their ratio. CPU is that of
 all servers of an ensemble together. Both ensembles run all the time: idle they
 cost next to nothing."""
 
-import argparse
 import contextlib
 import statistics
 import sys
 
+from benchlib import Options, compare, cpu_us, p50_us, per_second
 from rig import Table, Verdict, bench, ensemble, kinds
 
 # name, label, arguments, percentiles shown
@@ -44,29 +44,20 @@ OBSERVED = [
 
 def measure(ensembles, args, name, arguments):
     """{kind: [results]}, alternating."""
-    results = {kind: [] for kind in ensembles}
-    for number in range(args.rounds):
-        for kind, e in ensembles.items():
-            extra = ' --path /create-%d' % number \
-                if name == 'create-deep' else ''
-            results[kind].append(bench(e.servers, arguments + extra,
-                                       seconds=args.seconds))
-    return results
-
-
-def each(results, get):
-    return {kind: [get(r) for r in runs] for kind, runs in results.items()}
+    if name == 'create-deep':
+        arguments += ' --path /create-{number}'
+    return compare(ensembles, lambda kind, number: bench(
+        ensembles[kind].servers, arguments.format(number=number),
+        seconds=args.seconds), args.rounds)
 
 
 def rows(table, results, label, percentiles):
     """Those of one load; the figures by their name."""
-    table.row(label, 'ops/s', each(results, lambda r: r['per_second']),
-              better='more')
-    table.row(label, 'CPU of all servers, us each', each(
-        results, lambda r: r['server_cpu_us_per_operation']))
+    table.row(label, 'ops/s', results.map(per_second), better='more')
+    table.row(label, 'CPU of all servers, us each', results.map(cpu_us))
     for p in percentiles:
-        table.row(label, 'latency us, ' + p, each(
-            results, lambda r: r['latency_us'][p]))
+        table.row(label, 'latency us, ' + p, results.map(
+            lambda r: r['latency_us'][p]))
 
 
 def loads(table, args, ensembles, which):
@@ -92,9 +83,8 @@ def half_rate(table, args, ensembles, figures):
     label = 'set 100 B at %d /s (half of Apache\'s most)' % rate
     for p in ('p50', 'p99', 'p999'):
         table.row(label, 'latency us, ' + p,
-                  each(results, lambda r: r['latency_us'][p]))
-    table.row(label, 'CPU of all servers, us each', each(
-        results, lambda r: r['server_cpu_us_per_operation']))
+                  results.map(lambda r: r['latency_us'][p]))
+    table.row(label, 'CPU of all servers, us each', results.map(cpu_us))
     return results
 
 
@@ -113,32 +103,21 @@ def started(stack, args, observers):
 def bars(figures):
     verdict = Verdict()
     if 'set-deep' in figures:
-        cpu = statistics.median(each(
-            figures['set-deep'],
-            lambda r: r['server_cpu_us_per_operation'])['corral'])
+        cpu = statistics.median(figures['set-deep'].map(cpu_us)['corral'])
         verdict.bar('set 10 x 100: CPU of all servers <= 12 us: %.1f' % cpu,
                     cpu <= 12)
     for name in ('set-leader', 'set-follower'):
         if name not in figures or 'apache' not in figures[name]:
             continue
-        p50 = {kind: statistics.median(values) for kind, values in each(
-            figures[name], lambda r: r['latency_us']['p50']).items()}
+        apache, corral = figures[name].map(p50_us).medians()
         verdict.bar('%s: p50 <= 0.75 x Apache\'s: %.0f of %.0f us' % (
-            name, p50['corral'], p50['apache']),
-            p50['corral'] <= 0.75 * p50['apache'])
+            name, corral, apache), corral <= 0.75 * apache)
     return verdict.status()
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--rounds', type=int, default=3)
-    parser.add_argument('--seconds', type=float, default=5)
-    parser.add_argument('--warm', type=float, default=10)
-    parser.add_argument('--only', type=lambda s: s.split(','), default=None)
-    parser.add_argument('--corral-only', action='store_true')
-    parser.add_argument('--bars', action='store_true',
-                        help='exit 1 when one does not hold')
-    args = parser.parse_args()
+    args = Options(__doc__, rounds=3, seconds=5.0, warm=10.0, only=[],
+                   corral_only=False, bars=False).parse_args()
     table = Table()
     figures = {}
     for which, observers in ((LOADS, 0), (OBSERVED, 1)):

@@ -1,47 +1,43 @@
 #!/usr/bin/python3
-"""TLS with certificates on both sides: corrald and Apache ZooKeeper (Netty),
-alternately in one run, and what new TLS connections cost other clients of
-corrald. Prints rows for docs/bench.md.
-
-    tests/bench/tls.py [--rounds N] [--seconds S] [--bars]
-
---bars: exits with 1 if a target is missed."""
+"""Compares corrald and Apache ZooKeeper (Netty) with mutual TLS, in
+alternating runs. The script also measures how new TLS connections affect the
+p99 latency of other clients of corrald."""
 
 import argparse
-import json
 import os
 import statistics
 import subprocess
 import sys
 import tempfile
-from typing import Any, Dict, List, Sequence
+from typing import Any, Dict, List
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                                '..'))
-from harness import apache_server  # noqa: E402
-from harness.certificates import Authority  # noqa: E402
-from harness.corral_server import CorralServer  # noqa: E402
-from harness.programs import CORRAL_BENCH  # noqa: E402
-from harness.server_process import free_port  # noqa: E402
+from benchlib import (Options, Report, Table, bench_command, compare, cpu_us,
+                      finish_bench, p99_us, per_second, shown, start_bench,
+                      times)
+from harness import apache_server
+from harness.certificates import Authority
+from harness.corral_server import CorralServer
+from harness.server_process import free_port
 
 LOADS = [('get 100 B, 10 x 100', 'get -c 10 -d 100'),
          ('get 100 B, 50 x 1', 'get -c 50 -d 1'),
          ('set 100 B, 10 x 100', 'set -c 10 -d 100'),
          ('set 100 B, 50 x 1', 'set -c 50 -d 1')]
-RATE_LEAST = 4.0  # times Apache's
+RATE_LEAST = 4.0  # This and CPU_MOST are ratios to Apache ZooKeeper.
 CPU_MOST = 0.25
 NEW_PER_SECOND = 300
-P99_MOST = 2.0  # times that without new connections
+P99_MOST = 2.0  # The ratio to the p99 latency without new connections.
 
 
 class Bench:
-    """corral-bench with a certificate of its own."""
+    """Runs corral-bench with a client certificate."""
 
     def __init__(self, directory: str) -> None:
         self.authority = Authority(directory)
         self.server = self.authority.issue('server')
         self.client = self.authority.issue('client')
-        self.trust = self.authority.path('trust.pem')  # Java wants the name
+        # Java recognizes the format by the file name extension.
+        self.trust = self.authority.path('trust.pem')
         os.link(self.authority.file, self.trust)
 
     def config(self, port: int) -> Dict[str, Any]:
@@ -51,39 +47,21 @@ class Bench:
 
     def begin(self, server: Any, port: int, arguments: str,
               *prefix: str) -> 'subprocess.Popen[str]':
-        return subprocess.Popen(
-            [*prefix, CORRAL_BENCH,
-             '-s', 'localhost:%d' % port, '-p', str(server.pid), '--json',
-             '--no-progress', '--tls-ca', self.trust,
-             '--tls-cert', self.client] + arguments.split(),
-            stdout=subprocess.PIPE, text=True)
+        return start_bench([
+            *prefix,
+            *bench_command('localhost:%d' % port, arguments, [server.pid]),
+            '--tls-ca', self.trust, '--tls-cert', self.client])
 
-    def run(self, server: Any, port: int, arguments: str) -> Dict[str, Any]:
-        return finish(self.begin(server, port, arguments))
-
-
-def finish(process: 'subprocess.Popen[str]') -> Dict[str, Any]:
-    out = process.communicate()[0]
-    if process.returncode != 0:
-        raise SystemExit('corral-bench failed')
-    result: Dict[str, Any] = json.loads(out)
-    return result
-
-
-def row(*cells: object) -> None:
-    print('| %s |' % ' | '.join(str(cell) for cell in cells), flush=True)
-
-
-def shown(value: float) -> str:
-    return '{:,.0f}'.format(value) if value >= 1000 else '%.3g' % value
+    def run(self, server: Any, port: int, arguments: str) -> Report:
+        return finish_bench(self.begin(server, port, arguments))
 
 
 def judged(target: str, met: bool) -> str:
     return target + (', ok' if met else ', **missed**')
 
 
-def rates(bench: Bench, args: argparse.Namespace) -> bool:
-    """Both servers, A B A B. True: no target was missed."""
+def rates(table: Table, bench: Bench, args: argparse.Namespace) -> bool:
+    """Compares both servers. Returns true if all targets are met."""
     good = True
     ports = [free_port() for _ in range(2)]
     apache = apache_server.ApacheServer(heap='1g', config=[
@@ -92,70 +70,58 @@ def rates(bench: Bench, args: argparse.Namespace) -> bool:
         'serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory'
     ])
     with apache, CorralServer(bench.config(ports[1])) as corral:
-        servers: Sequence[Any] = (apache, corral)
+        servers = dict(zip((apache, corral), ports))
         for label, arguments in LOADS:
-            found: List[List[Dict[str, Any]]] = [[], []]
-            for _ in range(args.rounds):
-                for side, server in enumerate(servers):
-                    found[side].append(bench.run(
-                        server, ports[side],
-                        '%s -t %g' % (arguments, args.seconds)))
-            for key, name, better in (
-                    ('per_second', 'ops/s', 'more'),
-                    ('server_cpu_us_per_operation', 'server CPU, us each',
-                     'less')):
-                a, c = [statistics.median(one[key] for one in side)
-                        for side in found]
-                target = '≥ %g x' % RATE_LEAST if better == 'more' else \
-                    '≤ %g x' % CPU_MOST
-                met = c / a >= RATE_LEAST if better == 'more' else \
-                    c / a <= CPU_MOST
+            results = compare(servers, lambda server, _: bench.run(
+                server, servers[server],
+                '%s -t %g' % (arguments, args.seconds)), args.rounds)
+            for figure, name, target in (
+                    (per_second, 'ops/s', '≥ %g x' % RATE_LEAST),
+                    (cpu_us, 'server CPU, us each', '≤ %g x' % CPU_MOST)):
+                a, c = results.map(figure).medians()
+                met = (c / a >= RATE_LEAST if figure is per_second
+                       else c / a <= CPU_MOST)
                 good = good and met
-                row(label, name, shown(a), shown(c), '%.2f x' % (c / a),
-                    judged(target, met))
+                table.row(label, name, a, c, times(c / a), judged(target, met))
     return good
 
 
-def new_connections(bench: Bench, args: argparse.Namespace) -> bool:
-    """Other clients' p99, in turns without and with newcomers."""
+def new_connections(table: Table, bench: Bench,
+                    args: argparse.Namespace) -> bool:
+    """Compares the p99 latency without and with new connections. Returns true
+    if the target is met."""
+    def run(busy: bool, _: int) -> float:
+        # The connecting clients run at idle priority. Their handshakes cost as
+        # much as the server's, and would normally run on other machines.
+        new = bench.begin(
+            server, port, 'connect -c 20 -r %d -t %g' %
+            (NEW_PER_SECOND, args.seconds + 1),
+            'chrt', '--idle', '0') if busy else None
+        report = bench.run(server, port,
+                           'get -c 10 -r 2000 -t %g' % args.seconds)
+        if new is not None:
+            opened.append(per_second(finish_bench(new)))
+        return p99_us(report)
+
     port = free_port()
-    found: List[List[float]] = [[], []]
     opened: List[float] = []
     with CorralServer(bench.config(port)) as server:
-        others = 'get -c 10 -r 2000 -t %g' % args.seconds
-        for _ in range(args.rounds):
-            for side in range(2):
-                # Their own work, as much as the server's, gives way: in real
-                # life it is done on other machines.
-                new = bench.begin(
-                    server, port, 'connect -c 20 -r %d -t %g' %
-                    (NEW_PER_SECOND, args.seconds + 1),
-                    'chrt', '--idle', '0') if side else None
-                found[side].append(
-                    bench.run(server, port, others)['latency_us']['p99'])
-                if new is not None:
-                    opened.append(finish(new)['per_second'])
-    alone, beside = [statistics.median(side) for side in found]
+        alone, beside = compare((False, True), run, args.rounds).medians()
     met = beside / alone <= P99_MOST
-    row('get at 2,000 /s, beside %s new connections/s' %
-        shown(statistics.median(opened)), 'latency us, p99, alone and beside',
-        shown(alone), shown(beside), '%.2f x' % (beside / alone),
-        judged('≤ %g x' % P99_MOST, met))
+    table.row('get at 2,000 /s, beside %s new connections/s' %
+              shown(statistics.median(opened)),
+              'latency us, p99, alone and beside', alone, beside,
+              times(beside / alone), judged('≤ %g x' % P99_MOST, met))
     return met
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--rounds', type=int, default=5)
-    parser.add_argument('--seconds', type=float, default=5)
-    parser.add_argument('--bars', action='store_true')
-    args = parser.parse_args()
+    args = Options(__doc__, rounds=5, seconds=5.0, bars=False).parse_args()
     with tempfile.TemporaryDirectory(prefix='bench-tls-') as directory:
         bench = Bench(directory)
-        row('work', 'figure', 'Apache', 'Corral', 'ratio', 'target')
-        row(*['---'] * 6)
-        good = rates(bench, args)
-        good = new_connections(bench, args) and good
+        table = Table('work', 'figure', 'Apache', 'Corral', 'ratio', 'target')
+        good = rates(table, bench, args)
+        good = new_connections(table, bench, args) and good
     return 0 if good or not args.bars else 1
 
 
