@@ -205,15 +205,18 @@ def test_changes_of_servers(s: Any) -> None:
 def test_many_that_hang_up(s: Any) -> None:
     """Servers take 60 connections from one machine. None of the sessions is
     ended while their program lives, and all are when it is gone."""
+    def held() -> int:
+        return sum(name.startswith('hang-up-')
+                   for name in s.zk.get_children('/'))
+
     count = 70
-    before = len(s.zk.get_children('/'))
     with state_file() as state, Guard(s.hosts, state, sys.executable, '-c',
                                       HANG_UP, str(count)) as guard:
         equal(guard.line(), 'done')
-        equal(len(s.zk.get_children('/')), before + count)
+        equal(held(), count)
         guard.tell('end')
         equal(guard.wait(), 0)
-        equal(len(s.zk.get_children('/')), before)
+        equal(held(), 0)
 
 
 @each_server
