@@ -69,7 +69,11 @@ class ApacheServer(ServerProcess):
             stdin=subprocess.DEVNULL, stdout=log, stderr=log,
             cwd=self.dir)
         log.close()
-        self.wait_until(self.mode, 'the server to serve', deadline_s)
+        try:
+            self.wait_until(self.mode, 'the server to serve', deadline_s)
+        except BaseException:
+            self.kill()
+            raise
         return self
 
     def close(self):
