@@ -324,7 +324,7 @@ void migration_stop_zookeeper(struct migration *move)
     }
 }
 
-void move_back(struct migration *move)
+void migration_restart_zookeeper(struct migration *move)
 {
     for (size_t i = 0; i < 3; i++) {
         if (i == 1 && world.overtaken) {
