@@ -134,7 +134,8 @@ def held(table, args, clients, server, hosts, label):
 
 def main():
     parser = Options(__doc__, rounds=3, seconds=2.0)
-    parser.add('build', BUILD, 'the build directory')
+    parser.add('build', BUILD, 'the directory of the client programs; '
+               'set CORRAL_BUILD to select the server')
     parser.add('outstanding', 1000000, 'the requests that "held" sends')
     parser.add('only', [], 'get-100-callback, set-1000-main, held, ...')
     parser.add('apache', False, "also on Apache's server, where it is the "

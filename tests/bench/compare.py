@@ -14,7 +14,7 @@ ratios and server CPU are what travels.
 
 compares corrald with another build of it instead, in about five minutes, and
 exits with 1 when a row takes over 5 % more CPU (tests/bench/builds.py says how
-that is told from noise). It needs no Apache. """
+that is told from noise). It needs no Apache."""
 
 import statistics
 import sys

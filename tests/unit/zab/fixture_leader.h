@@ -28,7 +28,8 @@ void fixture_lead(struct fixture *f, uint64_t learners);
 void fixture_join(struct fixture *f, uint64_t id);
 /* Runs `count` ticks, each followed by a PONG from the given learners. */
 void fixture_heartbeats(struct fixture *f, unsigned count, uint64_t learners);
-/* Returns the history that the server had at its start. */
+/* Returns the history in f->durable. This is the history that the server had at
+ * its start, unless the test has prepared the disk again since then. */
 struct learner_history fixture_history(const struct fixture *f);
 
 /* Encodes a membership record, which is FINAL if `old` is 0. The caller must
