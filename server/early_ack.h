@@ -10,9 +10,10 @@ struct disk;
 struct net_peer;
 struct replica;
 
-/* Chooses how the disk thread handles appends until the next disk_collect_results(). Call
- * this function before the event loop sleeps. peers may be NULL. Returns false
- * if results are waiting, in which case the loop must not sleep. */
+/* Chooses how the disk thread handles appends until the next
+ * disk_collect_results(). Call this function before the event loop sleeps.
+ * peers may be NULL. Returns false if results are waiting, in which case the
+ * loop must not sleep. */
 bool early_ack_prepare_sleep(struct disk *disk, const struct replica *replica,
                              struct net_peer *peers);
 
