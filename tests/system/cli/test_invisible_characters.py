@@ -38,8 +38,9 @@ NAMES = ['ab', 'a\u00adb', 'a\u061cb', 'a\u180eb', 'a\u200bb', 'a\u202eb',
 def letters_of_the_terminal() -> Set[int]:
     with open(os.path.join(SOURCE, 'tools/corral/text.c'),
               encoding='utf-8') as file:
-        table = file.read().partition('unseen[] = {')[2].partition('};')[0]
+        table = file.read().split('invisible_ranges[] = {')[1].split('};')[0]
     ranges = re.findall(r'\{(\w+), (\w+), (?:true|false)\}', table)
+    assert ranges, 'invisible_ranges in text.c has no rows'
     return {code for first, last in ranges
             for code in range(int(first, 0), int(last, 0) + 1)}
 
