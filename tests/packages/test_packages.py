@@ -19,9 +19,9 @@ import typing
 
 import debian
 from debian import Debian, run
-from harness.notify_socket import Manager
 
 sys.path.insert(0, os.path.join(debian.SOURCE, 'tests'))
+from harness.notify_socket import Manager  # noqa: E402
 
 SERVICE = ['corral', 'corral-server']
 DATA = '/var/lib/corral'
