@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Builds and runs Corral with other C libraries and without its optional
-parts. The musl test needs CORRALD, the path of a server.
+parts. The musl test uses the corrald in CORRAL_BUILD as its server.
 
 Usage: test_platforms.py [name...]"""
 

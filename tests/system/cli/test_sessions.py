@@ -291,9 +291,7 @@ def test_a_server_asks_others_but_not_for_everybody() -> None:
 
 
 def test_apaches_servers() -> None:
-    if not apache_server.available():
-        print('skipped: Apache ZooKeeper is not installed')
-        return
+    apache_server.require()
     with apache_server.ApacheServer() as apache:
         hosts = '127.0.0.1:%d' % apache.port
         status, _, error = Cli(hosts).result('sessions')

@@ -13,8 +13,8 @@ from harness import named_tests
 from harness.hostile_server import GREETINGS, TRICKS, HostileServer
 from harness.programs import built_test
 
-# Four clients that take replies of 4 MB, each decoded and copied.
 PROGRAM = built_test('hostile-client')
+# Four clients that take replies of 4 MB, each decoded and copied.
 PEAK_MB = 250
 PEAK_SANITIZED_MB = 1500
 

@@ -2,7 +2,6 @@
 """Bad input of every kind that a client port can get: each test is a row of the
 attacks that broke others. After each, an ordinary client is served at once, the
 server's memory has not grown beyond reason, and no step of its loop was slow.
-
 """
 
 import os

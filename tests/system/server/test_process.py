@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """corrald as a process that others start, signal and read: its log, its
-signals, its children. One server; needs CORRALD."""
+signals, its children."""
 
 import os
 import signal

@@ -72,9 +72,7 @@ def with_clients(hosts: str, port: int) -> Set[str]:
 
 
 def test_fields_are_apaches() -> None:
-    if not apache_server.available():
-        print('skipped: Apache ZooKeeper is not installed')
-        return
+    apache_server.require()
     port = free_port()
     with apache_server.ApacheServer(config=(
             'admin.enableServer=true', 'admin.serverPort=%d' % port,
