@@ -23,186 +23,7 @@
 #define READY_EVERY_MS 200
 /* how long Corral servers may take to execute a command */
 #define DONE_MS 60000
-#define DOWN_MS 1000 /* how long a host may take to refuse a connection */
 #define PAGE_PORT 8080
-
-/* ---- Stopping ZooKeeper ---- */
-
-/* REACHED: the last script succeeded. DISABLED: ZooKeeper is stopped and
- * disabled. */
-enum host_condition { REACHED, DISABLED };
-
-static bool host_meets_condition(const struct zookeeper_host *host,
-                                 enum host_condition what)
-{
-    return what == REACHED ? host->reached : host->disabled && host->stopped;
-}
-
-static size_t count_hosts(const struct migration *migration,
-                          enum host_condition what)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < migration->hosts_count; i++) {
-        count += !migration->hosts[i].observer &&
-                 host_meets_condition(&migration->hosts[i], what);
-    }
-    return count;
-}
-
-static size_t count_voters(const struct migration *migration)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < migration->hosts_count; i++) {
-        count += migration->hosts[i].observer ? 0 : 1;
-    }
-    return count;
-}
-
-static bool is_host_majority(const struct migration *migration,
-                             enum host_condition what)
-{
-    return count_hosts(migration, what) * 2 > count_voters(migration);
-}
-
-static void print_failed_hosts(const struct migration *migration,
-                               enum host_condition what)
-{
-    for (size_t i = 0; i < migration->hosts_count; i++) {
-        const struct zookeeper_host *host = &migration->hosts[i];
-
-        if (!host_meets_condition(host, what)) {
-            migration_print(
-                migration, CLI_RED, "  server %" PRId64 " on %s: %s", host->id,
-                host->name, host->why[0] != '\0' ? host->why : "out of reach");
-        }
-    }
-}
-
-/* Rolls back after a failure. Starts a new attempt before ZooKeeper is
- * restarted, so that the two ensembles can never both serve clients. */
-static int roll_back(struct migration *migration, const char *why)
-{
-    if (!migration_begin_attempt(migration)) {
-        return cli_error(migration->cli, CLI_FAILED,
-                         "%s, and no majority of Corral's servers says that it "
-                         "will not take over: ZooKeeper's servers stay as they "
-                         "are. Next: start Corral's, then 'corral migrate "
-                         "finish' or 'corral migrate abort'",
-                         why);
-    }
-    if (migration->run != NULL) {
-        migration_restart_zookeeper(migration);
-        print_failed_hosts(migration, REACHED);
-        return cli_error(migration->cli, CLI_FAILED,
-                         is_host_majority(migration, REACHED)
-                             ? "%s; ZooKeeper's servers were started again, "
-                               "and Corral's go on following"
-                             : "%s; no majority of ZooKeeper's servers could "
-                               "be started again: 'corral migrate abort' "
-                               "tries it once more",
-                         why);
-    }
-    return cli_error(migration->cli, CLI_FAILED,
-                     "%s. To go back: rename myid.corral to myid, start "
-                     "ZooKeeper's servers; Corral's go on following",
-                     why);
-}
-
-static int stop_zookeeper_remotely(struct migration *migration)
-{
-    int64_t began_ms;
-
-    migration_check_hosts(migration);
-    if (!is_host_majority(migration, REACHED)) {
-        print_failed_hosts(migration, REACHED);
-        return cli_error(migration->cli, CLI_FAILED,
-                         "--run reaches no majority of ZooKeeper's servers; "
-                         "nothing was changed");
-    }
-    migration_print(migration, CLI_PLAIN,
-                    "Reading ZooKeeper's logs while it runs ...");
-    migration_read_logs(migration);
-    if (!is_host_majority(migration, REACHED)) {
-        print_failed_hosts(migration, REACHED);
-        return cli_error(migration->cli, CLI_FAILED,
-                         "no majority of ZooKeeper's logs can be read; nothing "
-                         "was changed");
-    }
-    migration_print(migration, CLI_PLAIN, "Stopping ZooKeeper's servers ...");
-    began_ms = migration_sleep(0);
-    migration_stop_zookeeper(migration);
-    if (!is_host_majority(migration, DISABLED)) {
-        print_failed_hosts(migration, DISABLED);
-        return roll_back(migration,
-                         "no majority of ZooKeeper's servers has stopped");
-    }
-    migration_print(
-        migration, CLI_PLAIN,
-        "%zu of %zu are stopped and cannot start again: their myid is now in "
-        "myid.corral (%" PRId64 " ms).",
-        count_hosts(migration, DISABLED), count_voters(migration),
-        migration_sleep(0) - began_ms);
-    return CLI_OK;
-}
-
-/* Waits for the operator to press Enter. Returns false at the end of input. */
-static bool wait_for_enter(const struct migration *migration)
-{
-    int c;
-
-    migration_print(migration, CLI_YELLOW,
-                    "Then press Enter. (Ctrl-C: give up.)");
-    do {
-        c = getchar();
-    } while (c != '\n' && c != EOF);
-    return c == '\n';
-}
-
-/* Returns true if the operator has stopped, disabled and copied a majority of
- * the ZooKeeper servers. */
-static bool verify_manual_stop(struct migration *migration)
-{
-    migration_check_hosts(migration);
-    for (size_t i = 0; i < migration->hosts_count; i++) {
-        struct zookeeper_host *host = &migration->hosts[i];
-
-        host->stopped = migration_host_is_down(host, DOWN_MS);
-        (void)snprintf(host->why, sizeof(host->why), "%s",
-                       !host->stopped   ? "it is not known to be stopped"
-                       : !host->reached ? "there is no copy of its data"
-                                        : "its copy has a myid: rename that "
-                                          "on its machine first");
-        host->disabled = host->disabled && host->stopped;
-    }
-    print_failed_hosts(migration, DISABLED);
-    return is_host_majority(migration, DISABLED);
-}
-
-static int stop_zookeeper_manually(struct migration *migration)
-{
-    migration_print(migration, CLI_PLAIN, "1. Stop ZooKeeper's servers:");
-    for (size_t i = 0; i < migration->hosts_count; i++) {
-        migration_print(migration, CLI_PLAIN, "     server %" PRId64 " on %s",
-                        migration->hosts[i].id, migration->hosts[i].name);
-    }
-    migration_print(
-        migration, CLI_PLAIN,
-        "2. On each rename dataDir/myid to myid.corral: then it cannot start "
-        "again.");
-    migration_print(
-        migration, CLI_PLAIN,
-        "3. Copy its dataDir, and what is in its dataLogDir if it has one, to "
-        "%s here; {id} is the server's number.",
-        migration->copies);
-    do {
-        if (!wait_for_enter(migration)) {
-            return roll_back(migration, "nobody confirms it");
-        }
-    } while (!verify_manual_stop(migration));
-    return CLI_OK;
-}
 
 /* ---- Switching over to Corral ---- */
 
@@ -380,14 +201,14 @@ static int complete_migration(struct migration *migration)
 
     migration_read_logs(migration);
     best = find_most_recent_log(migration);
-    if (!is_host_majority(migration, REACHED) || best == NULL) {
-        print_failed_hosts(migration, REACHED);
-        return roll_back(migration,
-                         "no majority of ZooKeeper's logs can be read");
+    if (!migration_is_host_majority(migration, REACHED) || best == NULL) {
+        migration_print_failed_hosts(migration, REACHED);
+        return migration_roll_back(
+            migration, "no majority of ZooKeeper's logs can be read");
     }
     if (!wait_until_no_leader(migration)) {
-        return roll_back(migration,
-                         "a server of ZooKeeper's out of reach still leads");
+        return migration_roll_back(
+            migration, "a server of ZooKeeper's out of reach still leads");
     }
     epoch = best->epoch > zxid_epoch(best->last) ? best->epoch
                                                  : zxid_epoch(best->last);
@@ -403,8 +224,9 @@ static int complete_migration(struct migration *migration)
     }
     if (!migration_wait_for_quorum(migration, has_all_transactions,
                                    best->last)) {
-        return roll_back(migration, "no quorum of Corral's servers has all of "
-                                    "ZooKeeper's transactions");
+        return migration_roll_back(migration,
+                                   "no quorum of Corral's servers has all of "
+                                   "ZooKeeper's transactions");
     }
     migration_print(migration, CLI_PLAIN,
                     "Corral's servers have all transactions up to 0x%" PRIx64
@@ -553,7 +375,8 @@ static bool was_interrupted(struct migration *migration)
         }
     }
     return migration_is_quorum(migration, synced) &&
-           (migration->run == NULL || away * 2 > count_voters(migration));
+           (migration->run == NULL ||
+            away * 2 > migration_count_voting_hosts(migration));
 }
 
 /* Returns true if the server is ready to take over from ZooKeeper. */
@@ -632,8 +455,8 @@ static int finish_migration(struct migration *migration)
             migration->known = server->zxid;
         }
     }
-    status = migration->run != NULL ? stop_zookeeper_remotely(migration)
-                                    : stop_zookeeper_manually(migration);
+    status = migration->run != NULL ? migration_stop_remotely(migration)
+                                    : migration_stop_manually(migration);
     return print_migration_result(
         migration, status == CLI_OK ? complete_migration(migration) : status);
 }
@@ -664,8 +487,9 @@ static int abort_migration(struct migration *migration)
         return CLI_OK;
     }
     migration_restart_zookeeper(migration);
-    if (count_hosts(migration, REACHED) < count_voters(migration)) {
-        print_failed_hosts(migration, REACHED);
+    if (migration_count_hosts(migration, REACHED) <
+        migration_count_voting_hosts(migration)) {
+        migration_print_failed_hosts(migration, REACHED);
         return cli_error(migration->cli, CLI_FAILED,
                          "not all of ZooKeeper's servers were started: run "
                          "this again");

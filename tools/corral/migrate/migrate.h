@@ -124,6 +124,32 @@ bool migration_has_taken_over(const struct migration *migration);
  * over. */
 bool migration_begin_attempt(struct migration *migration);
 
+/* ---- stop.c ---- */
+
+#define DOWN_MS 1000 /* how long a host may take to refuse a connection */
+
+/* REACHED: the last script succeeded. DISABLED: ZooKeeper is stopped and
+ * disabled. */
+enum host_condition { REACHED, DISABLED };
+
+/* Counts the ZooKeeper voters that meet the condition. */
+size_t migration_count_hosts(const struct migration *migration,
+                             enum host_condition what);
+/* Counts all ZooKeeper voters. */
+size_t migration_count_voting_hosts(const struct migration *migration);
+/* Returns true if a majority of the ZooKeeper voters meets the condition. */
+bool migration_is_host_majority(const struct migration *migration,
+                                enum host_condition what);
+/* Prints each host that does not meet the condition, with the reason. */
+void migration_print_failed_hosts(const struct migration *migration,
+                                  enum host_condition what);
+/* Rolls back after a failure, reports why, and returns the exit status. */
+int migration_roll_back(struct migration *migration, const char *why);
+/* Stops and disables ZooKeeper through --run. Returns the exit status. */
+int migration_stop_remotely(struct migration *migration);
+/* Asks the operator to stop and disable ZooKeeper. Returns the exit status. */
+int migration_stop_manually(struct migration *migration);
+
 /* ---- status.c ---- */
 
 /* Prints the state of each server and the next step. Returns the exit
