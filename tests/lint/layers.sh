@@ -144,6 +144,11 @@ if grep -Hn '#include "replica/' server/*.[ch] server/*/*.[ch] 2>/dev/null |
     echo 'server/: only replica.h, inspect.h and snapshot/builder.h of replica/'
     failed=1
 fi
+# In io/, only the stream module may depend on TLS.
+if grep -Hn '#include "io/tls/' io/*.[ch] | grep -v '^io/stream\.[ch]:'; then
+    echo 'io/: only stream.c and stream.h may include io/tls/'
+    failed=1
+fi
 # tools/container/ may include only the server's configuration header.
 if grep -Hn '#include "server/' tools/container/*.[ch] | grep -v 'config/config.h"'; then
     echo 'tools/container/: of server/ only config/config.h'
