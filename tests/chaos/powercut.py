@@ -31,6 +31,7 @@ sys.path.insert(0, os.path.join(HERE, '..'))
 from harness import corral_server, shim_disk, zkwire  # noqa: E402
 from harness.checks import ServerFailed, wait_for  # noqa: E402
 from harness.programs import SHIM  # noqa: E402
+from harness.seeds import SEED  # noqa: E402
 
 CLIENTS = 8
 DEPTH = 16
@@ -433,7 +434,7 @@ def main():
     parser.add_argument('what', choices=['kills', 'sync-fails', 'sync-slow',
                                          'disk-full'])
     parser.add_argument('--count', type=int, default=20)
-    parser.add_argument('--seed', type=int, default=1)
+    parser.add_argument('--seed', type=int, default=SEED)
     args = parser.parse_args()
     try:
         if args.what == 'kills':
