@@ -60,7 +60,7 @@ enter_system() { # COMMAND...
 # in them.
 prepare_namespaces() {
     local libs
-    [ $$ = 1 ] # Refuses to change the mounts of the machine itself.
+    [ $$ = 1 ] || exit 1 # Refuses to change the mounts of the machine itself.
     libs=$tools/usr/lib/$(uname -m)-linux-gnu
     export LD_LIBRARY_PATH=$libs:$tools/lib/${libs##*/}
     export XTABLES_LIBDIR=$libs/xtables

@@ -42,7 +42,7 @@ up)
     await_system has_booted
     ;;
 inside) # This is process 1 of the outer namespaces.
-    [ $$ = 1 ]
+    [ $$ = 1 ] || exit 1
     mount -t cgroup2 cgroup2 /sys/fs/cgroup
     mount -t tmpfs tmpfs /run
     mount -t overlay -o "lowerdir=$root,upperdir=$state/upper,workdir=$state/work" \
