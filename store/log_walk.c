@@ -26,8 +26,9 @@ int log_walk_open(struct log_walk *walk, struct store_fs *fs, const char *path,
         if (err != 0) {
             (void)close(walk->fd); /* Nothing was written, so ignore errors. */
             walk->fd = -1;
+        } else {
+            walk->end = end == 0 || end > size ? size : end;
         }
-        walk->end = end == 0 || end > size ? size : end;
     }
     return err;
 }
