@@ -599,6 +599,7 @@ struct disk *disk_start(struct event_base *base, struct store *store,
     CHECK(event_assign(&disk->event, base, disk->wake_fd,
                        EV_READ | EV_PERSIST | EV_ET, on_wakeup, disk) == 0);
     CHECK(event_add(&disk->event, NULL) == 0);
+    disk->shared.slowest_ms = -1;
     CHECK(pthread_mutex_init(&disk->shared.mutex, NULL) == 0);
     CHECK(sem_init(&disk->work, 0, 0) == 0);
     CHECK(sem_init(&disk->checkpointer_work, 0, 0) == 0);
