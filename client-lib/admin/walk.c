@@ -10,8 +10,10 @@
 /* A znode with outstanding requests. */
 struct step {
     struct walk *walk;
-    struct corral_result *acl; /* kept until the data arrives */
-    size_t pending;            /* outstanding requests */
+    struct corral_result *acl;     /* kept until the data arrives */
+    struct corral_result *content; /* with list_leaves, kept until listed */
+    bool is_root;
+    size_t pending; /* outstanding requests */
     char path[];
 };
 
@@ -105,7 +107,8 @@ static bool check_reply(const struct step *step, int code, bool listing)
 
     if (code == CORRAL_OK) {
         walk->found = true;
-    } else if (code != CORRAL_NO_NODE || !walk->found) {
+    } else if (code != CORRAL_NO_NODE || !walk->found ||
+               (step->is_root && walk->root_must_exist)) {
         walk->failed(walk->arg, code, step->path, listing);
     }
     return code == CORRAL_OK;
@@ -118,6 +121,7 @@ static void finish_reply(struct step *step)
 
     if (--step->pending == 0) {
         corral_result_free(step->acl);
+        corral_result_free(step->content);
         mem_free(step);
         walk->active--;
         walk_resume(walk);
@@ -130,7 +134,8 @@ static void on_page(void *arg, const struct corral_result *result)
 
     if (check_reply(step, result->code, true)) {
         enqueue_children(step, result);
-        if (result->number > 0 && result->names_count > 0) {
+        if (!step->walk->stopped && result->number > 0 &&
+            result->names_count > 0) {
             (void)track_request(
                 step,
                 corral_children_page(step->walk->client, step->path,
@@ -150,13 +155,14 @@ static void on_children(void *arg, const struct corral_result *result)
     bool listed = !too_long && check_reply(step, result->code, true);
 
     /* These two errors also prove that the znode exists. */
-    if (walk->reads == WALK_PATHS &&
+    if ((walk->reads == WALK_PATHS || step->content != NULL) &&
         (listed || too_long || result->code == CORRAL_NO_AUTH)) {
-        walk->visit(walk->arg, &(struct walk_node){.path = step->path});
+        walk->visit(walk->arg,
+                    &(struct walk_node){step->path, step->content, step->acl});
     }
     if (listed) {
         enqueue_children(step, result);
-    } else if (too_long) {
+    } else if (too_long && !walk->stopped) {
         (void)track_request(
             step,
             corral_children_page(walk->client, step->path, NULL, on_page, step),
@@ -179,11 +185,14 @@ static void on_content(void *arg, const struct corral_result *result)
     struct walk *walk = step->walk;
     int code = result->code == CORRAL_OK && step->acl != NULL ? step->acl->code
                                                               : result->code;
+    bool ok = check_reply(step, code, false);
 
-    if (check_reply(step, code, false)) {
+    if (ok && walk->list_leaves) {
+        step->content = result_copy(result);
+    } else if (ok) {
         walk->visit(walk->arg,
                     &(struct walk_node){step->path, result, step->acl});
-        if (!walk->list_leaves && result->stat->children_count > 0) {
+        if (!walk->stopped && result->stat->children_count > 0) {
             request_children(step);
         }
     }
@@ -208,6 +217,7 @@ static void request_next_znode(struct walk *walk)
     bool ok = true;
 
     step->walk = walk;
+    step->is_root = !walk->found;
     path = memcpy(step->path, path, size);
     if (walk->reads == WALK_DATA_AND_ACL) {
         ok = track_request(

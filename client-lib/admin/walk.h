@@ -32,8 +32,10 @@ struct walk {
     bool without_system; /* skips /zookeeper if the traversal starts at / */
     /* Lists the children of every znode without waiting for its stat. This
      * saves a round trip and detects unreadable leaves, but costs more
-     * requests. */
+     * requests. A znode is then visited only after the reply to its listing. */
     bool list_leaves;
+    /* Reports a failure if the root is deleted before it is fully listed. */
+    bool root_must_exist;
     void (*visit)(void *arg, const struct walk_node *node);
     /* Reports a failed request. listing is true if the request listed children.
      * The traversal continues unless the callback calls walk_stop(). */

@@ -98,6 +98,21 @@ void cli_pipeline_complete(struct cli_pipeline *pipe, int code,
                            const char *path, size_t bytes)
 {
     (void)cli_pipeline_record_result(pipe, code, path);
+    cli_pipeline_release(pipe, bytes);
+}
+
+bool cli_pipeline_is_stopped(struct cli_pipeline *pipe)
+{
+    bool stop;
+
+    (void)pthread_mutex_lock(&pipe->mutex);
+    stop = pipe->stop;
+    (void)pthread_mutex_unlock(&pipe->mutex);
+    return stop;
+}
+
+void cli_pipeline_release(struct cli_pipeline *pipe, size_t bytes)
+{
     (void)pthread_mutex_lock(&pipe->mutex);
     pipe->outstanding--;
     pipe->bytes -= bytes;

@@ -47,6 +47,12 @@ bool cli_pipeline_reserve(struct cli_pipeline *pipe, size_t bytes);
  * any thread. */
 void cli_pipeline_complete(struct cli_pipeline *pipe, int code,
                            const char *path, size_t bytes);
+/* Releases a request's share of the window without recording a result. May be
+ * called from any thread. */
+void cli_pipeline_release(struct cli_pipeline *pipe, size_t bytes);
+/* Returns true after an interruption or a fatal error. May be called from any
+ * thread. */
+bool cli_pipeline_is_stopped(struct cli_pipeline *pipe);
 /* Records the outcome of one part of a request that remains outstanding.
  * Returns false if the caller must stop. May be called from any thread. */
 bool cli_pipeline_record_result(struct cli_pipeline *pipe, int code,

@@ -6,6 +6,7 @@ tests_unit_tools_SOURCES = \
 	tests/unit/tools/test_cli_files.c \
 	tests/unit/tools/test_cli_lines.c \
 	tests/unit/tools/test_cli_names.c \
+	tests/unit/tools/test_walk.c \
 	tests/unit/tools/test_cli_parents.c \
 	tests/unit/tools/test_cli_text.c \
 	tests/unit/tools/test_line_diff.c \

@@ -36,11 +36,22 @@ static void on_failure(void *arg, int code, const char *path, bool listing)
                   path);
 }
 
+/* Checks for an interruption between the pages of a long child list. */
+static void on_queued(void *arg, const char *path)
+{
+    struct walker *walker = arg;
+
+    (void)path;
+    if (cli_pipeline_is_stopped(&walker->pipe)) {
+        walk_stop(&walker->walk);
+    }
+}
+
 static void on_done(void *arg)
 {
     struct walker *walker = arg;
 
-    cli_pipeline_complete(&walker->pipe, CORRAL_OK, NULL, 0);
+    cli_pipeline_release(&walker->pipe, 0);
 }
 
 int cli_walk(struct cli *cli, struct corral *client,
@@ -53,7 +64,9 @@ int cli_walk(struct cli *cli, struct corral *client,
                  .reads = walk->reads,
                  .window = CLI_PIPELINE_WINDOW / requests_per_node,
                  .without_system = walk->without_system,
+                 .root_must_exist = true,
                  .visit = on_node,
+                 .queued = on_queued,
                  .failed = on_failure,
                  .done = on_done,
                  .arg = &walker}};
