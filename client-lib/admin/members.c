@@ -71,11 +71,15 @@ const char *members_text_to_list(char *text)
 }
 
 /* Returns the host at the start of text. The host ends at the first colon that
- * is not inside IPv6 brackets. */
+ * is not inside IPv6 brackets, or at the end of the line. Returns an empty host
+ * if the closing bracket is missing. */
 static struct slice parse_host(const char *text)
 {
-    size_t len = text[0] == '[' ? strcspn(text, "]") + 1 : strcspn(text, ":");
+    size_t len = strcspn(text, text[0] == '[' ? "]\r\n" : ":\r\n");
 
+    if (text[0] == '[') {
+        len = text[len] == ']' ? len + 1 : 0;
+    }
     return slice_make(text, len);
 }
 

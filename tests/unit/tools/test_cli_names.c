@@ -108,6 +108,13 @@ static void expect_clients(const char *members, const char *given, bool tls,
     buf_finish(&out);
 }
 
+Test(cli_members, host_without_closing_bracket_is_skipped)
+{
+    expect_clients("server.1=[::1:1:2;2181\nserver.2=[::2]:1:2;2182\n"
+                   "server.3=[::3:1:2;2183",
+                   "x:1", false, "[::2]:2182");
+}
+
 Test(cli_members, nobody_connects_to_any_address)
 {
     expect_clients("server.1=0.0.0.0:1:2;0.0.0.0:2181\nserver.2=b:1:2;2182\n",
