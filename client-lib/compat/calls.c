@@ -12,7 +12,7 @@
 #include "client-lib/watches.h"
 
 /* The largest TTL that calls_create() accepts, in milliseconds. */
-#define TTL_MAX 1095216660480
+#define TTL_MAX INT64_C(0xffffffffff)
 #define SHOWN_SIZE 1024 /* buffer size for a path in a log message */
 
 struct watcher calls_default_watcher(zhandle_t *zh, int watch)

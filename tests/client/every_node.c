@@ -94,6 +94,10 @@ static void creates_more(zhandle_t *zh)
     say_code("ttl large",
              zoo_create_ttl(zh, "/every/ttl2", "", 0, &ZOO_OPEN_ACL_UNSAFE,
                             ZOO_PERSISTENT_WITH_TTL, 1LL << 40, text, 100));
+    say_code("ttl largest",
+             zoo_create_ttl(zh, "/every/missing/ttl", "", 0,
+                            &ZOO_OPEN_ACL_UNSAFE, ZOO_PERSISTENT_WITH_TTL,
+                            (1LL << 40) - 1, text, 100));
 }
 
 static void reads(zhandle_t *zh)
