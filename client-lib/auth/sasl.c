@@ -258,7 +258,7 @@ enum sasl_status sasl_step(struct sasl *sasl)
         sasl->reason = step_error_message(sasl, code);
         return SASL_FAILED;
     }
-    buf_clear(&sasl->token);
+    buf_wipe(&sasl->token);
     if (sasl->is_kerberos) {
         buf_append(&sasl->token, slice_make(ours, len));
     } else {
@@ -294,7 +294,7 @@ enum sasl_status sasl_handle_reply(struct sasl *sasl, struct slice frame)
     } else if (reply.token.token.len == 0) {
         sasl->reason = "the server has no SASL, or not this mechanism";
     } else {
-        buf_clear(&sasl->token);
+        buf_wipe(&sasl->token);
         buf_append(&sasl->token, reply.token.token);
         status = SASL_CONTINUE;
     }
