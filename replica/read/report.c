@@ -2,6 +2,8 @@
  * to read it. */
 #include "replica/read/report.h"
 
+#include "base/array_size.h"
+#include "base/check.h"
 #include "replica/replica_internal.h"
 
 #define PAGE_BYTES_MAX ((size_t)64 * 1024)
@@ -46,6 +48,7 @@ enum zk_code report_read(struct replica *r, const struct conn *conn,
 
     while (!report_matches_request(report, request)) {
         report++;
+        CHECK(report < reports + ARRAY_SIZE(reports));
     }
     if ((report->readers == ADMINISTRATORS &&
          !access_is_admin(r, auth->items, auth->count)) ||

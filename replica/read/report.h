@@ -26,7 +26,9 @@ enum zk_code report_read(struct replica *r, const struct conn *conn,
                          const struct client_request *request,
                          struct zk_report_response *response);
 
-/* Each of these functions fills one page of its report. */
+/* Each of these functions fills one page of its report. page->lines is
+ * r->scratch, so they must not use that buffer for anything else.
+ * activity_report() ignores page->bytes_max. */
 enum zk_code sessions_report(struct replica *r, struct report_page *page);
 enum zk_code fences_report(struct replica *r, struct report_page *page);
 enum zk_code usage_report(struct replica *r, struct report_page *page);
