@@ -7,5 +7,6 @@ threads_sources = \
 	io/thread.c io/thread.h
 noinst_LIBRARIES += io/libthreads.a
 io_libthreads_a_SOURCES = $(threads_sources)
+# Programs that use blocking.h or stream.h must list $(tls_libs) after this.
 threads_libs = io/libthreads.a $(base_libs)
 EXTRA_DIST += io/README

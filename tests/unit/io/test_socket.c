@@ -64,6 +64,23 @@ Test(socket, a_wildcard_listener_accepts_ipv4)
     (void)close(listener);
 }
 
+Test(socket, ipv6_only_follows_the_option)
+{
+    /* Linux forces IPV6_V6ONLY on for a specific address such as ::1. */
+    const struct sockaddr_in6 any = {.sin6_family = AF_INET6};
+
+    for (int only = 0; only <= 1; only++) {
+        int fd = socket_listen(&any, sizeof(any), only ? SOCKET_V6_ONLY : 0, 1);
+
+        if (fd == -EAFNOSUPPORT) {
+            cr_skip_test("the kernel does not support IPv6");
+        }
+        cr_assert_geq(fd, 0);
+        cr_expect_eq(has_option(fd, IPPROTO_IPV6, IPV6_V6ONLY), only == 1);
+        (void)close(fd);
+    }
+}
+
 /* The bound socket reserves the port, so no other program can listen on it. */
 Test(socket, a_port_without_a_listener_refuses)
 {
