@@ -13,6 +13,7 @@ dist_doc_DATA = \
 	docs/disk-format.md \
 	docs/drop-in.md \
 	docs/ensembles.md \
+	docs/glossary.md \
 	docs/history.md \
 	docs/http.md \
 	docs/install.md \
