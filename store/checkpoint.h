@@ -43,7 +43,6 @@ struct checkpoint_files {
 /* The state of a snapshot that is being received and written to a new base
  * run. */
 struct checkpoint_stage {
-    struct checkpoint_files *part; /* Currently unused. */
     struct run_writer base;
     struct buf last;        /* The last key that was written to the base. */
     struct changes changes; /* The records that arrived out of key order. */

@@ -60,7 +60,6 @@ struct apache_snapshot {
     int32_t left; /* Number of sessions or ACLs that remain to be read. */
     struct arena *acl_arena;
     struct map acls;
-    struct buf path; /* Currently unused. */
 };
 
 const struct zk_acl apache_missing_acl[1] = {
@@ -86,7 +85,6 @@ void apache_snapshot_destroy(struct apache_snapshot *s)
         return;
     }
     buf_finish(&s->input);
-    buf_finish(&s->path);
     map_finish(&s->acls);
     arena_destroy(s->acl_arena);
     mem_free(s);

@@ -145,7 +145,6 @@ struct peer_conn {
     uint8_t *input; /* the bytes from begin to end are not yet decoded */
     size_t begin, end, capacity;
     struct evbuffer *output;
-    const char *why;    /* static reason for the BROKEN or CLOSING stage */
     bool reads, writes; /* what the event is registered for */
     bool accepted;      /* true for an incoming connection */
     bool to_feeder;     /* accepted on observerMasterPort */

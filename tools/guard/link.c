@@ -27,7 +27,6 @@
 #define HELD_MAX 5
 #define SESSIONS_FEW 64
 #define SAVE_MS 50
-#define DYING_MS 100 /* expected delay from a disconnect to program exit */
 /* The time limit for a server to resume and close a session. */
 #define ANSWER_MS 1000
 /* Time limit for starting to relay. Clients give up sooner than this. */
