@@ -30,6 +30,7 @@ base_libbase_a_SOURCES = \
 	base/prng.c base/prng.h \
 	base/ring.c base/ring.h \
 	base/slice.h \
+	base/text.h \
 	base/text_file.c base/text_file.h \
 	base/utf8.c base/utf8.h
 base_libs = base/libbase.a

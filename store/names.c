@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/buf.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "store/checkpoint.h"
 #include "store/log.h"
@@ -26,16 +27,12 @@ bool log_parse_name(const char *name, uint32_t *generation, zxid_t *first)
     return strcmp(again, name) == 0;
 }
 
-static bool starts_with(const char *name, const char *prefix)
-{
-    return strncmp(name, prefix, strlen(prefix)) == 0;
-}
-
 /* Returns true if name has the form log.GENERATION.ZXID. The names of
  * ZooKeeper's log files do not match, because they contain no generation. */
 static bool is_segment_name(const char *name)
 {
-    const char *zxid = starts_with(name, "log.") ? strchr(name + 4, '.') : NULL;
+    const char *zxid =
+        text_starts_with(name, "log.") ? strchr(name + 4, '.') : NULL;
     size_t digits =
         zxid != NULL ? strspn(zxid + 1, "0123456789abcdefABCDEF") : 0;
 
@@ -49,9 +46,9 @@ bool store_exists_in_dir(const char *dir)
     bool found = false;
 
     while ((name = file_next_dir_entry(&listing)) != NULL) {
-        found = found || starts_with(name, "state.") ||
-                starts_with(name, "checkpoint") ||
-                starts_with(name, "damaged.") ||
+        found = found || text_starts_with(name, "state.") ||
+                text_starts_with(name, "checkpoint") ||
+                text_starts_with(name, "damaged.") ||
                 strcmp(name, "log.next") == 0 || is_segment_name(name);
     }
     return found;

@@ -22,6 +22,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "client-lib/make_path.h"
 #include "client-lib/recipes/owned_delete.h"
 #include "client-lib/recipes/retry.h"
@@ -128,11 +129,6 @@ static void finish_call(struct corral_double_barrier *barrier, int code)
 
 /* ---- the member list ----------------------------------------------------- */
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* Replaces the member list with a new listing. While leaving, ignores members
  * that were not in the first listing. */
 static void update_member_list(struct corral_double_barrier *barrier,
@@ -157,11 +153,11 @@ static void update_member_list(struct corral_double_barrier *barrier,
             barrier->has_node = true;
         } else if (barrier->list == NULL ||
                    bsearch(&name, barrier->others, barrier->others_count,
-                           sizeof(name), compare_names) != NULL) {
+                           sizeof(name), text_compare_elements) != NULL) {
             others[count++] = name;
         }
     }
-    qsort(others, count, sizeof(*others), compare_names);
+    qsort(others, count, sizeof(*others), text_compare_elements);
     clear_member_list(barrier);
     barrier->list = list;
     barrier->others = others;

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "client-lib/recipes/queue.h"
 #include "client-lib/recipes/queue_order.h"
 #include "client-lib/wait.h"
@@ -53,11 +54,6 @@ static void handle_listing_error(struct corral_queue *queue, int code)
     }
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static int compare_entries(const void *a, const void *b)
 {
     return queue_compare_entries(*(const char *const *)a,
@@ -75,7 +71,7 @@ static void compute_available_entries(struct corral_queue *queue,
     for (size_t i = 0; i < taken->names_count; i++) {
         locks[i] = taken->names[i];
     }
-    qsort(locks, taken->names_count, sizeof(char *), compare_names);
+    qsort(locks, taken->names_count, sizeof(char *), text_compare_elements);
     clear_available_entries(queue);
     queue->available = MEM_ARRAY(const char *, entries->names_count + 1);
     for (size_t i = 0; i < entries->names_count; i++) {
@@ -83,7 +79,7 @@ static void compute_available_entries(struct corral_queue *queue,
 
         if (queue_is_entry(name) &&
             bsearch(&name, locks, taken->names_count, sizeof(char *),
-                    compare_names) == NULL) {
+                    text_compare_elements) == NULL) {
             queue->available[queue->available_count++] = name;
         }
     }

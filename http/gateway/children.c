@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "http/gateway/gateway_internal.h"
 
 enum {
@@ -105,11 +106,6 @@ static bool is_cache_valid(const struct child_list *names, const char *path,
            names->stat.aversion == stat->aversion;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static void copy_sorted_names(struct child_list *names,
                               const struct corral_result *result)
 {
@@ -126,7 +122,8 @@ static void copy_sorted_names(struct child_list *names,
         names->items[i] = at;
         at += strlen(at) + 1;
     }
-    qsort(names->items, names->count, sizeof(*names->items), compare_names);
+    qsort(names->items, names->count, sizeof(*names->items),
+          text_compare_elements);
 }
 
 static struct json *begin_children_reply(struct call *call)

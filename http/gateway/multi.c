@@ -5,6 +5,7 @@
 
 #include "base/array_size.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "http/gateway/gateway_internal.h"
 #include "http/gateway/input.h"
 
@@ -179,11 +180,6 @@ static void pending_release(struct pending *pending)
     mem_free(pending);
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* Writes the fields that GET /v1/children returns for a complete list. */
 static void write_children(struct json *json, const struct part *part,
                            const struct corral_result *result)
@@ -193,7 +189,7 @@ static void write_children(struct json *json, const struct part *part,
     for (size_t i = 0; i < result->names_count; i++) {
         names[i] = result->names[i];
     }
-    qsort(names, result->names_count, sizeof(*names), compare_names);
+    qsort(names, result->names_count, sizeof(*names), text_compare_elements);
     json_open(json, "children", '[');
     for (size_t i = 0; i < result->names_count; i++) {
         json_text(json, NULL, names[i]);

@@ -12,16 +12,12 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "server/import/import.h"
 #include "server/process/operator.h"
 #include "store/store.h"
 
 #define OBSOLETE_MARKER "zookeeper.old"
-
-static bool has_prefix(const char *name, const char *prefix)
-{
-    return strncmp(name, prefix, strlen(prefix)) == 0;
-}
 
 /* Returns true if text is a hexadecimal zxid followed by one of the given
  * suffixes. */
@@ -61,10 +57,10 @@ static bool is_zookeeper_file(const char *path, const char *name)
 {
     static const char *const compressed[] = {".gz", ".snappy", NULL};
 
-    if (has_prefix(name, "log.")) {
+    if (text_starts_with(name, "log.")) {
         return is_zxid_with_suffix(name + 4, plain) && has_magic(path, "ZKLG");
     }
-    return has_prefix(name, "snapshot.") &&
+    return text_starts_with(name, "snapshot.") &&
            (is_zxid_with_suffix(name + 9, compressed) ||
             (is_zxid_with_suffix(name + 9, plain) && has_magic(path, "ZKSN")));
 }
@@ -201,7 +197,7 @@ static time_t last_corral_write_time(const char *data_dir, const char *log_dir)
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread reads this dir */
     while (dir != NULL && (entry = readdir(dir)) != NULL) {
         path = text_printf("%s/%s", log_dir, entry->d_name);
-        if (has_prefix(entry->d_name, "log.") &&
+        if (text_starts_with(entry->d_name, "log.") &&
             !is_zookeeper_file(path, entry->d_name) &&
             is_modified_after(path, last) && stat(path, &status) == 0) {
             last = status.st_mtime;

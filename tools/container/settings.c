@@ -6,6 +6,7 @@
 
 #include "base/array_size.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "server/config/config.h"
 
@@ -33,11 +34,6 @@ void settings_warn(struct settings *settings, char *line)
 
 /* ---- the environment ---- */
 
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static bool ends_with(const char *text, const char *suffix)
 {
     size_t len = strlen(text), end = strlen(suffix);
@@ -61,7 +57,8 @@ static struct variable *find_variable(const struct settings *settings,
  * ZOOKEEPER_CLIENT_PORT=tcp://10.0.0.1:2181. */
 static bool is_kubernetes_service_var(const char *name, const char *value)
 {
-    return starts_with(value, "tcp://") || starts_with(value, "udp://") ||
+    return text_starts_with(value, "tcp://") ||
+           text_starts_with(value, "udp://") ||
            strstr(name, "_SERVICE_HOST") != NULL ||
            strstr(name, "_SERVICE_PORT") != NULL ||
            strstr(name, "_TCP") != NULL || strstr(name, "_UDP") != NULL;
@@ -74,7 +71,7 @@ static bool has_zookeeper_prefix(const char *name)
         "JVMFLAGS", "SERVER_JVMFLAGS", "JMX", "KAFKA_"};
 
     for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
-        if (starts_with(name, prefixes[i])) {
+        if (text_starts_with(name, prefixes[i])) {
             return true;
         }
     }
@@ -236,7 +233,7 @@ const char *settings_next_unused_variable(const struct settings *settings,
     while (*at < settings->variables_count) {
         const struct variable *variable = &settings->variables[(*at)++];
 
-        if (!variable->used && starts_with(variable->name, prefix)) {
+        if (!variable->used && text_starts_with(variable->name, prefix)) {
             return variable->name;
         }
     }
@@ -289,7 +286,7 @@ bool settings_server_is_missing(const struct settings *settings,
     for (size_t i = 0; i < settings->items_count; i++) {
         const char *key = settings->items[i].key;
 
-        if (starts_with(key, prefix)) {
+        if (text_starts_with(key, prefix)) {
             any = true;
             if (strcmp(key + strlen(prefix), number) == 0) {
                 return false;
@@ -407,8 +404,8 @@ void settings_apply_java_options(struct settings *settings, const char *name)
         const uint8_t *equals = memchr(word.ptr, '=', word.len);
         size_t len = equals != NULL ? (size_t)(equals - word.ptr) : word.len;
         char *option = text_copy(slice_make(word.ptr, len));
-        const char *key = option + (starts_with(option, "-D") ? 2 : 0);
-        bool prefixed = starts_with(key, "zookeeper.");
+        const char *key = option + (text_starts_with(option, "-D") ? 2 : 0);
+        bool prefixed = text_starts_with(key, "zookeeper.");
         char *value;
 
         key += prefixed ? strlen("zookeeper.") : 0;
@@ -458,8 +455,9 @@ void settings_apply_log_level(struct settings *settings, const char *name)
 
 static bool is_membership_key(const char *key)
 {
-    return starts_with(key, "server.") || starts_with(key, "group.") ||
-           starts_with(key, "weight.") || strcmp(key, "peerType") == 0;
+    return text_starts_with(key, "server.") ||
+           text_starts_with(key, "group.") ||
+           text_starts_with(key, "weight.") || strcmp(key, "peerType") == 0;
 }
 
 /* Appends the first line of text that begins with start to out. Returns false

@@ -7,11 +7,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
-
-static bool starts_with(const char *text, const char *partial)
-{
-    return strncmp(text, partial, strlen(partial)) == 0;
-}
+#include "base/text.h"
 
 /* Adds the command names that start with partial. If first is not NULL, adds
  * the second words of the commands whose first word is first. */
@@ -35,7 +31,7 @@ static void add_commands(const struct cli *cli, const char *first,
             name += len + 1;
             len = strlen(name);
         }
-        if (starts_with(name, partial)) {
+        if (text_starts_with(name, partial)) {
             cli_paths_add(to, slice_make(name, len));
         }
     }
@@ -53,7 +49,7 @@ static void add_options(const struct cli_option *options, const char *partial,
             continue;
         }
         (void)snprintf(text, sizeof(text), "--%s", options->name);
-        if (starts_with(text, partial)) {
+        if (text_starts_with(text, partial)) {
             cli_paths_add(to, slice_from_text(text));
         }
     }
@@ -103,7 +99,7 @@ static void add_paths(struct cli *cli, const char *partial,
         for (size_t i = 0; i < result->names_count; i++) {
             const char *name = result->names[i];
 
-            if (starts_with(name, partial + parent_len + 1)) {
+            if (text_starts_with(name, partial + parent_len + 1)) {
                 struct buf path = {0};
 
                 buf_append(&path, slice_make(partial, parent_len + 1));
