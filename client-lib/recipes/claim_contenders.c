@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "client-lib/recipes/claim.h"
 #include "client-lib/recipes/claim_queue.h"
@@ -28,9 +29,7 @@ struct queue_listing {
 static const char *const parent_suffixes[] = {"", "-__lock__", "/locks",
                                               "/leases"};
 
-enum {
-    PARENT_SUFFIX_COUNT = sizeof(parent_suffixes) / sizeof(parent_suffixes[0])
-};
+enum { PARENT_SUFFIX_COUNT = ARRAY_SIZE(parent_suffixes) };
 
 /* Returns the path of the parent to list next. The caller must free the
  * result. */

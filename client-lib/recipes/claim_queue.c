@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/slice.h"
 
 enum {
@@ -25,8 +26,7 @@ static const struct role_suffix {
 
 static enum lock_role role_from_suffix(struct slice head)
 {
-    for (size_t i = 0; i < sizeof(role_suffixes) / sizeof(role_suffixes[0]);
-         i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(role_suffixes); i++) {
         if (slice_ends_with(head, slice_from_text(role_suffixes[i].text))) {
             return role_suffixes[i].role;
         }

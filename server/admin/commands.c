@@ -74,7 +74,7 @@ static const struct admin_command pages[] = {
 };
 
 #define COMMANDS ARRAY_SIZE(commands)
-#define NAMES (sizeof(commands[0].names) / sizeof(commands[0].names[0]))
+#define NAMES ARRAY_SIZE(commands[0].names)
 
 const struct admin_command *admin_find_four_letter(const char *word)
 {

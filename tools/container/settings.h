@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/array_size.h"
 #include "base/buf.h"
 
 /* The supported ZooKeeper images. The values are bit flags, so that they can be
@@ -131,8 +132,7 @@ struct settings_mapping {
 void settings_apply_mappings(struct settings *settings,
                              const struct settings_mapping *rows, size_t count);
 #define SETTINGS_APPLY_MAPPINGS(settings, rows) \
-    settings_apply_mappings((settings), (rows), \
-                            sizeof(rows) / sizeof((rows)[0]))
+    settings_apply_mappings((settings), (rows), ARRAY_SIZE(rows))
 /* Applies a variable that contains JVM options. Properties such as
  * -Dzookeeper.KEY=VALUE become zoo.cfg settings, and all other options are
  * listed in a warning. */

@@ -5,6 +5,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "io/thread.h"
 #include "tools/corral/cli.h"
@@ -66,7 +67,7 @@ static void start_watchdog(const struct cli *cli, const sigset_t *taken)
         return;
     }
     (void)sigemptyset(&set);
-    for (size_t i = 0; i < sizeof(terminating) / sizeof(int); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(terminating); i++) {
         int number = terminating[i];
 
         /* At a prompt, Ctrl-C only interrupts the current command. */
@@ -90,7 +91,7 @@ void cli_signals_intercept(struct cli *cli)
         return;
     }
     (void)sigemptyset(&set);
-    for (size_t i = 0; i < sizeof(intercepted_signals) / sizeof(int); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(intercepted_signals); i++) {
         (void)sigaddset(&set, intercepted_signals[i]);
     }
     cli_signals_omit_ignored(&set);

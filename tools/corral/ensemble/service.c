@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text_file.h"
@@ -276,7 +277,7 @@ static const char *find_rejection_reason(struct slice answer)
     if (slice_equal_text(answer, "null")) {
         return refusals[1].reason;
     }
-    for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(refusals); i++) {
         if (answer.len < 200 && memmem(answer.ptr, answer.len, refusals[i].text,
                                        strlen(refusals[i].text)) != NULL) {
             return refusals[i].reason;

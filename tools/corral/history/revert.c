@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/array_size.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client-lib/admin/plan_json.h"
@@ -145,7 +146,7 @@ static void print_unchanged_summary(const struct corral_plan *plan)
 #undef X
     };
 
-    for (size_t i = 0; i < sizeof(whys) / sizeof(*whys); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(whys); i++) {
         size_t count = count_unchanged_steps(plan, whys[i]);
 
         if (count > 0) {

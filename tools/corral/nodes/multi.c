@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/array_size.h"
 #include "base/mem.h"
 #include "proto/client.h"
 #include "tools/corral/nodes/multi.h"
@@ -38,7 +39,7 @@ static const struct multi_verb {
 
 static const struct multi_verb *find_verb(const char *name)
 {
-    for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(verbs); i++) {
         if (strcasecmp(verbs[i].command.name, name) == 0) {
             return &verbs[i];
         }
