@@ -20,9 +20,10 @@ struct admin_job;
  * admin_end(). */
 struct admin_job *admin_begin(struct loop *loop, const char *word,
                               struct slice rest);
-/* Returns true if the command needs the server's state to stay unchanged while
- * it runs. Such jobs run one at a time, and each is followed by a pause as long
- * as the job. Start one only while admin_may_dump() returns true. */
+/* Returns true if the command is a dump, which needs the server's state to stay
+ * unchanged while it runs. Dumps run one at a time, and each is followed by a
+ * pause of the same duration. Start a dump only while admin_may_dump() returns
+ * true. */
 bool admin_is_dump(const char *word);
 bool admin_may_dump(struct loop *loop);
 /* Returns true if the command is still waiting for its argument bytes

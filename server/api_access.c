@@ -1,4 +1,5 @@
-/* Compares an HTTP request with the requirements of the client ports. */
+/* Decides whether an HTTP API request is allowed, by checking whether a client
+ * port would accept the same caller. */
 #include "server/api_access.h"
 
 #include <netinet/in.h>
@@ -22,7 +23,9 @@ struct api_access {
     size_t ports_count, ports_capacity;
     bool needs_certificate; /* TLS-only ports require a client certificate */
     bool verifies_address;  /* ssl.clientHostnameVerification */
-    bool same_trust; /* both listeners accept the same client certificates */
+    /* the HTTP listener and the client ports trust the same client
+     * certificates */
+    bool same_trust;
 };
 
 /* Converts an IPv4 address to its IPv4-mapped form, and 0.0.0.0 to "::". */

@@ -17,8 +17,8 @@
 
 enum {
     POLL_INTERVAL_MS = 1000,
-    /* The maximum number of segments that may wait to be archived. They occupy
-     * 1 GB of the log's disk. */
+    /* The maximum number of log segments that are kept while archiving fails.
+     * That many segments occupy 1 GB on the log's disk. */
     WAITING_MAX = 16,
     EXPIRE_EVERY_S = 3600,
     DAY_S = 86400,

@@ -24,13 +24,14 @@
 /* Unapplied transactions may use up to 1/BACKLOG_SHARE of the usable memory. */
 #define BACKLOG_SHARE 8
 
-/* A learner accepts delayed commit messages only after none of its clients has
- * had a watch for this long. Clients usually set their watches again soon after
- * each event. */
+/* A learner lets the leader delay its commit messages only after none of the
+ * learner's clients has had a watch for this long. The wait is needed because
+ * clients usually set their watches again soon after each event. */
 #define LAZY_AFTER_MS 3000
-/* How long a commit message may wait for the next proposal. The actual delay is
- * 1 to 2 ms, because times are rounded to milliseconds. At 1,000 writes per
- * second, the next proposal arrives within that delay. */
+/* How long the leader may delay a commit message in order to send it together
+ * with the next proposal. The actual delay is 1 to 2 ms, because times are
+ * rounded to milliseconds. At 1,000 writes per second, the next proposal
+ * arrives within that delay. */
 #define COMMIT_WAIT_MS 2
 #define ZAB_TICK_MS 20 /* the unit of time in the ZAB layer */
 /* The initLimit and syncLimit of ZooKeeper's sample configuration. They serve

@@ -29,8 +29,8 @@
 #include "io/thread.h"
 #include "server/recent_stats.h"
 
-/* The longest time that a background operation on the disk thread yields to log
- * operations. */
+/* The longest time for which the disk thread postpones a background operation
+ * in order to run log operations first. */
 #define BACKGROUND_WAIT_MS 50
 /* The idle time after which store_run_idle_tasks() is called. Under load, the
  * free space is checked at this interval, and whenever store_space_is_stale()
@@ -105,7 +105,8 @@ struct disk_thread_part {
     struct store_op *ops;
     struct store_result *results;
     size_t ops_capacity, results_capacity;
-    size_t fences; /* number of fence operations in both queues */
+    /* number of fence (barrier) operations in the log and background queues */
+    size_t fences;
     uint64_t next_order;
     int64_t space_checked_ms; /* time of the last free space check */
     int64_t tidied_ms;        /* time of the last store_run_idle_tasks() or
@@ -116,14 +117,16 @@ struct disk {
     struct store *store;
     struct event event; /* watches wake_fd, an eventfd */
     int wake_fd;
-    /* Each semaphore is posted once per sleep of its thread. */
+    /* The semaphores that wake the disk thread and the checkpointer thread.
+     * Each is posted only once per sleep of its thread. */
     sem_t work, checkpointer_work;
     disk_done_fn *done;
     void *arg;
     pthread_t thread, checkpointer;
     struct {
         atomic_int tid;
-        atomic_uint_fast64_t moves; /* odd while an operation runs */
+        /* progress counter for the watchdog; odd while an operation runs */
+        atomic_uint_fast64_t moves;
     } pulses[DISK_THREADS_COUNT];
     struct loop_part loop;
     struct shared_part shared;
@@ -275,8 +278,9 @@ static void log_failure(const struct disk *disk)
     log_end(&line);
 }
 
-/* Exits the process if a disk operation has failed. Anything that the event
- * loop sends in the meantime was durable before the failure. */
+/* Exits the process if a disk operation has failed. The event loop may keep
+ * running until the exit, which is safe because it only acknowledges data that
+ * was durable before the failure. */
 static void exit_if_failed(const struct disk *disk, bool failed)
 {
     if (failed) {

@@ -26,8 +26,9 @@
 
 enum {
     IDLE_MS = 1000,
-    /* The polling interval while files are open. It is short because the store
-     * may be waiting for deleted files to be closed. */
+    /* The history thread's polling interval while it has history files open.
+     * The interval is short because the store may be waiting for deleted files
+     * to be closed. */
     FILES_OPEN_MS = 100,
     NOTIFY_INTERVAL_MS = 20,
     /* The timeout after which a query fails with ZK_HISTORY_BUSY. A pending

@@ -112,8 +112,8 @@ static void detect_suspend(struct loop *loop, int64_t now_ms)
     }
 }
 
-/* Ends the current timed section, and marks the wake-up as half full or full
- * according to the time it has used. */
+/* Stops timing the current section of work, and records whether this wake-up
+ * has now used half or all of its time budget. */
 static void end_timed_section(struct loop *loop)
 {
     int64_t now_us = slow_steps_next_section(&loop->steps);
@@ -435,7 +435,9 @@ int loop_run(struct loop *loop, loop_ready_fn *ready, void *arg)
         watchdog_note_loop_progress(loop->watchdog);
     }
     while (loop_should_restart(loop) && replica_has_work(loop->replica)) {
-        run_one_wakeup(loop); /* complete the tree that the next loop reuses */
+        /* Finish the pending work, so that the restarted loop can reuse the
+         * data tree. */
+        run_one_wakeup(loop);
     }
     watchdog_stop(loop->watchdog);
     if (loop_should_restart(loop)) {
@@ -529,7 +531,7 @@ void loop_adopt_client(struct loop *loop, int fd,
 static void set_serving(struct loop *loop, bool on)
 {
     if (loop->migrate != NULL) {
-        return; /* ZooKeeper still serves the clients */
+        return; /* During a migration, ZooKeeper still serves the clients. */
     }
     if (on) {
         net_client_serve(loop->clients);

@@ -67,7 +67,9 @@ struct loop {
     struct service_status service_status;
     struct watchdog *watchdog; /* exists only during loop_run() */
     struct shutdown_state shutdown;
-    bool joins; /* the data gets cluster_id as its new id when the loop stops */
+    /* If true, cluster_id is written to disk as the new cluster id when the
+     * loop stops. */
+    bool joins;
     struct restart_state *restart_state;
     uint8_t cluster_id[PEER_CLUSTER_ID_SIZE];
     int failure;          /* 0, or an ERR_* value that has been logged */

@@ -29,7 +29,9 @@ struct members_write_job {
     char *my_id_file;
     char *kept_file; /* path of CONFIG_MEMBERS_FILE in the data directory */
     struct server_line own;
-    bool all;           /* this server's peer ports listened on all addresses */
+    /* true if this server's peer ports listened on all addresses before the
+     * change */
+    bool all;
     struct buf members; /* the contents of the dynamic file */
     uint64_t zxid;
 };

@@ -61,7 +61,8 @@ struct loop_view {
     /* The number of these elections that ended in the same epoch (rejoins) and
      * in a new epoch (leader_changes). */
     uint64_t rejoins, leader_changes;
-    /* steps that used over 20 ms of CPU time, all logged */
+    /* number of event loop steps that were logged for using over 20 ms of CPU
+     * time */
     uint64_t slow_steps;
     uint64_t audit_lost; /* audit records that could not be written */
     /* How long the server has been without a leader while some voter is

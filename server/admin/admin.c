@@ -88,8 +88,9 @@ bool admin_job_is_dump(const struct admin_job *job)
     return job->command != NULL && (job->command->flags & ADMIN_DUMP) != 0;
 }
 
-/* Ends a job's dump, and delays the next dump for as long as this one blocked
- * requests. No delay is needed if it blocked them for only one slice. */
+/* Marks the job's dump as finished. To let client requests catch up, delays the
+ * next dump for as long as this dump blocked them, unless it blocked them for
+ * only one time slice. */
 static void end_dump(struct admin_job *job)
 {
     struct admin_state *state = loop_admin_state(job->loop);

@@ -10,9 +10,9 @@
 struct loop;
 struct admin_job;
 
-/* Histogram snapshots from which recent percentiles are computed. They cover
- * the last one to two minutes, or the whole interval if the metrics were not
- * requested for longer than that. */
+/* Snapshots of a latency histogram, from which recent percentiles are computed.
+ * "Recent" means the last one to two minutes, or longer if nobody has requested
+ * the metrics in that time. */
 struct admin_times {
     struct histogram older, newer, recent;
 };
@@ -25,7 +25,8 @@ enum admin_times_kind {
 };
 
 struct admin_state {
-    /* the stmk trace mask, XORed with its default */
+    /* The trace mask that the stmk command sets. It is stored XORed with the
+     * default mask, so that 0 means the default. */
     uint64_t trace_mask_flipped;
     const struct admin_job *dump; /* the dump in progress, or NULL */
     /* No dump may start before this time, so that client requests can catch

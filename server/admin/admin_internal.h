@@ -15,18 +15,22 @@ enum admin_flag {
     ADMIN_ALWAYS = 1,
     /* The HTTP command works even while the server is not serving clients. */
     ADMIN_JSON_ALWAYS = 2,
-    /* The command needs the replica to stay unchanged across slices. */
+    /* The command is a dump: a long listing that needs the replica to stay
+     * unchanged while it is produced over several time slices. */
     ADMIN_DUMP = 4,
     ADMIN_POST = 8,        /* makes major changes, so POST is required */
     ADMIN_AUTHORISED = 16, /* restricted to administrators */
     /* Makes minor changes, so GET is also accepted, as in ZooKeeper. */
     ADMIN_CHANGES = 32,
-    ADMIN_MIGRATES = 64, /* intended for a server with migrateFrom lines */
-    ADMIN_TEXT = 128,    /* the page is plain text instead of JSON */
+    /* The command controls a migration. On a server with migrateFrom lines,
+     * full permissions on "/" suffice to run it, unless administrators are
+     * configured. */
+    ADMIN_MIGRATES = 64,
+    ADMIN_TEXT = 128, /* the page is plain text instead of JSON */
 };
 
-/* Runs one slice of a command and appends its output to out. Returns true when
- * the command is complete. */
+/* Runs a command for one time slice (about 1 ms) and appends its output to out.
+ * Returns true when the command is complete. */
 typedef bool admin_fn(struct admin_job *job, struct buf *out);
 
 /* A command that is available as a four-letter command, under /commands over
@@ -94,7 +98,8 @@ struct admin_job {
     const struct admin_request *request; /* NULL for a four-letter command */
     struct json json; /* writes to the output buffer if as_json is set */
     char error[256];  /* error message, or "" if there is none */
-    /* The trace mask to set, or the number of connections shed so far. */
+    /* A command-specific value: the new trace mask for stmk, or the number of
+     * connections that shed_connections has closed so far. */
     uint64_t argument;
     int64_t slice_end_us;
     unsigned items; /* items processed in this slice */
@@ -110,7 +115,8 @@ struct admin_job {
     const void *iterator;
     /* The remaining fields are used only by dumps. */
     int64_t held_since_ms, held_ms;
-    bool has_copied; /* the job no longer needs the replica */
+    /* the job has copied its data and no longer needs the replica */
+    bool has_copied;
     struct buf copy; /* the copied watches (see watches.c) */
     size_t copy_max; /* the size limit of copy */
     size_t copy_at;  /* offset in copy of the next watch to print */
@@ -126,8 +132,9 @@ struct admin_job {
  * the job. */
 void admin_freeze_replica(struct admin_job *job);
 void admin_unfreeze_replica(struct admin_job *job);
-/* Counts one item, and returns true if the slice has used up its time. The
- * command should then return false to continue in the next slice. */
+/* Counts one processed item, and returns true if the job has used up its
+ * current time slice. The command should then return false, so that it
+ * continues in the next slice. */
 bool admin_slice_expired(struct admin_job *job);
 /* Appends the version string, such as "3.10.0-corral-0.2.0, built on 2026-11-21
  * 09:46 UTC". */
@@ -175,7 +182,7 @@ admin_fn admin_livez, admin_readyz, admin_health; /* health.c */
 admin_fn admin_scrape;                            /* scrape.c */
 admin_fn admin_version_page;                      /* version.c */
 
-/* dump.c */
+/* Frees the table's buckets and rows. Defined in dump.c. */
 void admin_table_finish(struct admin_table *table);
 
 #endif

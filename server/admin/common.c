@@ -7,8 +7,8 @@
 #include "server/admin/admin_internal.h"
 #include "server/config/config.h"
 
-/* The clock is read only once per this many items, because reading it costs as
- * much as processing one or two items. */
+/* admin_slice_expired() reads the clock only once per this many items, because
+ * reading the clock costs as much as processing one or two items. */
 #define ITEMS_PER_CLOCK_CHECK 16
 
 void admin_freeze_replica(struct admin_job *job)

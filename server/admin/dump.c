@@ -10,9 +10,11 @@
 #include "server/config/config.h"
 
 #define ADDRESS_SIZE 80
-/* Minimum width of an expiry bucket, which limits the number of buckets. */
+/* The dump groups sessions into buckets by expiry time. Each bucket spans at
+ * least this long, which limits the number of buckets. */
 #define BUCKET_MS_MIN 1000
-/* ZooKeeper checks for idle connections this often. */
+/* The time span of a bucket of connections in the dump. It equals the interval
+ * at which ZooKeeper checks for idle connections. */
 #define CONNS_BUCKET_MS 10000
 #define PATH_CHUNK 4096
 

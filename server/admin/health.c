@@ -19,9 +19,10 @@ struct health_check {
     char problem[WAITING_SIZE]; /* "" if the check passed */
 };
 
-/* Returns true if the server counts as ready because it has waited long enough
- * for voters that have not started. Kubernetes starts the second pod only after
- * the first is ready. */
+/* Returns true if some voters have been missing for so long that this server
+ * should report readiness without a quorum. Otherwise an ensemble could not
+ * start on Kubernetes, which starts the second pod only after the first is
+ * ready. */
 static bool waits_for_voters(const struct loop_view *view)
 {
     return view->config->ready_without_voters_ms != 0 &&

@@ -25,7 +25,9 @@ struct series {
     const char *name;    /* the name in mntr, without "zk_" */
     const char *scraped; /* the Prometheus name, or NULL if it equals name */
     enum series_type type;
-    double unit; /* scale factor for Prometheus; 0 means no scaling */
+    /* factor that converts the value to the Prometheus unit; 0 means no
+     * scaling */
+    double unit;
     const char *help;
 };
 /* A request counter. As in ZooKeeper, one counter covers all variants of an
@@ -38,8 +40,9 @@ struct op_series {
 /* The request counters, terminated by an entry whose name is NULL. */
 extern const struct op_series op_series[];
 
-/* Returns the Prometheus series for a metric, or NULL if it is not exported.
- * Series are printed in the order of their addresses. */
+/* Returns the Prometheus series for a metric, or NULL if the metric is not
+ * exported. The result points into a table whose order is also the output
+ * order. */
 const struct series *series_find(const char *name);
 
 struct metrics_sample {
@@ -78,7 +81,7 @@ void metric_labelled(struct metrics *to, const char *name, const char *labels,
 void metric_summary(struct metrics *to, const char *name,
                     const struct inspect_summary *summary);
 /* A latency distribution for metric_times(), which writes its totals and recent
- * percentiles. One histogram unit is parse_unit_ms milliseconds. */
+ * percentiles. One histogram unit is unit_ms milliseconds. */
 struct metric_times {
     const struct histogram *all, *recent;
     double unit_ms;

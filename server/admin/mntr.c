@@ -98,8 +98,8 @@ static void add_server_metrics(struct admin_job *job,
     metric(to, "stale_sessions_expired", server->sessions_expired);
 }
 
-/* Zabbix's template for ZooKeeper reads these metrics from every server, also
- * from a standalone one. */
+/* Writes the traffic metrics. They are written even on a standalone server,
+ * because Zabbix's template for ZooKeeper expects them from every server. */
 static void add_traffic_metrics(const struct inspect_server *server,
                                 struct metrics *to)
 {
@@ -107,7 +107,8 @@ static void add_traffic_metrics(const struct inspect_server *server,
     metric(to, "connection_drop_count", server->traffic.connections_dropped);
     metric(to, "connection_revalidate_count", server->traffic.resumes);
     metric(to, "revalidate_count", server->traffic.learner_resumes);
-    if (server->standalone) { /* mntr_peers() covers an ensemble. */
+    /* In an ensemble, mntr_peers() writes these metrics. */
+    if (server->standalone) {
         metric(to, "looking_count", 0);
         metric(to, "commit_count", server->zab.commits);
         metric(to, "diff_count", 0);

@@ -18,7 +18,7 @@ void mntr_peers(const struct admin_job *job,
 void mntr_learners(const struct inspect_server *server, struct metrics *to);
 void mntr_quotas(const struct admin_job *job, struct metrics *to);
 
-/* history.c */
+/* Writes the history's metrics. Defined in history.c. */
 void mntr_history(const struct history_status *history, struct metrics *to);
 /* Prints the history lines of the hlth command. */
 void health_history(const struct history_status *history, struct buf *out);

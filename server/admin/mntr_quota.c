@@ -6,8 +6,8 @@
 #include "base/parse.h"
 #include "server/admin/mntr.h"
 
-/* The sums are computed in a single slice, so they are omitted if there are
- * more quotas than this. */
+/* The quota metrics are omitted if there are more quotas than this, because
+ * they are computed in one pass that blocks the event loop. */
 #define QUOTAS_MAX 1000
 
 struct quota_sums {

@@ -235,8 +235,9 @@ static bool show_conns(struct admin_job *job, bool sessions, struct buf *out)
     return true;
 }
 
-/* Adds the "connections" array, which includes TLS connections, and an empty
- * "secure_connections" array, in which ZooKeeper lists those. */
+/* Adds the JSON array "connections", which lists all connections. ZooKeeper
+ * lists TLS connections separately in "secure_connections", so that array is
+ * added too, but is always empty. */
 static bool add_conns(struct admin_job *job, bool sessions, struct buf *out)
 {
     if (job->phase == 0) {

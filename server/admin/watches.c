@@ -204,8 +204,8 @@ static bool list_watches(struct admin_job *job, bool by_path, struct buf *out)
         }
         job->phase = 1;
         job->has_copied = true;
-        /* End the slice here, so that an HTTP job can be printed on another
-         * thread. */
+        /* Return before printing anything, so that an HTTP job can be handed to
+         * another thread, which then prints the copied watches. */
         return false;
     }
     if (job->phase == 1) {

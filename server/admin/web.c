@@ -33,9 +33,10 @@ struct admin_web {
     struct web_listener main, metrics;
     struct mailbox inbox; /* new requests (struct web_request) for the loop */
     struct event *wake;   /* fires when the inbox has requests */
-    /* Only the loop thread uses the two lists. */
+    /* Only the loop thread uses `jobs` and `dumps`. */
     struct list jobs, dumps; /* runnable jobs, and dumps waiting to start */
-    /* A dump's output is still in memory, so no other dump may start. */
+    /* True while the output of a dump is still waiting to be sent. No other
+     * dump may start until then. */
     atomic_bool dump_unsent;
 };
 
@@ -44,17 +45,18 @@ struct web_request {
     struct http_request *request;
     struct list link;     /* in the inbox, the job list or the dump list */
     struct list requests; /* in the listener's list of requests */
-    struct admin_request wanted; /* points into request */
-    const char *type;            /* content type of the response */
-    atomic_bool gone;            /* the client has disconnected */
-    struct admin_job *job;       /* owned by the loop thread */
+    /* the parsed admin request, whose strings point into the HTTP request */
+    struct admin_request wanted;
+    const char *type;      /* content type of the response */
+    atomic_bool gone;      /* the client has disconnected */
+    struct admin_job *job; /* owned by the loop thread */
     bool dumps; /* the job is a dump; set before the first piece is posted */
 
     /* Only the listener thread uses the remaining fields. */
     /* the detached job, or NULL while the loop runs it */
     struct admin_job *rest;
     struct buf unsent;
-    size_t sent; /* bytes of unsent already written */
+    size_t sent; /* number of bytes in `unsent` that have been written */
     bool begun, complete;
 };
 
@@ -103,8 +105,8 @@ static void send_pending_output(void *arg)
         http_method(req->request) == HTTP_HEAD) {
         discard_output(req);
     }
-    /* Produce one slice of output. This function is called again once that has
-     * been sent. */
+    /* Run the detached job until it has produced some output. This function is
+     * called again once that output has been sent. */
     while (req->rest != NULL && req->unsent.len == 0 && !req->complete) {
         req->complete = admin_step_detached(req->rest, &req->unsent);
     }

@@ -11,7 +11,7 @@
 #include "server/clients/clients_internal.h"
 #include "server/config/config.h"
 
-#define ACCEPTS_MAX 64 /* per wake-up */
+#define ACCEPTS_MAX 64 /* maximum connections accepted per wake-up */
 #define ACCEPT_PAUSE_MS 100
 
 static void set_accepting(struct net_client *net, bool on)
@@ -166,7 +166,8 @@ int net_accept_open(struct net_client *net)
     CHECK(event_assign(&net->pause, net->base, -1, 0, on_accept_pause_expired,
                        net) == 0);
     if (config->follows_sources) {
-        /* During a migration, ZooKeeper may still be using the port. */
+        /* Do not open the client ports during a migration, because ZooKeeper
+         * may still be using them. */
         return 0;
     }
     if (config->client_port_given || config->secure_port == 0) {

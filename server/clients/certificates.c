@@ -59,9 +59,9 @@ static void run_daily_check(struct net_certificates *certificates)
     }
 }
 
-/* Starts a reload if one was requested or the files have changed. Changed files
- * are read only after two consecutive checks find the same stamp, because they
- * may still be being written. */
+/* Starts a certificate reload if one was requested or the files have changed.
+ * Changed files may still be being written, so they are read only after two
+ * consecutive checks find the same file metadata. */
 static void check_files(struct net_client *net)
 {
     struct net_certificates *certificates = &net->certificates;

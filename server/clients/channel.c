@@ -8,9 +8,11 @@
 #include "base/mem.h"
 
 #define BLOCK_CHUNK ((size_t)64 * 1024)
-/* Maximum length of a free list. Each block may hold about 300 kB. */
+/* The maximum number of unused message blocks kept for reuse. Each block may
+ * hold about 300 kB. */
 #define BLOCKS_KEPT 8
-/* A returned batch keeps its message array only up to this capacity. */
+/* When a batch is recycled, its message array is freed if it has space for more
+ * messages than this. */
 #define MESSAGES_KEPT 4096
 
 void channel_init(struct channel *channel, int sender_fd, int receiver_fd,

@@ -32,8 +32,8 @@ enum message_type {
     SOCKET_SEND,   /* send the packet or text in bytes */
     SOCKET_PAUSE,  /* stop reading */
     SOCKET_RESUME, /* resume reading */
-    /* After the next write, reply with CONN_OUTPUT_FULL or
-     * CONN_OUTPUT_DRAINED. */
+    /* Asks the socket to report the state of its output after the next write,
+     * with CONN_OUTPUT_FULL or CONN_OUTPUT_DRAINED. */
     SOCKET_REPORT,
     SOCKET_FINISH, /* close after sending all output; `why` is the reason */
     SOCKET_BREAK,  /* close immediately; `why` is the reason */
@@ -44,7 +44,9 @@ enum message_type {
     CONN_OPENED,
     CONN_FRAMES, /* bytes holds complete length-prefixed frames */
     CONN_WORD,   /* bytes holds a four-letter command and any data after it */
-    CONN_OUTPUT_SENT,    /* triggers REPLICA_CLIENT_DRAINED */
+    /* Output has been sent. The replica is notified with
+     * REPLICA_CLIENT_DRAINED. */
+    CONN_OUTPUT_SENT,
     CONN_OUTPUT_FULL,    /* too much unsent output: stop processing frames */
     CONN_OUTPUT_DRAINED, /* output has drained: resume processing frames */
     /* The client memory limit is exceeded. This message does not refer to a
@@ -75,8 +77,8 @@ struct message_block {
     unsigned batches; /* number of unreturned batches that use this block */
 };
 
-/* The minimum size charged for a batch, which accounts for the memory of its
- * message block. */
+/* Each batch counts as at least this many bytes toward the channel's in-flight
+ * limit, to account for the memory of its message block. */
 #define BATCH_SIZE_MIN ((size_t)16 * 1024)
 
 struct batch {

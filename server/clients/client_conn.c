@@ -23,7 +23,8 @@ static uint32_t allocate_slot(struct net_client *net)
     if (net->slots.free_count > 0) {
         return net->slots.free[--net->slots.free_count];
     }
-    /* There are more slots than file descriptors. */
+    /* This cannot fail, because each connection needs a file descriptor and
+     * there are more slots than descriptors. */
     CHECK(net->slots.used < NET_SLOTS_MAX);
     net->slots.conns = mem_grow(net->slots.conns, &net->slots.capacity,
                                 net->slots.used + 1, sizeof(void *));
@@ -157,8 +158,9 @@ void net_client_send(struct net_client *net, uint64_t conn_id,
     if (conn->io_thread->thread == NULL || conn->output_full) {
         return;
     }
-    /* Count the output here as well, because the client thread may be slow to
-     * notice that too much is queued. */
+    /* Track the amount of queued output on the loop thread too, because the
+     * thread that owns the socket may be slow to notice that too much is
+     * queued. */
     conn->unreported_output += frame.len;
     if (conn->unreported_output >= net->config->output_mark) {
         conn->output_full = true;
@@ -197,8 +199,8 @@ void net_client_pause(struct net_client *net, uint64_t conn_id, bool pause)
 
 /* ---- Incoming frames ---- */
 
-/* Appends bytes to the connection's input buffer, and charges the memory to the
- * clients' total. */
+/* Appends bytes to the connection's input buffer, and adds the buffer's growth
+ * to the total memory usage of all clients. */
 static void buffer_input(struct net_client *net, struct client_conn *conn,
                          struct slice bytes)
 {
@@ -298,8 +300,9 @@ static void deliver_buffered_frames(struct net_client *net,
     update_input_flow(net, conn);
 }
 
-/* Serves each waiting connection once, using at most half of the wake-up's
- * budget. The other half is reserved for readable sockets. */
+/* Processes the buffered frames of each waiting connection once. Uses at most
+ * half of the work budget of this event loop wake-up, so that the other half
+ * remains for readable sockets. */
 void client_conns_work(struct net_client *net)
 {
     struct list turn;
@@ -374,7 +377,8 @@ static void open_conn(struct net_client *net, struct client_conn *conn,
     }
     memcpy(input.opened.random, net->random.bytes + net->random.used,
            sizeof(input.opened.random));
-    /* Erase the bytes, because they become a session password. */
+    /* Erase our copy of these random bytes, because they become a session
+     * password. */
     memset(net->random.bytes + net->random.used, 0,
            sizeof(input.opened.random));
     net->random.used += sizeof(input.opened.random);

@@ -20,7 +20,8 @@
  * connection. */
 #define CLOSING_MS 60000
 #define SWEEP_MS 100
-/* The server is considered full for this long after it refuses a connection. */
+/* After refusing a connection because of the connection limit, the server is
+ * considered full for this long, and uses a shorter handshake timeout. */
 #define FULL_MS 2000
 #define SHORT_TIMEOUT_MS 1000 /* handshake timeout while the server is full */
 /* Maximum number of sockets closed per sweep, to keep each step short. */
@@ -55,7 +56,8 @@ static void expire_handshakes(struct client_sockets *sockets, int64_t now_ms)
         if (timeout_ms == 0 || now_ms - sock->since_ms < timeout_ms) {
             return;
         }
-        /* The server is causing the delay, so restart the timeout. */
+        /* A blocked socket is waiting for the server rather than for the
+         * client, so restart its handshake timeout. */
         if (!list_empty(&sock->blocked)) {
             sock->since_ms = now_ms;
             list_remove(&sock->timed);
@@ -366,7 +368,8 @@ static void handle_message(struct client_socket *sock,
             client_socket_queue(sock, message->bytes);
             break;
         case SOCKET_PAUSE:
-            /* client_socket_read() will disable the read event. */
+            /* Only set the flag here. The next client_socket_read() disables
+             * the read event. */
             sock->held = true;
             break;
         case SOCKET_RESUME:

@@ -42,8 +42,8 @@ struct net_total {
     atomic_size_t held;   /* memory held for clients (see memory.c) */
     atomic_size_t unsent; /* output that has not been sent yet */
     size_t held_max;
-    /* While unsent exceeds this limit, connections with unsent output are not
-     * read and no new dump is started. */
+    /* While `unsent` exceeds this limit, the server does not read from
+     * connections that have unsent output, and starts no new admin dump. */
     size_t unsent_max;
     /* Time at which the connection limit last caused a client to be refused, or
      * 0 if it never has. */
@@ -101,8 +101,9 @@ enum client_socket_protocol {
 struct client_socket {
     struct event event;
     struct client_sockets *sockets;
-    /* The loop's half of the connection. It only addresses messages and is
-     * never dereferenced here. */
+    /* The corresponding connection object on the loop thread. The pointer is
+     * only used to address messages, and is never dereferenced by the socket
+     * code. */
     struct client_conn *conn;
     struct net_from from;        /* valid until CONN_CLOSED is sent */
     struct tls_context *context; /* used only until the TLS handshake starts */
@@ -144,15 +145,17 @@ struct client_socket {
 };
 
 struct client_sockets {
-    /* A client thread holds this mutex while it is awake. While the thread
-     * sleeps, the loop may lock it to use the sockets, but not their events. */
+    /* A client thread holds this mutex while it is awake. While that thread
+     * sleeps, the loop thread may lock the mutex and use the sockets directly,
+     * but must not touch their libevent events. */
     pthread_mutex_t awake;
     bool is_awake;
     struct event_base *base;
     const struct config *config;
     struct net_total *total;
-    /* These fields are set only on the loop thread. The callback delivers a
-     * message directly to a connection. */
+    /* `loop`, `deliver` and `arg` are set only for the sockets that the loop
+     * thread serves itself. `deliver` passes a message directly to a
+     * connection. */
     struct loop *loop;
     void (*deliver)(void *arg, const struct message *message);
     void *arg;
@@ -164,11 +167,12 @@ struct client_sockets {
     struct list silent; /* sockets awaiting their first frame, oldest first */
     struct list stuck;  /* sockets that have unsent output or are closing */
     struct list dirty;  /* sockets to write at the end of this wake-up */
-    /* Sockets that the last flush had no time to write. Their items have been
-     * copied into chunks. */
+    /* Sockets that the last flush had no time to write. Their queued frames
+     * have been copied into their output buffers. */
     struct list late;
-    /* Readable sockets that wait for the loop to catch up. On the loop thread,
-     * a socket is listed only if no further event would fire for it. */
+    /* Readable sockets that are not read until the event loop has caught up
+     * with earlier input. A socket of the loop thread itself is listed only if
+     * no further read event would fire for it. */
     struct list blocked;
     struct list ended; /* closed sockets to free at the end of this wake-up */
     /* Readable sockets whose TLS handshake is in progress (handshaking) or has
@@ -233,7 +237,8 @@ void client_socket_refuse(struct client_socket *sock, const char *why);
  * which cancels the handshake timeout. */
 void client_socket_mark_established(struct client_socket *sock);
 
-/* Adjusts the memory usage that is charged to this client. */
+/* These functions increase and decrease the recorded memory usage of this
+ * client, which counts toward the client memory limit. */
 void client_socket_add_memory(struct client_socket *sock, size_t size);
 void client_socket_sub_memory(struct client_socket *sock, size_t size);
 

@@ -43,8 +43,9 @@ void net_client_reload(struct net_client *net);
  * nothing if the connection does not exist. */
 void net_client_send(struct net_client *net, uint64_t conn_id,
                      struct slice frame);
-/* Stops passing a connection's frames and events to the replica, which has
- * closed it. net_client_drop() must follow in the same wake-up. */
+/* Stops passing a connection's frames and events to the replica, because the
+ * replica has closed that connection. The caller must call net_client_drop() in
+ * the same wake-up of the event loop. */
 void net_client_stop(struct net_client *net, uint64_t conn_id);
 /* Closes a connection after all its output is sent. why is a static string for
  * the log. */

@@ -35,9 +35,9 @@ struct client_conn {
     /* Memory that the connection held when it was closed because of the memory
      * limit. */
     size_t closing_bytes;
-    size_t unreported_output; /* bytes sent since the socket last reported its
-                                 output */
-    bool internal : 1;        /* created by net_client_adopt() */
+    /* output bytes queued since the socket last reported how much is unsent */
+    size_t unreported_output;
+    bool internal : 1; /* created by net_client_adopt() */
     bool opened : 1;
     bool paused : 1;
     /* The socket has too much unsent output, or a reply to SOCKET_REPORT is
@@ -79,8 +79,8 @@ struct net_certificates {
      * changes. */
     struct tls_id_rule *ids;
     struct event check_timer;
-    /* Stamps of the certificate files at the last reload (used) and at the last
-     * check (seen). */
+    /* Hashes of the certificate files' metadata at the last reload (used) and
+     * at the last check (seen), for detecting changed files. */
     uint64_t used, seen;
     struct certificate_load *reading; /* reload in progress, or NULL */
     bool
@@ -212,8 +212,8 @@ void io_threads_close(struct net_client *net);
  * true, chooses among the TLS handshake threads. */
 struct io_thread *io_thread_choose(struct net_client *net,
                                    bool handshakes_only);
-/* Handles messages from the sockets until the current wake-up has used its
- * budget. */
+/* Handles the messages that have arrived from the sockets, until the event loop
+ * has used up the work budget of its current wake-up. */
 void io_threads_work(struct net_client *net);
 bool io_threads_have_work(const struct net_client *net);
 /* Sends the connections' pending messages to their sockets. *bytes is the arena

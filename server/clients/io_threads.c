@@ -117,8 +117,8 @@ static void *io_thread_main(void *arg)
                        EV_READ | EV_PERSIST, on_woken, thread) == 0);
     CHECK(event_add(&thread->woken, NULL) == 0);
     while (!stopping) {
-        /* Read the flag first, so that a final iteration writes everything that
-         * was sent before the stop request. */
+        /* Read the stop flag before running the iteration, so that the last
+         * iteration writes everything that was sent before the stop request. */
         stopping = atomic_load(&thread->stopping);
         CHECK(event_base_loop(sockets->base,
                               EVLOOP_ONCE |
@@ -338,8 +338,9 @@ bool io_threads_have_work(const struct net_client *net)
            channel_is_filling(&net->io_threads[0]->up);
 }
 
-/* Writes a single pending reply from the loop thread if the client thread is
- * asleep, because waking that thread takes longer than the write. */
+/* If exactly one reply is pending for a sleeping client thread, writes that
+ * reply directly from the loop thread, because waking the client thread would
+ * take longer than the write. */
 static void send_directly(struct io_thread *io_thread)
 {
     struct message *message = channel_sole_message(&io_thread->down);
@@ -391,7 +392,8 @@ void io_threads_stop(struct net_client *net)
     for (size_t i = 1; i < net->io_threads_count; i++) {
         struct io_thread *io_thread = net->io_threads[i];
 
-        /* No block is needed, because the payloads outlive the thread. */
+        /* Send the remaining messages. They need no message block to keep their
+         * payloads alive, because the payloads outlive the thread. */
         channel_send(&io_thread->down, NULL);
         atomic_store(&io_thread->thread->stopping, true);
         channel_wake(io_thread->thread->fd);

@@ -12,17 +12,18 @@
 #define MEMORY_DIVISOR 4
 /* Upper bound for the limit on the total unsent output. */
 #define UNSENT_MAX ((size_t)256 * 1024 * 1024)
-/* Connections are closed until usage is 1/ROOM_SHARE below the limit, so that
- * the next request does not exceed it again immediately. */
+/* When the memory limit is exceeded, connections are closed until usage is
+ * 1/HEADROOM_DIVISOR below the limit, so that the next request does not exceed
+ * it again immediately. */
 #define HEADROOM_DIVISOR 16
 /* Connections are grouped into size classes, four per power of two, so that a
  * single pass finds the largest ones. */
 #define CLASSES (64 * 4)
 /* Maximum number of connections closed per call, to keep each step short. */
 #define CLOSES_MAX 500
-/* A connection that was active within the last ACTIVE_MS is ranked by only
- * 1/MOVING_SHARE of its memory, because a large request or reply in transit is
- * normal. */
+/* When choosing connections to close, count only 1/ACTIVE_DIVISOR of the memory
+ * of a connection that was active within the last ACTIVE_MS, because a large
+ * request or reply in transit is normal. */
 #define ACTIVE_MS 1000
 #define ACTIVE_DIVISOR 16
 

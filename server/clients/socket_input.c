@@ -16,8 +16,9 @@
 /* Size of a frame's length, xid and type fields, which the replica needs in
  * order to reject a request. */
 #define HEAD_SIZE 12
-/* The largest possible jute.maxbuffer. A longer frame cannot be a real request,
- * so it is not skipped. */
+/* A frame that exceeds the configured limit is skipped only up to this size,
+ * which is the largest possible jute.maxbuffer. A longer frame cannot be a real
+ * request. */
 #define SKIPPED_MAX (64U * 1024 * 1024)
 
 /* Appends bytes to the socket's input buffer. The buffer grows only with the

@@ -14,8 +14,9 @@
  * microseconds. */
 #define HANDSHAKE_US 1000
 #define TLS_HANDSHAKE 0x16 /* the first byte that a TLS client sends */
-/* Allow this many times the configured number of handshakes, because most
- * unfinished handshakes are waiting for the client and use no CPU. */
+/* The number of unfinished TLS handshakes may be this many times the configured
+ * handshake limit, because most of them are waiting for the client and use no
+ * CPU. */
 #define UNFINISHED_FACTOR 10
 /* Maximum length of a client's identity, which is included in every request
  * forwarded to another server. */

@@ -15,7 +15,8 @@
 #define CLOCK_CHECK_WRITES 32 /* number of writes between clock checks */
 #define FLUSH_US 5000         /* approximate time limit for one flush */
 #define GATHER_MAX 4096       /* smaller frames are joined by copying */
-/* Larger packets are always written by the socket's own thread. */
+/* The largest packet that the loop thread may write directly to a socket of
+ * another thread. Larger packets are written by the socket's own thread. */
 #define SEND_NOW_MAX 4096
 #define CHUNK_MIN 256
 #define CHUNK_MAX ((size_t)256 * 1024)
@@ -271,8 +272,8 @@ size_t client_socket_send_now(struct client_socket *sock, struct slice packet)
     return (size_t)sent;
 }
 
-/* Copies the socket's remaining items into its output buffer, skipping offset
- * bytes of the first item. */
+/* Copies the frames that are still queued for the socket into its output
+ * buffer, skipping the first `offset` bytes of the first frame. */
 static void buffer_items(struct client_socket *sock, size_t offset)
 {
     while (sock->output.first_item != 0) {
@@ -285,8 +286,8 @@ static void buffer_items(struct client_socket *sock, size_t offset)
     }
 }
 
-/* The items for one writev() call. Small items are copied together, so that the
- * kernel has fewer pieces to handle. */
+/* The queued frames that are written by one writev() call. Small frames are
+ * copied into one buffer, so that the kernel has fewer pieces to handle. */
 struct gather {
     struct iovec iovs[IOVS_MAX];
     int count;
@@ -329,8 +330,9 @@ static void gather_items(const struct client_socket *sock, struct gather *g)
     }
 }
 
-/* Removes the sent bytes from the socket's items. If an item was not sent
- * completely, buffers it and all later items. */
+/* Removes `sent` bytes from the socket's queued frames. If a frame was not sent
+ * completely, copies its remainder and all later frames into the output
+ * buffer. */
 static void drop_items(struct client_socket *sock, size_t sent)
 {
     while (sock->output.first_item != 0) {

@@ -150,7 +150,7 @@ void config_finish(struct config *config)
             char **text = (void *)((char *)config + keys[i].offset);
 
             mem_free(*text);
-            *text = NULL; /* two keys may share a field */
+            *text = NULL; /* avoids a double free if two keys share a field */
         }
     }
     server_lines_free(config->servers, config->servers_count);
@@ -548,7 +548,8 @@ void config_print(const struct config *config, struct buf *out)
     for (size_t i = 0; i < count; i++) {
         if (!config->client_port_given &&
             strcmp(keys[i].name, "clientPort") == 0) {
-            /* Printing 0 would mean "any free port". */
+            /* Print a comment instead of clientPort=0, which would mean "any
+             * free port". */
             buf_append_text(out, "# clientPort is not set\n");
         } else {
             config_value_print(config, &keys[i], out);

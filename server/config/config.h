@@ -67,13 +67,14 @@ struct config {
     bool peer_port_unified;
     /* if false, listen only on the host in this server's line */
     bool quorum_listen_on_all;
-    /* This server's line had a wildcard host before the membership changed. */
+    /* True if this server's own server.N line had a wildcard host, such as
+     * 0.0.0.0, before a membership change replaced the line. */
     bool own_was_any;
     struct config_tls client_tls, peer_tls;
     struct config_tls_ids client_ids;
-    /* concurrent handshakes per thread; 0 means no limit */
+    /* maximum concurrent TLS handshakes per thread; 0 means no limit */
     uint32_t tls_handshakes_max;
-    /* if 0, the event loop handles the client sockets */
+    /* number of threads for client sockets; if 0, the event loop serves them */
     uint32_t client_threads;
     char *x509_super; /* X509AuthenticationProvider.superUser, or NULL */
     int32_t tick_ms;
@@ -82,9 +83,11 @@ struct config {
     int32_t leader_heartbeat_ms, leader_timeout_ms;
     uint32_t election_bind_retries; /* total bind attempts; 0 retries forever */
     uint32_t peer_version_max;      /* peerProtocolVersion */
-    /* epochCounterMax; 0 uses almost the full zxid counter range */
+    /* epochCounterMax, the highest zxid counter within one epoch; 0 uses almost
+     * the full range */
     uint32_t counter_max;
-    /* listen() backlog; if not positive, 4096, capped by net.core.somaxconn */
+    /* The listen() backlog. If it is not positive, 4096 is used. The kernel
+     * limits it to net.core.somaxconn. */
     int32_t listen_backlog;
     uint32_t conns_per_address_max, conns_max; /* 0 means no limit */
     uint32_t handshake_timeout_ms;             /* nio.sessionlessCnxnTimeout */
@@ -93,7 +96,7 @@ struct config {
     uint32_t outstanding_max;                  /* globalOutstandingLimit */
     uint32_t sync_warning_ms;                  /* fsync.warningthresholdms */
     uint32_t reads_held_max, ephemerals_max;
-    /* limits per parent znode; 0 means no limit */
+    /* limits on the children of one znode; 0 means no limit */
     uint32_t children_max, children_bytes_max;
     /* A connection is not read while it has more unsent bytes than this. */
     uint32_t output_mark;
@@ -159,7 +162,8 @@ struct config {
     bool standalone_enabled, observer_wanted;
     bool reconfig; /* reconfigEnabled */
     bool joins;    /* joinEnsemble: never start a new ensemble when empty */
-    /* if 0, /readyz always requires a quorum */
+    /* How long voters may be missing before /readyz succeeds without a quorum.
+     * If 0, /readyz always requires a quorum. */
     uint32_t ready_without_voters_ms;
     bool audit_enable;
     char *dynamic_file; /* dynamicConfigFile, or NULL */

@@ -60,9 +60,9 @@ struct config_key {
     size_t offset, width; /* position and size of the field in struct config */
     int64_t min, max, scale; /* allowed range; the field stores value * scale */
     const char *const *choices; /* lowercase and NULL-terminated */
-    /* For NOT_YET, REFUSED and YES_NO keys, the value that has no effect. NULL
-     * stands for "", "no" and "false". For a text key, "" allows an empty
-     * value. */
+    /* For a NOT_YET, REFUSED or YES_NO key, the value that is equivalent to not
+     * setting the key. If NULL, the values "", "no" and "false" are. For a text
+     * key, setting this field to "" allows an empty value. */
     const char *harmless;
     /* For NOT_YET and REFUSED keys, advice on what to use instead. NULL means
      * that the key may be supported later. */

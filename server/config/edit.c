@@ -57,7 +57,8 @@ static bool should_drop_line(struct slice line, const struct server_line *own,
     if (own->client_host != NULL &&
         !config_is_wildcard_address(own->client_host) &&
         line_sets_key(line, "clientPortAddress")) {
-        /* clientPortAddress could conflict with the server line. */
+        /* Drop clientPortAddress, because it could conflict with the client
+         * address in the server line. */
         return true;
     }
     return is_conflicting_client_port(line, own->client_port);

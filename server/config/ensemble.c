@@ -278,8 +278,9 @@ static void check_ensemble_timeouts(struct config_parser *parser)
 {
     const struct config *config = parser->config;
     int64_t least = config->session_timeout_ms_min;
-    /* A standalone server that was grown into an ensemble by a command still
-     * has its old zoo.cfg, so boot.c supplies defaults for the limits. */
+    /* initLimit and syncLimit are not required after a membership change,
+     * because a formerly standalone server still has its old zoo.cfg. boot.c
+     * supplies defaults for them. */
     bool has_grown = members_are_committed(config);
 
     if (config->init_limit == 0 && !has_grown) {
@@ -390,7 +391,9 @@ void config_members_set(struct config *config, struct server_line *lines,
     }
     server_lines_free(config->servers, config->servers_count);
     mem_free(config->votes);
-    config->votes = NULL; /* the membership record now holds them */
+    /* Discard the group.N and weight.N lines, because the membership record now
+     * contains them. */
+    config->votes = NULL;
     config->servers = lines;
     config->servers_count = count;
     config->members_zxid = zxid;

@@ -18,7 +18,8 @@
     {                                   \
         "ssl.quorum." key, (safe), NULL \
     }
-/* Lists a key that is unsafe only if it replaces an unprefixed line. */
+/* Defines a rule for a prefixed key that is unsafe only if it overrides the
+ * same key without the prefix. */
 #define OVERRIDE(key, safe)  \
     {                        \
         (key), (safe), (key) \

@@ -62,8 +62,9 @@ bool config_lines_append(struct config_parser *parser, char **lines,
     return true;
 }
 
-/* Prints each line as a numbered key. The plain superUser key prints nothing,
- * because its values are printed under superUser.X. */
+/* Prints each line of `lines` under a numbered key, such as superUser.1 for the
+ * pattern superUser.X. Prints nothing for the plain key superUser, because its
+ * values are included in the numbered keys. */
 void config_lines_print(const char *family, const char *lines, struct buf *out)
 {
     size_t stem = strlen(family) - 1;

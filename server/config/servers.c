@@ -144,8 +144,8 @@ void config_add_server(struct config_parser *parser,
     }
 }
 
-/* Only collects the lines. members_text_parse() validates them once all servers
- * are known. */
+/* Stores the line without validating it. members_text_parse() validates the
+ * group.N and weight.N lines once all servers are known. */
 void config_add_votes_entry(struct config_parser *parser,
                             const struct config_entry *entry)
 {

@@ -28,8 +28,8 @@ struct config_tls {
      * clients, respectively. */
     bool check_server_name, check_client_name;
     bool check_revoked;
-    /* Keep handshakes cheap, for a thread that has other work (see
-     * io/tls/tls.h). */
+    /* If true, accepts only fast key exchanges, so that handshakes do not delay
+     * the thread's other work (see io/tls/tls.h). */
     bool cheap;
     uint32_t handshake_timeout_ms;
 };

@@ -11,7 +11,8 @@
 #include "proto/frame.h"
 #include "server/config/config_internal.h"
 
-#define SIZE_DIGITS_MAX 23 /* before a unit, including leading zeros */
+/* The maximum number of digits in a size value, including leading zeros. */
+#define SIZE_DIGITS_MAX 23
 
 static bool equals_ignoring_case(const char *a, const char *b)
 {

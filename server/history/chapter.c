@@ -106,8 +106,8 @@ void chapter_end_at_gap(struct chapter *chapter, zxid_t zxid,
 
 /* Returns true if rebuilding the failed index immediately would probably fail
  * too. That is the case if a new index could not be written, or if the index
- * was deleted only recently. An inconsistent transaction does not recur,
- * because the chapter has been ended before it. */
+ * was deleted only recently. A failure caused by an inconsistent transaction
+ * does not count, because the chapter now ends before that transaction. */
 static bool rebuild_would_fail(const struct chapter *chapter, int64_t now_ms)
 {
     if (chapter->is_new &&
@@ -199,8 +199,8 @@ static int index_records(struct chapter *chapter, struct segment_reader *reader,
         if (err != 0) {
             break;
         }
-        /* The next chapter's base comes from a snapshot at a zxid that this log
-         * does not contain, so end the chapter here. */
+        /* The log skips past the zxid of the snapshot on which the next chapter
+         * is based, so end this chapter at the last indexed zxid. */
         if (reader->last > last) {
             chapter->log_end = progress->zxid;
             break;

@@ -6,7 +6,8 @@
 
 #include "server/history/indexer.h"
 
-/* The value of chapter.reach when no end of the chapter's log is known. */
+/* The value of chapter.log_end when the end of the chapter's log is not
+ * known. */
 #define LOG_END_UNKNOWN UINT64_MAX
 
 struct chapter {
@@ -60,8 +61,8 @@ zxid_t chapter_last_zxid(const struct chapter *chapter, zxid_t now);
 /* Returns true if the chapter follows the preceding chapter without a known
  * gap. */
 bool chapter_follows_without_gap(const struct chapter *chapter);
-/* Returns true if the index extended to chapter_last_zxid() when it was last
- * open. */
+/* Returns true if the whole chapter, up to chapter_last_zxid(), had been
+ * indexed when its index was last open. */
 bool chapter_is_indexed(const struct chapter *chapter, zxid_t now);
 
 /* Ends the chapter after zxid, and logs the reason why later changes are

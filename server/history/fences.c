@@ -25,7 +25,7 @@ static bool any_subtree_acl_existed(struct index *index,
     return parent.children.count > 0 && fence_is_parent_acl(acl, count);
 }
 
-/* Returns true if an enforced subtree ACL on sight.path denies access. Does not
+/* Returns true if an enforced subtree ACL on ref.path denies access. Does not
  * check the ancestors of the path. */
 static bool fence_denies_access(struct query_context *query,
                                 struct node_ref ref, enum zk_perm perm)
@@ -69,7 +69,7 @@ static size_t common_ancestor_len(struct slice a, struct slice b)
 }
 
 /* Returns the path length of the outermost subtree ACL that denies access to
- * sight.path, or 0 if there is none. */
+ * ref.path, or 0 if there is none. */
 static size_t find_outermost_denying_fence(struct query_context *query,
                                            struct node_ref ref,
                                            enum zk_perm perm)

@@ -150,7 +150,7 @@ static void set_rejection(struct query_context *query,
 }
 
 /* Handles a redaction request. Each call erases the values from one file, and
- * sets asking->err to ERR_BUSY if the request must be repeated. */
+ * sets query->err to ERR_BUSY if the request must be repeated. */
 static void handle_redaction_request(struct history *history,
                                      struct query_context *query)
 {
@@ -278,7 +278,9 @@ bool history_answer_query(struct history *history,
     encode_reply(&query, packet);
     query_check_indexes(&query);
     if (retention_list_is_stale(&history->sources.retention)) {
-        query.err = ERR_BUSY; /* The store has deleted files meanwhile. */
+        /* Retry, because the store has deleted history files during the
+         * query. */
+        query.err = ERR_BUSY;
     }
     answered = query.err != ERR_BUSY;
     packet->len = query.err != 0 ? len : packet->len;
@@ -312,9 +314,9 @@ bool history_notify_subscribers(struct history *history,
                               arg);
 }
 
-/* Invalidates all indexes instead of relying on checksums. A zeroed page would
- * fail its block's checksum, but a table's Bloom filter is verified only
- * once. */
+/* Marks all indexes as corrupt, because LevelDB's checksums might not detect
+ * the unreadable page once it is replaced with zeros. A data block would fail
+ * its checksum, but a table's Bloom filter is verified only once. */
 bool history_recover_from_sigbus(const char *file)
 {
     const char *name = strrchr(file, '/');

@@ -185,9 +185,9 @@ static bool seeker_is_before_key(struct index *index, size_t prefix_len)
            slice_compare(pair.key, buf_bytes(&index->key)) < 0;
 }
 
-/* Tries the iterator's next key before seeking, because a seek reads one block
- * per LevelDB level, and listing a znode's changes usually needs the next
- * key. */
+/* Tries the iterator's next key before falling back to a seek. A seek reads one
+ * block per LevelDB level, and when a znode's changes are listed, the wanted
+ * key is usually the next one. */
 bool index_seek(struct index *index, size_t prefix_len, struct key_value *pair)
 {
     bool is_next = false;

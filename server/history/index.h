@@ -46,8 +46,8 @@ enum location_kind {
  * not contain padding, and INDEX_FORMAT must be incremented when they
  * change. */
 struct data_location {
-    /* The zxid in a segment's name, or the number of a checkpoint file
-     * (run). */
+    /* Identifies the file: the zxid in a log segment's name, or the number of a
+     * checkpoint file. */
     uint64_t file;
     uint64_t offset;
     uint32_t size, crc;
@@ -245,8 +245,8 @@ struct slice index_find_author(struct index *index, uint64_t session_id,
 /* Records the time of a transaction. Must be called for every transaction,
  * before progress.zxid is advanced to it. */
 void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms);
-/* Returns true if both this zxid and the next one fall into a range that no
- * transaction used, such as the range between two epochs. */
+/* Returns true if neither zxid nor zxid + 1 was assigned to a transaction, as
+ * in the unused range between two epochs. */
 bool index_zxid_was_skipped(struct index *index, zxid_t zxid);
 /* Finds the first transaction that is later than time_ms, and stores the
  * preceding zxid in *zxid. Returns false if there is no later transaction. */

@@ -29,10 +29,12 @@ enum key_kind {
     KEY_JUMP = 'z',
 };
 
-/* The fixed costs of a LevelDB lookup and of a cache lookup. */
+/* The estimated costs of a LevelDB lookup and of a cache lookup, in the units
+ * of index_consume_work_count(). */
 #define WORK_LOOKUP 1024
 #define WORK_CACHED 32
-/* The cache holds about 120,000 znodes with short paths. */
+/* The size limit of the cache, which is enough for about 120,000 znodes with
+ * short paths. */
 #define CACHE_BYTES ((size_t)24 << 20)
 
 /* The cached state of a znode after the last indexed change. */
@@ -66,8 +68,8 @@ struct index_tail {
     struct tail_change *changes;
     size_t count, capacity;
     struct buf paths;
-    /* True if the current forward walk reads from the tail instead of
-     * LevelDB. */
+    /* True if the current forward iteration over the changes reads from this
+     * in-memory copy instead of LevelDB. */
     bool has_walk;
     size_t next;
 };
@@ -75,8 +77,9 @@ void tail_finish(struct index_tail *tail);
 void tail_add(struct index_tail *tail, struct slice path,
               struct change_position position,
               const struct historical_change *change);
-/* Starts a walk after `position`, and sets has_walk if the tail contains all
- * changes from there on. The first call enables the tail. */
+/* Starts iterating over the changes after `position`, and sets has_walk if all
+ * of those changes are in memory. Recent changes are cached only after the
+ * first call. */
 void tail_seek(struct index_tail *tail, struct change_position position,
                zxid_t indexed);
 bool tail_next(struct index_tail *tail, struct found_change *found);
@@ -99,7 +102,8 @@ struct index {
     /* True if the batch or the database contains a long key. */
     bool has_long_key;
     bool compressed; /* True if the database was opened with compression. */
-    uint64_t work;   /* See index_consume_work_count(). */
+    /* The cost of recent reads. See index_consume_work_count(). */
+    uint64_t work;
     struct index_progress progress;
     struct buf key, value; /* Scratch buffers for building keys and values. */
     /* True if a lookup has found nothing since the last

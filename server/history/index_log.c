@@ -161,9 +161,9 @@ struct slice index_find_author(struct index *index, uint64_t session_id,
     return pair.value;
 }
 
-/* Always records a chapter's first transaction as a backward clock step,
- * because the time of the preceding transaction is stored in another
- * chapter. */
+/* Records the transaction's timestamp. A chapter's first transaction is always
+ * recorded as if the clock had been set back, because the preceding timestamp
+ * is stored in another chapter and cannot be compared. */
 void index_add_time(struct index *index, zxid_t zxid, int64_t time_ms)
 {
     struct index_progress *progress = &index->progress;

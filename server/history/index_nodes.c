@@ -6,8 +6,8 @@
 #include "proto/pb.h"
 #include "server/history/index_internal.h"
 
-/* The number of names that one search for a child may skip, which takes a few
- * tens of milliseconds. */
+/* The maximum number of names of absent children that one index_next_child()
+ * call skips. Skipping that many takes a few tens of milliseconds. */
 #define NAMES_MAX 5000
 /* The number of the open ACL (world:anyone), which is not stored. */
 #define ACL_OPEN 0
@@ -105,7 +105,8 @@ static const struct zk_acl *find_acl(struct index *index, uint64_t acl,
                       : parse_acl(index, bytes, index->peeked_acl);
     }
     *count = cached == NULL ? 1 : cached->count;
-    index->work += WORK_CACHED * *count; /* The caller checks every entry. */
+    /* Count the work of the caller, which checks every ACL entry. */
+    index->work += WORK_CACHED * *count;
     return cached == NULL ? &nobody : cached->acl;
 }
 
@@ -373,7 +374,8 @@ static bool next_child_name(struct index *index, struct slice path, zxid_t zxid,
     key_begin(index, KEY_NODE);
     key_add_name(index, path);
     buf_append(&index->key, buf_bytes(name));
-    /* Sort after the NUL byte that ends the name. */
+    /* Append the byte 1, so that the seek skips all keys of this name, in which
+     * a NUL byte follows the name. */
     *buf_extend(&index->key, 1) = 1;
     if (!index_seek(index, name_at, &pair)) {
         return false;

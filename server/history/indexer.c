@@ -17,7 +17,9 @@
 /* Long paths count as extra work, because each change stores its path in about
  * six keys and the whole batch is held in memory. */
 #define PATH_BYTES_PER_UNIT 256
-/* Unlike data, an ACL is copied into the batch and into the cache. */
+/* This many bytes of ACLs count as one unit of indexing work. ACLs cost more
+ * than znode data, because they are copied into the write batch and the
+ * cache. */
 #define ACL_BYTES_PER_UNIT 512
 #define ARENA_SIZE ((size_t)16 << 10)
 

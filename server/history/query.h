@@ -7,7 +7,9 @@
 
 #include "server/history/redact.h"
 
-/* The work limit of one page, which takes a few tens of milliseconds. */
+/* The maximum work for one page of results, in the units of
+ * index_consume_work_count(). That much work takes a few tens of
+ * milliseconds. */
 #define PAGE_WORK (UINT64_C(24) << 20)
 
 /* An ancestor_check records the progress of an expensive
@@ -17,7 +19,9 @@
 struct ancestor_check {
     uint64_t conn_id;
     struct change_position position;
-    size_t checked_len; /* Ancestors of this length or more are readable. */
+    /* The ancestors whose paths have at least this length have been checked and
+     * are readable. */
+    size_t checked_len;
     int64_t expires_ms;
 };
 
@@ -30,7 +34,8 @@ struct saved_walk {
     uint64_t conn_id;
     zxid_t zxid;
     size_t top_len; /* The length of the request's path. */
-    /* The client may read all ancestors of this path from top_len on. */
+    /* The path that the walk has reached. The client may read each of its
+     * ancestors whose path is at least top_len bytes long. */
     struct buf path;
     bool finished; /* No entries remain at or below the path. */
     int64_t expires_ms;
@@ -113,13 +118,13 @@ void query_context_init(struct query_context *query,
                         const struct history_client_query *question);
 void query_context_finish(struct query_context *query);
 /* Returns the chapter's index if it is up to date. Otherwise does some
- * indexing, sets asking->err and returns NULL. */
+ * indexing, sets query->err and returns NULL. */
 struct index *query_get_index(struct query_context *query,
                               struct chapter *chapter);
-/* Sets asking->live to the current chapter. Returns false if there is no
- * current chapter, or if its index is not up to date. */
+/* Sets query->live to the current chapter. Returns false if there is no current
+ * chapter, or if its index is not up to date. */
 bool query_find_current_chapter(struct query_context *query);
-/* Deletes any index that has failed during the query, and sets asking->err in
+/* Deletes any index that has failed during the query, and sets query->err in
  * that case. Also trims the caches, which invalidates the ACL pointers in the
  * response's entries. */
 void query_check_indexes(struct query_context *query);
@@ -129,7 +134,8 @@ uint64_t query_total_work(struct query_context *query);
  * page. Counting steps is not enough, because long paths and ACLs make the cost
  * of a step vary widely. */
 bool query_exceeds_work_limit(struct query_context *query, unsigned pages);
-/* Checks an ACL against the client's identities, and charges for the work. */
+/* Returns true if the ACL grants perm to the client. Adds the cost of the check
+ * to the query's total work. */
 bool query_acl_allows(struct query_context *query, const struct zk_acl *acl,
                       size_t count, enum zk_perm perm);
 /* Returns true if path is the requested znode, or lies in the requested
@@ -176,18 +182,17 @@ bool access_allowed_then_and_now(struct query_context *query,
                                  struct node_ref ref,
                                  const struct historical_node *node,
                                  enum zk_perm perm);
-/* Returns true if the client has READ permission on every ancestor of
- * sight.path within the requested subtree, both at sight.position and now. If
- * the check alone exceeds the work limit of a page, returns false and sets
- * asking->interrupted. The caller must then end the page before this change. */
+/* Returns true if the client has READ permission on every ancestor of ref.path
+ * within the requested subtree, both at ref.position and now. If the check
+ * alone exceeds the work limit of a page, returns false and sets
+ * query->interrupted. The caller must then end the page before this change. */
 bool access_allowed_to_ancestors(struct query_context *query,
                                  struct node_ref ref);
 
 /* ---- fences.c */
 
 /* Returns the path length of the outermost subtree ACL that denies access to
- * sight.path after the transaction at sight.position, or 0 if access is
- * allowed. */
+ * ref.path after the transaction at ref.position, or 0 if access is allowed. */
 size_t fences_find_denying(struct query_context *query, struct node_ref ref,
                            enum zk_perm perm);
 

@@ -174,8 +174,9 @@ bool access_allowed_then_and_now(struct query_context *query,
            acl_at_deletion_allows(query, ref, node->czxid, perm);
 }
 
-/* Returns the path length from which an interrupted check of this change
- * continues, or the length of the whole path if there is no such check. */
+/* Looks for the saved progress of an interrupted permission check on this
+ * change's ancestors. Returns the path length at which the check resumes, or
+ * the length of the whole path if nothing was saved. */
 static size_t restore_ancestor_check(struct query_context *query,
                                      struct node_ref ref)
 {
@@ -193,7 +194,8 @@ static size_t restore_ancestor_check(struct query_context *query,
     return ref.path.len;
 }
 
-/* Saves the progress of a check in the slot that expires first. */
+/* Saves the progress of an interrupted permission check on a znode's ancestors,
+ * reusing the slot that expires first. */
 static void save_ancestor_check(struct query_context *query,
                                 struct node_ref ref, size_t checked_len)
 {

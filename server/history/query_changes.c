@@ -13,8 +13,8 @@
 /* The maximum number of changes examined for one page, unless they belong to a
  * single transaction. */
 #define STEPS_MAX 50000
-/* To finish a transaction, a page may do up to this many times the normal
- * amount of work. */
+/* To avoid ending a page in the middle of a transaction, a query may do up to
+ * this many times the normal work of a page. */
 #define TXN_PAGES_MAX 4
 
 /* Adds a change to the page. This function, report_change() and
@@ -80,7 +80,7 @@ static bool report_change(struct query_context *query, struct node_ref ref,
     return add_change_if_space(query, ref, &change, !readable);
 }
 
-/* Reports that the subtree at sight.path has become readable or unreadable. One
+/* Reports that the subtree at ref.path has become readable or unreadable. One
  * transaction can change several subtree ACLs above a path, so the change is
  * reported only for the outermost subtree ACL that denies access. fence_len is
  * the path length of the subtree ACL that has changed. */
@@ -182,14 +182,15 @@ static bool report_fence_change(struct query_context *query,
 static bool page_work_exhausted(struct query_context *query, bool between_txns)
 {
     if (++query->steps == 1) {
-        return false; /* Every page makes progress. */
+        /* Always allow the first step, so that every page makes progress. */
+        return false;
     }
     return between_txns
                ? query->steps > STEPS_MAX || query_exceeds_work_limit(query, 1)
                : query_exceeds_work_limit(query, TXN_PAGES_MAX);
 }
 
-/* Adds the chapter's changes after *told to the page, and advances *told.
+/* Adds the chapter's changes after *cursor to the page, and advances *cursor.
  * Returns false if the page ends before the chapter does. */
 static bool report_chapter_changes(struct query_context *query,
                                    struct chapter *chapter,

@@ -6,8 +6,9 @@
 /* The maximum number of changes examined for one page, which takes a few tens
  * of milliseconds. */
 #define STEPS_MAX 20000
-/* The `part` of a gap's position. It sorts after all changes of the gap's zxid,
- * and before position_after() of that zxid. */
+/* The change_position.part value that identifies a gap in the history. It sorts
+ * after all changes of the gap's zxid, and before position_after() of that
+ * zxid. */
 #define GAP_PART (UINT32_MAX - 1)
 
 struct log_query {
@@ -99,7 +100,8 @@ static bool report_changes(struct log_query *log, struct chapter *chapter,
             return false;
         }
         log->before = found.position;
-        /* Charge extra, because each step for a single znode needs a seek. */
+        /* Count extra steps toward the page's limit when listing a single
+         * znode, because each of its changes needs a LevelDB seek. */
         log->steps += single_node ? 10 : 0;
         more = single_node
                    ? index_change_before(index, path, log->before, &found)

@@ -112,8 +112,9 @@ static uint64_t hash_request(const struct zk_history_request *request)
     return hash_bytes((uint64_t)request->depth, request->next);
 }
 
-/* Saves the progress of a walk that has not left the path in the request's
- * `next`. If all slots are in use, the query has to wait for one. */
+/* Saves the progress of a walk that was interrupted while it was still
+ * descending to the page cursor (request.next), so that the next attempt can
+ * continue from there. Saves nothing if all slots are in use. */
 static void save_walk(const struct subtree_walk *walk)
 {
     const struct query_context *query = walk->query;

@@ -34,10 +34,11 @@ static bool clock_went_back(struct query_context *query,
     return false;
 }
 
-/* Resolves the requested time to the zxid before the first later transaction. A
- * time that precedes a chapter's first transaction resolves to the base
- * checkpoint only if that state is known to have existed then. After a gap,
- * this is known only from the time at which the chapter began. */
+/* Finds the zxid that precedes the first transaction after the requested time.
+ * If that time is before a chapter's first transaction, uses the chapter's base
+ * checkpoint, but only if the checkpoint's state is known to have existed at
+ * that time. After a gap, the state is known only from the time at which the
+ * chapter began. */
 static bool find_zxid_at_time(struct query_context *query, zxid_t *zxid)
 {
     int64_t time_ms = query->request.time;

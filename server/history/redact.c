@@ -34,8 +34,9 @@ struct eraser {
     struct arena *arena;
     struct buf copy;
     bool found; /* True if a value that must be erased has been found. */
-    /* If not NULL, the search marks the redactions in this set that cover a
-     * stored value, instead of reporting the values. */
+    /* If not NULL, the search only determines which redactions are still
+     * needed: it marks each redaction in this set that covers a stored
+     * value. */
     struct redactions *marks;
 };
 
@@ -318,7 +319,7 @@ static int search_segment(struct eraser *eraser, zxid_t first)
     return err;
 }
 
-/* Appends the current log item to erasing->copy with redacted values erased.
+/* Appends the current log item to eraser->copy with redacted values erased.
  * Returns the item's new CRC, which continues from `chain`. */
 static uint32_t copy_item(struct eraser *eraser, enum log_item item,
                           uint32_t chain)
@@ -372,7 +373,7 @@ static int rewrite_segment(struct eraser *eraser, zxid_t first)
                                   strrchr(reader->path, '/') + 1);
 }
 
-/* Copies a checkpoint entry to erasing->copy, and erases its value there if it
+/* Copies a checkpoint entry to eraser->copy, and erases its value there if it
  * is redacted. */
 static void erase_value_in_entry(struct eraser *eraser, struct slice raw)
 {
@@ -397,8 +398,8 @@ static void erase_value_in_entry(struct eraser *eraser, struct slice raw)
     }
 }
 
-/* Copies a run to `writer` with redacted values erased. If writer is NULL, only
- * searches for such values. */
+/* Copies a checkpoint file (run) to `writer` with redacted values erased. If
+ * writer is NULL, only searches for such values. */
 static int copy_run(struct eraser *eraser, struct run *run,
                     struct run_writer *writer)
 {
@@ -589,9 +590,9 @@ bool redactor_store_has_values(const struct redactor *redactor,
     return search_store_for_redacted_values(redactor, retention, NULL);
 }
 
-/* Erasing a value from a file is permanent. A redaction is therefore needed
- * only while the value remains in a store file that could later become part of
- * the history. */
+/* Removes the redactions that are no longer needed. Erasing a value from a file
+ * is permanent, so a redaction is needed only while the value remains in a
+ * store file that could later become part of the history. */
 void redactor_prune(struct redactor *redactor, struct retention *retention)
 {
     const struct redaction_list *list = &redactor->replicated;

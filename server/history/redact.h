@@ -24,7 +24,7 @@ struct redactor {
     struct redaction_list replicated;
     struct arena *arena;
     size_t prune_count; /* The set is pruned when it reaches this size. */
-    int64_t prune_ms;   /* The next attempt is not made before this time. */
+    int64_t prune_ms;   /* The set is not pruned again before this time. */
 };
 
 void redactor_init(struct redactor *redactor,

@@ -7,8 +7,9 @@
 #include "proto/jute.h"
 
 #define CRC_SIZE 4
-/* The file stores next_sequence as a redaction with this invalid path. Release
- * 0.3.0 preserves the entry, and the path never matches a znode. */
+/* The file stores the next_sequence counter as a dummy redaction with this
+ * invalid path, which never matches a znode. This keeps the file compatible
+ * with release 0.3.0, which preserves the entry. */
 #define SEQUENCE_PATH SLICE_LITERAL("sequence")
 
 struct redaction_entry {

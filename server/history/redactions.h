@@ -30,7 +30,8 @@ bool redactions_add(struct redactions *set, const struct redaction *redaction,
 bool redactions_cover(const struct redactions *set, struct slice path,
                       zxid_t mzxid);
 
-/* Marks every redaction that covers this value. */
+/* Marks every redaction that covers the value written to path at mzxid, so that
+ * redactions_sweep() keeps it. */
 void redactions_mark(struct redactions *set, struct slice path, zxid_t mzxid);
 /* Clears all marks. If `removes` is true, also removes unmarked redactions. */
 void redactions_sweep(struct redactions *set, bool removes);

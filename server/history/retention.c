@@ -89,10 +89,9 @@ void retention_finish(struct retention *retention)
 }
 
 /* Deletes a chapter, and logs the reason unless reason is NULL. The next call
- * to measure_disk_usage() deletes the chapter's log segments. If the preceding
- * chapter belongs to the same log generation, it now extends over the deleted
- * chapter's range, so its log is capped at the point where the deleted
- * chapter's log ended. */
+ * to measure_disk_usage() deletes the chapter's log segments. A preceding
+ * chapter of the same log generation takes over the deleted chapter's range of
+ * zxids, so its log_end is lowered to where the deleted chapter's log ended. */
 static void delete_chapter(struct retention *retention, struct chapter *chapter,
                            enum log_level level, const char *reason)
 {
@@ -168,8 +167,9 @@ static void end_replaced_chapters(struct retention *retention,
     }
 }
 
-/* Trusts now.zxid only if the generation is unchanged. The caller read the zxid
- * earlier, so after a change it could belong to either generation. */
+/* Ignores now.zxid if the store has started a new log generation since the last
+ * call. The caller read the zxid earlier, so it could belong to either
+ * generation. */
 void retention_refresh(struct retention *retention, struct history_now now)
 {
     uint64_t additions = atomic_load(&retention->store->additions);
@@ -340,8 +340,9 @@ static void end_at_lost_segments(struct retention *retention)
     if (first == 0) {
         return;
     }
-    retention_refresh(retention,
-                      retention->now); /* A new chapter may be affected too. */
+    /* Refresh the list first, because a newly created chapter may need the lost
+     * segments too. */
+    retention_refresh(retention, retention->now);
     for (struct chapter *c = retention->oldest; c != NULL; c = c->newer) {
         if (c->head.base < last &&
             chapter_last_zxid(c, LOG_END_UNKNOWN) >= first) {

@@ -9,11 +9,13 @@
 
 /* The memory limit, which is enough for roughly ten thousand subscribers. */
 #define BYTES_MAX ((size_t)16 << 20)
-/* STEPS_MAX is the number of changes that one call may examine. Starting to
- * read a feed costs as much as examining STEPS_PER_FEED changes. */
+/* STEPS_MAX is the number of changes that one subscribers_notify() call may
+ * examine. Starting to read a subscriber's change feed counts as STEPS_PER_FEED
+ * changes. */
 #define STEPS_MAX 100000
 #define STEPS_PER_FEED 50
-/* A change to a path longer than this makes every subscriber check its feed. */
+/* A change to a path longer than this is not matched against the subscribed
+ * paths. Instead, every subscriber is checked for new changes. */
 #define MATCHED_PATH_MAX 1024
 #define WORK_PER_STEP 256
 #define ARENA_SIZE 512

@@ -281,8 +281,8 @@ static int check_no_foreign_files(struct save_state *state)
     return found ? ERR_IO : 0;
 }
 
-/* The parameter `text` cannot be const, because errors are written to it
- * through the saving state. */
+/* The lint warning for `text` is suppressed, because error messages are written
+ * to that buffer through state.text. */
 int save_data_dir(const struct loaded_data *loaded,
                   const struct save_options *options,
                   /* NOLINTNEXTLINE(readability-non-const-parameter) */

@@ -24,8 +24,9 @@ bool journal_is_connected(int fd)
     return strcmp(stream, ours) == 0;
 }
 
-/* Looks only at the field after the timestamp, so that text from a client
- * cannot choose the priority. */
+/* Returns the journal priority prefix for a log line. Reads the level only from
+ * the field after the timestamp, so that text from a client cannot choose the
+ * priority. */
 static const char *priority_prefix(struct slice line)
 {
     static const struct {

@@ -278,7 +278,9 @@ void line_writer_flush(struct line_writer *writer, const char *text, size_t len)
 
     if (!atomic_load(&writer->started) ||
         atomic_load(&writer->tid) == portable_gettid()) {
-        (void)!write(writer->fd, text, len); /* no other thread can write it */
+        /* Write directly, because the writer thread has not started or is the
+         * caller. */
+        (void)!write(writer->fd, text, len);
         return;
     }
     if (len > 0 && !atomic_flag_test_and_set(&writer->has_last)) {

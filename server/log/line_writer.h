@@ -45,7 +45,8 @@ struct line_writer {
     atomic_uint_fast64_t flush_requested,
         flush_completed; /* sequence numbers of flush requests */
     atomic_uint_fast64_t progress, lost;
-    /* the thread that sets this flag owns last and last_len */
+    /* `last` and `last_len` hold the final text passed to line_writer_flush().
+     * Only the thread that sets this flag may fill them in. */
     atomic_flag has_last;
     const char *last;
     atomic_size_t last_len;

@@ -17,9 +17,9 @@
 #else
 #define SLOW_US 20000
 #endif
-/* The CPU time baseline is refreshed after this much measured work or this much
- * elapsed time, respectively. It is not read for every section, because that
- * costs a system call. */
+/* The thread's CPU time is sampled again after CPU_BASE_WORK_US of measured
+ * work or CPU_BASE_MAX_US of elapsed time. It is not sampled for every timed
+ * section, because that costs a system call. */
 #define CPU_BASE_WORK_US 1000
 #define CPU_BASE_MAX_US 100000
 

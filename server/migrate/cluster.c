@@ -11,11 +11,12 @@
 #define MARK_SIZE ((size_t)4)
 #define ATTEMPT_AT CLUSTER_ID_PREFIX_SIZE
 
-/* Each state has two patterns: one for attempt 0, which earlier releases
- * recognize, and one for later attempts. The attempt number is stored in the
- * half of the id that proto/cluster_id.h increments. As a result, an ensemble
- * rebuilt from a following server no longer counts as following, and the
- * ensembles of different attempts are unrelated. */
+/* Each migration state (following or joined) has two cluster id patterns: one
+ * for attempt 0, which earlier releases recognize, and one for later attempts.
+ * The attempt number is stored in the half of the id that proto/cluster_id.h
+ * increments when an ensemble is rebuilt. As a result, an ensemble rebuilt from
+ * a following server no longer counts as following, and the ensembles of
+ * different attempts are unrelated. */
 static const uint8_t follows_first[PEER_CLUSTER_ID_SIZE] = {
     'c', 'o', 'r', 'r', 'a', 'l', ' ', 'm',
     'i', 'g', 'r', 'a', 't', 'i', 'n', 'g'};

@@ -41,7 +41,8 @@ static void send_as_leader(struct migrate *migrate, enum peer_msg_type type,
     if (type == PEER_NEW_EPOCH) {
         uint8_t own[PEER_CLUSTER_ID_SIZE];
 
-        /* This fills in the id even if the server has no data. */
+        /* Ignore the result, because `own` is filled in even if the server has
+         * no data. */
         (void)loop_cluster_id(migrate->loop, own);
         cluster_make_following_id(cluster_attempt(own),
                                   msg.new_epoch.cluster_id);
@@ -137,7 +138,8 @@ static void handle_leader_lost(struct migrate *migrate)
 static void handle_leader_found(struct migrate *migrate,
                                 const struct source_event *event)
 {
-    /* ZooKeeper was restarted after migrate_append_final_txns(). */
+    /* If a leader is already set, ZooKeeper was restarted after
+     * migrate_append_final_txns(), so drop the previous leader first. */
     if (migrate->stage != MIGRATE_NO_LEADER) {
         handle_leader_lost(migrate);
     }
@@ -246,8 +248,9 @@ static bool handle_source_event(struct migrate *migrate,
                                 const struct source_event *event)
 {
     if (migrate->stage == MIGRATE_LEAVING && event->type != SOURCE_LOST) {
-        /* Discard events from the abandoned leader. If there was no real
-         * leader, leave the event queued for drop_final_txns() to discard. */
+        /* Discard events from the ZooKeeper leader that we have left. Events
+         * from migrate_append_final_txns() have no leader (server_id is 0), and
+         * stay queued until drop_final_txns() discards them. */
         return migrate->server_id != 0;
     }
     switch (event->type) {

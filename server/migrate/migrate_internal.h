@@ -50,15 +50,19 @@ struct migrate {
     struct event heartbeat;
     enum migrate_stage stage;
     struct ring events; /* struct source_events not yet passed to the replica */
-    uint64_t generation; /* the source's current generation */
-    uint64_t server_id;  /* id of ZooKeeper's leader */
+    /* identifies the current connection to ZooKeeper's leader (see struct
+     * source_event) */
+    uint64_t generation;
+    uint64_t server_id; /* id of ZooKeeper's leader */
     uint32_t epoch;
     /* The zxid after which synchronization starts, and the last zxid passed to
      * the replica. */
     zxid_t from, last;
     zxid_t rest_last; /* last zxid given to migrate_append_final_txns() */
     uint32_t chunks;
-    bool found;        /* the source is waiting for source_begin() */
+    /* A ZooKeeper leader was found, and the source thread is waiting for
+     * source_begin(). */
+    bool found;
     bool started;      /* the election link has been reported as up */
     bool connecting;   /* the replica has requested a leader link */
     bool linked;       /* the leader link has been reported as up */

@@ -12,7 +12,8 @@ void source_post(struct source *source, const struct source_event *event);
 /* Waits for source_begin() and returns its zxid in *zxid. Returns ERR_CLOSED if
  * the thread must disconnect instead. */
 int source_wait(struct source *source, zxid_t *zxid);
-/* Consumes one chunk credit. Returns false if none is available. */
+/* Returns true if the event loop has requested another snapshot chunk, and
+ * consumes that request. */
 bool source_may_send_chunk(struct source *source);
 
 /* ---- follow.c */

@@ -20,7 +20,7 @@
 #include "server/peers/peers_internal.h"
 
 #define BACKLOG 1024   /* the kernel limits it to net.core.somaxconn */
-#define ACCEPTS_MAX 32 /* per port and wake-up */
+#define ACCEPTS_MAX 32 /* maximum connections accepted per port and wake-up */
 #define ACCEPT_PAUSE_MS 100
 #define LISTEN_AGAIN_MS 1000
 /* Minimum interval between warnings that our host name does not resolve. */

@@ -241,7 +241,9 @@ void peer_dial_sweep(struct peer_dial *dial, int64_t now_ms, int64_t late_ms)
         fail_attempt(dial, "time-out");
     } else if (conn != NULL && conn->stage == PEER_CONNECTING &&
                now_ms >= dial->address_until_ms) {
-        dial->pause_ms = 0; /* The timeout has already served as a backoff. */
+        /* Reset the backoff, because waiting for the connect timeout has
+         * already delayed the next attempt. */
+        dial->pause_ms = 0;
         peer_link_fail(conn, "no connection in time");
     } else if (conn != NULL && conn->stage == PEER_HANDSHAKE &&
                now_ms - conn->since_ms >= PEER_HELLO_MS) {

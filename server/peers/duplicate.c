@@ -31,7 +31,8 @@ bool peer_park_if_duplicate(struct peer_conn *conn)
     int64_t since_ms = clock_monotonic_ms();
 
     if (first != NULL && first->reads) {
-        /* The end of the stream may already be waiting in the socket. */
+        /* Read from the existing link first, because the peer may have closed
+         * it without our noticing yet. */
         peer_link_read(first);
         first = find_working_link(conn);
     }

@@ -25,7 +25,8 @@ static struct hello build_hello(const struct peer_conn *conn, uint64_t receiver)
     uint32_t limit = net->config->peer_version_max;
     struct hello hello = {
         .version_min = least,
-        /* The configured limit keeps an upgrade reversible. */
+        /* Offer no protocol version above the configured limit, so that an
+         * upgrade can still be rolled back. */
         .version_max = limit > least ? limit : least,
         .link =
             conn->link == PEER_LINK_ELECTION ? HELLO_ELECTION : HELLO_QUORUM,
@@ -62,10 +63,10 @@ void peer_hello_send(struct peer_conn *conn)
     (void)peer_link_write(conn);
 }
 
-/* Checks whether one server's ensemble was rebuilt from the remains of the
- * other's. Returns the reason for refusing the link, or NULL. Call this only
- * after authentication, because it notifies the loop if our ensemble has been
- * replaced. */
+/* Checks whether the ensemble of one of the two servers has replaced that of
+ * the other (corrald --new-ensemble). Returns the reason for refusing the link,
+ * or NULL. Call this only after authentication, because it notifies the loop if
+ * our ensemble has been replaced. */
 static const char *check_ensemble_replaced(const struct peer_conn *conn,
                                            const struct hello *ours,
                                            const struct hello *hello)
@@ -285,8 +286,8 @@ static void handle_hello_reply(struct peer_conn *conn,
     if (refusal == NULL) {
         refusal = peer_secret_check(conn, hello->proofs);
     }
-    /* A peer that refuses us because an ensemble was replaced also sends
-     * proofs, so check for replacement in that case too. */
+    /* Check for a replaced ensemble even if the peer has refused us, provided
+     * that it has proved knowledge of the shared secret. */
     if (refusal == NULL || (!slice_is_absent(hello->refused) &&
                             peer_secret_check(conn, hello->proofs) == NULL)) {
         const char *why = check_ensemble_replaced(conn, &ours, hello);
@@ -375,7 +376,7 @@ void peer_hello_read(struct peer_conn *conn)
         }
         conn->end += (size_t)n;
     }
-    /* Mark the input as consumed, so that reclaim_space() resets the buffer. */
+    /* Mark the hello as consumed, so that the input buffer can be reused. */
     conn->begin = conn->end;
     handle_hello_frame(
         conn, slice_make(conn->input + LENGTH_SIZE, want - LENGTH_SIZE));

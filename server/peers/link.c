@@ -21,7 +21,7 @@
 #define READ_SPACE_MIN ((size_t)16 * 1024)
 /* Initial size of the input buffer, which doubles as needed. */
 #define INPUT_SIZE ((size_t)64 * 1024)
-#define READS_MAX 8 /* per link and wake-up */
+#define READS_MAX 8 /* maximum number of reads per link and wake-up */
 #define WRITE_MAX ((size_t)4 * 1024 * 1024)
 
 /* Discards the input of a closing link, and frees the link at the end of the
@@ -227,9 +227,10 @@ static void report_partial_frame(struct peer_conn *conn)
     }
 }
 
-/* A learner acknowledges transactions when it has logged them, before it
- * applies them. Without this check, the leader would not slow down for a
- * learner that applies transactions slowly. */
+/* Reading from the leader pauses while too many transactions are unapplied. A
+ * learner acknowledges transactions as soon as it has logged them, so the
+ * leader would otherwise not slow down for a learner that applies them
+ * slowly. */
 bool peer_link_is_backlogged(const struct peer_conn *conn)
 {
     return conn->link == PEER_LINK_LEADER &&

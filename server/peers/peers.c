@@ -556,7 +556,8 @@ static void report_down(struct peer_conn *conn)
     report_link_change(net, REPLICA_PEER_DOWN, link, member, 0);
 }
 
-/* Pending effects are executed before each link is reported as up or down,
+/* Reports links as up or down to the replica, and then processes postponed
+ * frames. The replica's pending effects are executed before each report,
  * because they refer to the links as they were. Executing them may break
  * another link or cancel a connection attempt. */
 void net_peer_work(struct net_peer *net)

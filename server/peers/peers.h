@@ -62,7 +62,7 @@ void net_peer_reload(struct net_peer *net);
 void net_peer_send(struct net_peer *net, enum peer_link link, uint64_t peers,
                    struct peer_msg *msg);
 /* Closes any existing leader link, and connects to the single member in the
- * bitmask peers. The replica later receives PEER_UP or PEER_DOWN. If peers is
+ * bitmask peers. The replica is later told whether the link is up. If peers is
  * 0, only closes the link. */
 void net_peer_connect(struct net_peer *net, uint64_t peers, const char *why);
 /* Closes the given links after their output is sent, without waiting for that.

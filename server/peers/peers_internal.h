@@ -32,7 +32,8 @@
  * long. */
 #define PEER_KEEPALIVE_MS 300
 #define PEER_HELLO_MS 2000 /* timeout for the peer's hello after connecting */
-/* How long a duplicate connection waits: two keepalive intervals. */
+/* How long a second connection from the same member waits for the existing link
+ * to show that it is alive: two keepalive intervals. */
 #define PEER_DUPLICATE_MS 600
 /* Timeout for one attempt, including the lookup and all addresses. */
 #define PEER_DIAL_MS 4000
@@ -52,9 +53,9 @@
 #define PEER_PAUSE_MS_MAX 100
 /* The backoff is reset after a link has been up for this long. */
 #define PEER_STABLE_MS 1000
-/* Limit on a link's unsent bytes. A learner's window is 4 MiB of proposals or
- * two messages of any size (see zab/), and outstanding_max bounds all other
- * output. */
+/* The limit on a link's unsent bytes. Normal traffic stays below it, because
+ * the leader sends a learner at most 4 MiB of proposals, or two messages of any
+ * size, ahead (see zab/), and outstanding_max bounds all other output. */
 #define PEER_UNSENT_MAX (3 * (size_t)PEER_FRAME_SIZE_MAX)
 #define PEER_UNSENT_ELECTION_MAX ((size_t)1024 * 1024)
 /* Maximum number of accepted connections that have not sent a hello. */
@@ -67,8 +68,9 @@
  * waiting for a slot, and former members whose connections are closing. */
 #define PEER_MEMBERS_MAX 128
 #define PEER_NO_SLOT SIZE_MAX
-/* If members can change, both ends try to connect after this long without an
- * election link. */
+/* Normally only the server with the higher id opens the election link. If the
+ * membership can change, the other server also tries after this long without a
+ * link. */
 #define PEER_REVERSE_DIAL_MS 1000
 /* First byte of a TLS handshake. A plaintext hello starts with a zero byte. */
 #define PEER_TLS_FIRST_BYTE 0x16
@@ -106,13 +108,15 @@ struct peer_secrets {
 struct peer_secure {
     /* Contexts for outgoing and incoming links, or NULL if TLS is off. */
     struct tls_context *dials, *accepts;
-    uint64_t stamp; /* stamp of the certificate files when last loaded */
+    /* hash of the certificate files' metadata when they were last loaded */
+    uint64_t stamp;
     struct certificate_load *reading; /* reload in progress, or NULL */
     bool reload_requested;            /* SIGHUP has requested a reload */
     int64_t next_check_ms; /* time of the next check for changed files */
     int64_t daily_ms;      /* time of the next daily expiry check */
-    /* Rate limiter for handshakes from unknown addresses: the time up to which
-     * their allowance is spent. */
+    /* Rate limiter for TLS handshakes from unknown addresses. Each handshake
+     * advances this time, and handshakes are delayed while it is too far in the
+     * future. */
     int64_t unknown_handshakes_ms;
     struct event turn; /* timer that starts rate-limited handshakes */
     char why[192];     /* reason for the last TLS failure */
@@ -121,8 +125,8 @@ struct peer_secure {
 struct peer_conn {
     struct net_peer *net;
     struct event event;
-    /* Entry in net->unidentified, net->news or net->closing, depending on the
-     * stage. */
+    /* Entry in net->unidentified, net->unreported or net->closing, depending on
+     * the stage. */
     struct list in;
     struct list dirty; /* in net->dirty while it has output */
     /* in net->behind while received frames are unprocessed */
@@ -213,8 +217,9 @@ struct peer_member {
     struct peer_conn *duplicates[PEER_LINKS_COUNT];
     struct peer_dial dial; /* connects the election link */
     char address[PEER_ADDRESS_SIZE];
-    /* Rate limiter for this member's TLS handshakes: the time up to which its
-     * allowance is spent (see secure.c). */
+    /* Rate limiter for this member's TLS handshakes. Each handshake advances
+     * this time, and handshakes are delayed while it is too far in the future
+     * (see secure.c). */
     int64_t handshakes_ms;
     uint64_t bytes_in, bytes_out, connects, refused;
     /* token bucket for log lines (see log_lines.c) */
@@ -266,7 +271,8 @@ struct peer_dns {
  * early_ack.c). It is protected by the mutex. */
 struct peer_early_ack {
     pthread_mutex_t mutex;
-    /* the lent link or NULL; set only by the loop thread */
+    /* The leader link while the disk thread may write to it, or NULL. Only the
+     * loop thread sets this field. */
     struct peer_conn *lent;
     /* the last ACK sent; its zxid is 0 if there was none */
     struct peer_msg ack;
@@ -346,9 +352,10 @@ static inline bool peer_is_in_mask(const struct peer_member *member,
 /* Returns true if this server is the one that should open the election link to
  * the member. */
 bool peer_should_dial(const struct net_peer *net, size_t member);
-/* Returns true if the member's incoming election link should be refused in
- * favour of our own attempt. After a membership change, it is accepted if our
- * attempts fail, because we may not know the member's address. */
+/* Returns true if the member's incoming election link should be refused because
+ * this server is the one that should open it. After a membership change, the
+ * incoming link is accepted if our own attempts fail, because we may not know
+ * the member's address. */
 bool peer_own_dial_preferred(const struct net_peer *net, size_t member);
 void peer_table_sweep(struct net_peer *net, int64_t now_ms);
 

@@ -32,8 +32,8 @@
 
 /* ---- Handshake rate limits ---- */
 
-/* Charges one handshake to a rate limiter that allows bursts of `at_once`
- * handshakes. Returns false if the allowance is exhausted. */
+/* Counts one handshake against a rate limiter that allows bursts of `at_once`
+ * handshakes. Returns false if the limit has been reached. */
 static bool consume_handshake_allowance(int64_t *paid_ms, int64_t now_ms,
                                         int at_once)
 {
@@ -73,8 +73,9 @@ static bool member_has_address(const struct peer_member *member,
     return false;
 }
 
-/* Returns true if the rate limit allows this connection's handshake, and
- * charges it. Members on the same host share their allowances. */
+/* Returns true if the rate limit allows this connection's handshake, and counts
+ * the handshake against the limit. Members on the same host share their
+ * limits. */
 static bool may_begin_handshake(const struct peer_conn *conn)
 {
     struct net_peer *net = conn->net;

@@ -17,7 +17,7 @@
 #include "server/loop.h"
 #include "server/process/bus_error.h"
 
-/* Signals that must not terminate the process. Other servers ignore them or use
+/* Signals that must not terminate the process. Other daemons ignore them or use
  * them to reload or print a report, so the sender does not expect an exit. */
 static const int nonfatal_signals[] = {SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
 static const int stop_signals[] = {SIGTERM, SIGINT};

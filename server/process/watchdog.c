@@ -22,8 +22,8 @@
 
 #define CHECKS 10              /* number of checks per timeout period */
 #define CLIENT_THREADS_MAX 128 /* half of them perform TLS handshakes */
-/* A thread that has used 1/WORK_SHARE of the timeout as CPU time is considered
- * to be making progress. */
+/* A thread that has consumed CPU time of at least 1/WORK_SHARE of the watchdog
+ * timeout is considered to be making progress. */
 #define WORK_SHARE 25
 
 /* A sample of a watched thread's progress counters. */
