@@ -42,8 +42,8 @@ void http_conn_create(struct http *http, int fd,
     struct http_conn *conn = MEM_NEW(struct http_conn);
     socklen_t len = sizeof(conn->local_address);
 
-    /* Ignore errors: the address then stays zero, which matches no
-     * interface. */
+    /* Ignore a getsockname() error. The local address then stays zero, which
+     * matches no network interface. */
     (void)getsockname(fd, (struct sockaddr *)&conn->local_address, &len);
     conn->http = http;
     conn->stream.fd = fd;

@@ -75,8 +75,9 @@ bool csrf_host_is_allowed(const struct csrf *csrf, const char *host)
         return true;
     }
     strip_port(host, name, sizeof(name));
-    /* IP addresses cannot be rebound, and an attacker cannot publish a DNS name
-     * that has no dot, so both are always safe. */
+    /* Always allow IP addresses and names without a dot. A DNS rebinding attack
+     * cannot use them, because it needs a name that the attacker can publish in
+     * DNS. */
     return strchr(name, '.') == NULL ||
            inet_pton(AF_INET, name, address) == 1 ||
            inet_pton(AF_INET6, name, address) == 1 ||

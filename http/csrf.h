@@ -23,7 +23,7 @@
 enum { CSRF_TOKEN_SIZE = 33 }; /* hexadecimal digits and a NUL */
 
 struct csrf {
-    char *names; /* Additional allowed host names, or NULL. */
+    char *names; /* Host names to allow besides the defaults, or NULL. */
     char machine[256];
     /* The current and the previous token. Both are accepted, so a token stays
      * valid for one to two rotation periods. */

@@ -82,8 +82,9 @@ struct http_conn {
     struct stream stream;
     struct sockaddr_storage address, local_address;
     char client[ADDRESS_TEXT_MAX];
-    bool undecided; /* the first byte, which reveals TLS, has not arrived */
-    struct buf id;  /* NUL-terminated client certificate ID, or empty */
+    /* True until the client's first byte shows whether it uses TLS. */
+    bool undecided;
+    struct buf id; /* NUL-terminated client certificate ID, or empty */
     struct event *event;
     short events; /* the EV_READ and EV_WRITE flags that are enabled */
     int priority; /* the current priority of the socket event */
@@ -100,7 +101,7 @@ struct http_conn {
     bool advancing;
     struct buf in, out;
     size_t out_at; /* number of bytes of out that have been sent */
-    size_t held;   /* this connection's share of http->held */
+    size_t held;   /* bytes that this connection contributes to http->held */
     struct http_request *request;
 };
 
@@ -117,11 +118,12 @@ struct http_request {
     const struct http_route *route;
     struct http_chunks chunks;
     struct buf body;
-    size_t counted; /* this request's share of http->bodies */
-    size_t held;    /* this request's share of http->held */
-    size_t kept;    /* memory reported by the handler, included in held */
-    /* Whether the request is counted in http->asked and in http->lasting,
-     * respectively. */
+    size_t counted; /* bytes that this request contributes to http->bodies */
+    size_t held;    /* bytes that this request contributes to http->held */
+    /* the part of held that was reported with http_set_handler_memory() */
+    size_t kept;
+    /* Whether the request is counted in http->in_handler and in
+     * http->long_lived_count, respectively. */
     bool in_handler, long_lived;
     struct buf headers; /* response headers added by the handler */
     bool begun, chunked, bodyless, has_caching;

@@ -136,8 +136,9 @@ static void on_accept(evutil_socket_t fd, short what, void *arg)
 
         if (http->conns_count >= http->settings.connections_max) {
             if (i > 0) {
-                /* Another client may not be waiting, so evict a connection only
-                 * if the socket becomes readable again. */
+                /* The connection limit is reached, but there may be no further
+                 * client waiting. Do not evict a connection until the listening
+                 * socket becomes readable again. */
                 return;
             }
             if (!evict_connection(http)) {

@@ -8,9 +8,10 @@
 #include "base/log.h"
 #include "http/http_internal.h"
 
-/* When choosing a connection to close, divide the usage of one that was active
- * within MOVING_MS by MOVING_SHARE. A large response is normal as long as the
- * client is reading it. */
+/* When choosing which connection to close to free memory, a connection that was
+ * active within the last MOVING_MS counts with only 1/MOVING_SHARE of its
+ * memory usage. A large response is normal as long as the client is reading
+ * it. */
 #define MOVING_MS 1000
 #define MOVING_SHARE 16
 
@@ -55,8 +56,9 @@ static void log_memory_eviction(const struct http_conn *conn)
     log_end(&line);
 }
 
-/* Changes the memory usage recorded in *counted to held, and closes connections
- * if an increase exceeds the limit. */
+/* Replaces one connection's or request's recorded memory usage, *counted, with
+ * the new value held. If an increase takes the total over the limit, closes the
+ * largest connections. */
 static void update_memory_usage(struct http *http, size_t *counted, size_t held)
 {
     bool more = held > *counted;
@@ -68,7 +70,8 @@ static void update_memory_usage(struct http *http, size_t *counted, size_t held)
         struct http_conn *largest = find_largest_conn(http, &all);
 
         if (largest == NULL || all <= http->settings.memory_max) {
-            /* The excess belongs to connections that are already closing. */
+            /* Close no more connections, because the memory above the limit
+             * belongs to connections that are already closing. */
             return;
         }
         log_memory_eviction(largest);

@@ -148,7 +148,8 @@ static int parse_request_line(char *line, struct http_head *head,
     char *version = target == NULL ? NULL : strchr(target + 1, ' ');
     size_t i = 0;
 
-    /* Detect the PROXY protocol. Its version 2 begins with two empty lines. */
+    /* Reject the PROXY protocol with a specific message. Version 1 begins with
+     * "PROXY ", and version 2 begins with empty lines. */
     if (*line == '\0' || strncmp(line, "PROXY ", 6) == 0) {
         *why = "not an HTTP request: a proxy that begins with the PROXY "
                "protocol must leave it out";

@@ -246,8 +246,9 @@ static int write_limits(struct quota_call *quota)
     return code;
 }
 
-/* Handles the probe for fence support, and rejects a nested quota if the server
- * lacks it. */
+/* Handles the reply to a request that tests whether the server supports subtree
+ * ACLs (fences). A server without them cannot enforce nested quotas either, so
+ * the nested quota is then rejected. */
 static void on_fence_support_probe(void *arg,
                                    const struct corral_result *result)
 {
@@ -275,8 +276,8 @@ static void on_nested_quotas(void *arg, const struct corral_result *result)
 }
 
 /* Looks for quotas on the ancestors and descendants of the path, in a single
- * multi. Servers that do not support fences enforce only the nearest quota, so
- * nested quotas would not work on them. */
+ * multi. Servers that lack subtree ACLs (fences) enforce only the nearest
+ * quota, so nested quotas would not work on them. */
 static int request_nested_quotas(struct quota_call *quota)
 {
     char *above = mem_copy_text(quota->node), *slash;
@@ -365,8 +366,8 @@ void api_quota_set(struct call *call)
 
 /* ---- Deleting a quota ---- */
 
-/* Continues upward and deletes each ancestor under /zookeeper/quota that has
- * become empty. */
+/* Handles the deletion of a znode under /zookeeper/quota by trying to delete
+ * its parent next. This removes all ancestors that have become empty. */
 static void on_parent_deleted(void *arg, const struct corral_result *result)
 {
     struct quota_call *quota = arg;

@@ -50,8 +50,8 @@ void api_forget_post(struct call *call)
         return;
     }
     /* Check the caller's permission on this server first, because only this
-     * server sees the caller's address. A redaction up to zxid 0 performs the
-     * check without erasing anything. */
+     * server sees the caller's address. Requesting a redaction up to zxid 0
+     * checks the permission without erasing any history. */
     call_fail_on_error(call, corral_history(call->client, call->path, &options,
                                             on_permission_checked, call));
 }

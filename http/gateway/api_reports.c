@@ -16,7 +16,7 @@ enum {
 
 /* A queued or running collection of reports for one API call. */
 struct report_job {
-    struct list link; /* entry in gateway->asked */
+    struct list link; /* entry in gateway->report_jobs */
     struct background *background;
     struct call *call; /* accessed only on the listener thread */
     /* False while the job is queued. Accessed only on the listener thread. */
@@ -29,7 +29,7 @@ struct report_job {
     reports_reply_fn *answer;
     struct owned_access own;
     struct server_login login;
-    /* the storage for the credentials in login and in own's SASL options */
+    /* Holds the credential strings that the fields login and own point to. */
     struct buf user;
     struct reports reports;
 };
@@ -206,7 +206,8 @@ void api_reports_cancel_all(struct gateway *gateway)
 
         list_remove(&job->link);
         if (job->begun) {
-            /* This call may free the job. */
+            /* Abandoning the work may free the job, so do not use it
+             * afterward. */
             background_abandon(&job->background);
         } else {
             free_report_job(job);

@@ -54,8 +54,8 @@ void call_reply_raw(struct call *call, struct slice data)
 
 void call_reply_error(struct call *call, int code)
 {
-    /* The server closes the connection after this error, so end the session.
-     * Otherwise, the next request would be lost. */
+    /* The server closes the connection after this error. Stop using the
+     * session, because the next request sent on it would be lost. */
     if (code == CORRAL_SESSION_CLOSED_REQUIRE_SASL && !call->session->ended) {
         api_session_end(call->session);
     }

@@ -79,8 +79,8 @@ static void write_event(struct change_stream *stream,
     if (event->id != NULL) {
         buf_printf(&out, "id: %s\n", event->id);
     } else if (event->code == CORRAL_HISTORY_UNKNOWN) {
-        /* Clear the event ID, so that a reconnecting browser does not resume
-         * from a position that the history does not have. */
+        /* Clear the browser's last event ID, so that it does not reconnect with
+         * a resume token that the server's history does not know. */
         buf_append_text(&out, "id:\n");
     }
     buf_append_text(&out, "data: ");
@@ -98,9 +98,10 @@ static bool on_feed_event(void *arg, const struct corral_feed_event *event)
     struct change_stream *stream = arg;
     struct http_request *request = stream->call->request;
 
-    /* Report an early failure as an HTTP error, unless the client is resuming
-     * from an unknown position. That case needs an event, because a browser
-     * hides the HTTP status from the script and stops reconnecting. */
+    /* If the subscription fails before the response has begun, reply with an
+     * HTTP error. The exception is an unknown resume token, which must be
+     * reported as an event, because a browser hides the HTTP status from the
+     * script and stops reconnecting. */
     if (event->type == CORRAL_FEED_END && !stream->begun &&
         !(stream->resumes && event->code == CORRAL_HISTORY_UNKNOWN)) {
         reject_stream(stream, event->code, event->reason);
@@ -132,9 +133,9 @@ static void on_drained(void *arg)
     }
 }
 
-/* Sends a keep-alive comment so that proxies do not close the stream, because
- * bookmark events stop while no server is reachable. Fails the request if no
- * event has arrived yet. */
+/* Sends a keep-alive comment so that proxies do not close an idle stream. The
+ * change feed's own periodic events are not enough, because they stop while no
+ * server is reachable. Fails the request if no event has arrived yet. */
 static void on_keepalive_timer(evutil_socket_t fd, short what, void *arg)
 {
     struct change_stream *stream = arg;

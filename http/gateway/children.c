@@ -37,7 +37,8 @@ struct stat_page {
     struct call *call;
     struct corral_stat stat; /* the parent's stat */
     size_t remaining;        /* the number of children after this page */
-    /* the number of items, and of outstanding stat requests */
+    /* count is the number of items, and missing is the number of stat requests
+     * that have no reply yet. */
     size_t count, missing;
     struct item {
         struct stat_page *page;
@@ -185,8 +186,8 @@ static void request_child_stats(struct call *call,
     page->stat = *part->stat;
     page->remaining = part->remaining;
     page->count = part->count;
-    /* The extra count keeps the page alive until all requests have been
-     * sent. */
+    /* Count one extra outstanding request, so that the page is not completed
+     * and freed before all requests have been sent. */
     page->missing = part->count + 1;
     http_set_handler_memory(
         call->request, part->count * (sizeof(struct item) + REQUEST_BYTES));

@@ -22,8 +22,8 @@ enum { ETAG_NUMBERS = 4 };
 
 struct etag {
     int64_t numbers[ETAG_NUMBERS];
-    /* the number of valid numbers, or 0 if the tag is not in the gateway's
-     * format */
+    /* how many entries of numbers are set, or 0 if the tag is not in the
+     * gateway's format */
     size_t count;
 };
 
@@ -105,8 +105,9 @@ static bool is_valid_etag_list(const char *list)
     return *list == '\0';
 }
 
-/* Returns true if tag matches there, the znode's current tag. Compares all
- * numbers in tag if whole is true, and otherwise only the version and czxid. */
+/* Returns true if tag matches current, the znode's current entity tag. Compares
+ * all numbers in tag if compare_all is true, and otherwise only the version and
+ * czxid. */
 static bool etag_matches(const struct etag *tag, const struct etag *current,
                          bool compare_all)
 {
@@ -185,8 +186,8 @@ bool call_check_read_conditions(struct call *call, enum etag_subject what,
                                 const struct corral_stat *stat)
 {
     struct etag current = etag_from_stat(what, stat);
-    /* A raw response does not include the stat, so only the content must
-     * match. */
+    /* A raw response contains only the znode's data and not its stat, so
+     * compare only the part of the entity tag that identifies the data. */
     bool compare_all = http_query(call->request, "raw") == NULL;
 
     if (!validate_condition_headers(call)) {

@@ -29,7 +29,8 @@ struct waiter {
  * see the membership. */
 struct config_read {
     struct call *call; /* NULL if the call stopped waiting for the read */
-    /* Limits the wait, because the read may never complete without a quorum. */
+    /* A timer that limits the wait for the read, which may never complete
+     * without a quorum. */
     struct event *late;
 };
 
@@ -70,8 +71,8 @@ static void reply_with_status(struct call *call,
     call_free(call);
 }
 
-/* Replies to all waiting calls, with the result of the poll if heard is true,
- * and otherwise with 503. */
+/* Replies to all calls that are waiting for the status poll. Sends the poll's
+ * result if heard is true, and otherwise status 503. */
 static void reply_to_waiters(struct status_poll *status_poll, bool heard)
 {
     while (!list_empty(&status_poll->waiting)) {

@@ -57,8 +57,9 @@ static void on_fence_list(void *arg, const struct corral_result *result)
     } else if (call->fences->count == 0) {
         reply_with_fences(call, &(struct reports){0});
     } else {
-        /* The operator credentials are safe to use here, because only the
-         * superuser can have read a fence. */
+        /* Query the other servers with the operator credentials. This grants no
+         * extra privileges, because the caller has just read a subtree ACL,
+         * which only the superuser can do. */
         api_reports_collect(call, ZK_OP_LOAD, FENCES_QUERY,
                             call->session->ensemble->operator_file != NULL,
                             reply_with_fences);

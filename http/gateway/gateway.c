@@ -429,8 +429,9 @@ static void begin_stop(void *arg)
         status_poll_cancel(&gateway->ensembles[i].status_polls[1]);
     }
     api_reports_cancel_all(gateway);
-    /* Hold an extra count so that freeing the last session does not also post
-     * the semaphore. */
+    /* Count one extra session while ending them all. Otherwise, freeing the
+     * last session would post the semaphore that gateway_stop() waits on, and
+     * the code below would post it again. */
     gateway->sessions_count++;
     api_session_end_all(gateway);
     gateway->sessions_count--;

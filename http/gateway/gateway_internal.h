@@ -98,13 +98,14 @@ struct api_session {
     bool opening; /* POST /v1/session is waiting for the connection. */
     /* The session has permission to read /zookeeper/config. */
     bool reads_members;
-    /* The servers support neither find nor session reports, so fallbacks are
-     * used. */
+    /* True if the servers support neither searches nor session reports, so the
+     * gateway must use standard ZooKeeper requests instead. */
     bool uses_fallbacks;
     size_t users; /* the number of calls in progress */
     /* The session has ended, and closes when its last call completes. */
     bool ended;
-    bool closing, closed; /* the progress of closing the client */
+    /* whether the client is being closed, and whether it has been closed */
+    bool closing, closed;
     /* the DELETE request to reply to once the session is closed, or NULL */
     struct http_request *close_call;
     /* the locks that the session holds or waits for (locks.c) */
@@ -145,7 +146,7 @@ struct call {
     struct corral *client; /* the session's client */
     struct http_request *request;
     const char *path; /* the znode path, valid as long as the request */
-    /* POST /v1/node has already created the missing parents. */
+    /* True once POST /v1/node has created the missing parent znodes. */
     bool has_parents;
     /* whether call_conditional_write() checks the data version or the ACL
      * version */
@@ -154,7 +155,8 @@ struct call {
         *write; /* called by call_conditional_write() if the conditions hold */
     /* a lock's wait queue, saved while the session reports are collected */
     struct corral_result *lock_queue;
-    /* the fences, saved while the counts of denied requests are collected */
+    /* the subtree ACLs, saved while the servers' counts of denied requests are
+     * collected */
     struct fence_list *fences;
     struct buf out; /* the response body, started by call_begin_reply() */
     struct json json;
@@ -173,7 +175,8 @@ void call_reply_raw(struct call *call, struct slice data);
 /* Sends the object from call_begin_reply() as one line of a streamed response.
  */
 void call_write_line(struct call *call);
-/* Sends the object as the last line, and frees the call. */
+/* Sends the object from call_begin_reply() as the last line of a streamed
+ * response, and frees the call. */
 void call_end_stream(struct call *call);
 /* Like call_fail(), but sends the error as the last line if the response has
  * already begun. */

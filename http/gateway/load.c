@@ -22,8 +22,9 @@ static void reply_with_clients(struct call *call, struct reports *reports)
     reply_with_load(call, reports, true);
 }
 
-/* Replies without client details. The other servers may have included them
- * because they treat the gateway's machine as an administrator. */
+/* Replies with the load report, omitting the details of individual clients. The
+ * other servers may have included those details because they treat the
+ * gateway's machine as an administrator. */
 static void reply_without_clients(struct call *call, struct reports *reports)
 {
     reply_with_load(call, reports, false);
@@ -39,8 +40,8 @@ static const char *select_load_query(const struct call *call, bool public)
 
 /* Uses the local server's report to determine the caller's privileges, and then
  * queries all servers. The report lists top clients only if the caller is an
- * administrator. If the caller may not see behind fences, only public data is
- * requested, because the operator credentials bypass fences. */
+ * administrator. If subtree ACLs hide znodes from the caller, only public data
+ * is requested, because the operator credentials bypass subtree ACLs. */
 static void on_local_load_report(void *arg, const struct corral_result *result)
 {
     cJSON *load;

@@ -50,10 +50,11 @@ static void on_admin_check(void *arg, const struct corral_result *result)
                             call->session->ensemble->operator_file != NULL,
                             on_session_reports);
     } else if (result->code == CORRAL_UNIMPLEMENTED) {
-        /* ZooKeeper closes the connection after an unknown operation. Remember
-         * not to send it again, and read the queue once more so that the
-         * response waits for the new connection, which later calls also
-         * need. */
+        /* The server does not support session reports, and ZooKeeper closes the
+         * connection after an unknown operation. Remember not to request the
+         * report again. Read the lock's queue once more, so that the response
+         * is delayed until the client has reconnected and can serve later
+         * calls. */
         call->session->uses_fallbacks = true;
         call_fail_on_error(call, corral_claim_line(call->client, call->path,
                                                    on_lock_queue, call));

@@ -38,8 +38,8 @@ static void lock_free(struct lock *lock)
     mem_free(lock);
 }
 
-/* Destroying a lock handle invokes the callback of any call that is still
- * waiting for it. */
+/* Destroys all of the session's locks. If an HTTP call is still waiting for a
+ * lock, destroying the lock invokes that call's callback. */
 void api_locks_destroy_all(struct api_session *session)
 {
     while (!list_empty(&session->locks)) {

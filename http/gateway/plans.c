@@ -128,8 +128,8 @@ static bool is_apply_request(const struct call *call)
     return http_method(call->request) == HTTP_POST;
 }
 
-/* Returns true if the servers rejected the plan because its znodes have changed
- * since it was made. */
+/* Returns true if the servers rejected an undo or revert plan because the
+ * affected znodes have changed since the plan was made. */
 static bool is_plan_outdated(const struct corral_plan *plan)
 {
     return plan->applied == 0 &&
@@ -195,8 +195,8 @@ static void make_plan(struct call *call, enum corral_plan_kind kind,
                 call, "base", "the base of the plan that GET shows", &base)) {
             return;
         }
-        /* Reject 0, because the client library would interpret it as the
-         * current state. */
+        /* Reject a base zxid of 0, because the client library would interpret 0
+         * as the current state. */
         if (base.at == 0) {
             call_refuse(call, 400, "BAD_ARGUMENTS", "no plan has the base 0x0");
             return;

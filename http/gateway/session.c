@@ -19,12 +19,13 @@
 #define LOGIN "Corral-Login"
 
 enum {
-    /* This also limits how long a call waits for a server. */
+    /* The timeout of a shared session. It also limits how long a call waits for
+     * a server. */
     SHARED_TIMEOUT_MS = 6 * 1000,
     TOKEN_TIMEOUT_MS = 30 * 1000,
     TOKEN_TIMEOUT_MAX_MS = 24 * 3600 * 1000,
-    /* Idle sessions are kept this long because creating a session costs a
-     * write. */
+    /* How long an idle shared session stays open. Sessions are reused because
+     * creating one costs a write. */
     SHARED_IDLE_MS = 30 * 1000,
 };
 
@@ -428,8 +429,8 @@ void api_session_expire_idle(struct gateway *gateway, int64_t now_ms)
         int64_t idle_ms = now_ms - session->idle_since_ms;
 
         if (session->opening && idle_ms > SHARED_TIMEOUT_MS) {
-            /* Closing the client fails the POST request that is waiting for the
-             * connection. */
+            /* The session did not connect in time. Close its client, which
+             * fails the POST request that is waiting for the connection. */
             close_client(session);
         } else if (session->users == 0 && idle_ms > session->idle_max_ms) {
             api_session_end(session);

@@ -45,7 +45,8 @@ struct subtree {
     struct map sums;
 };
 
-/* Charges the stored paths to the connection's memory limit. */
+/* Reports the memory used by the job's stored paths to the HTTP listener, which
+ * counts it toward its memory limit. */
 static void account_memory(const struct subtree *job)
 {
     http_set_handler_memory(job->call->request,
@@ -109,7 +110,8 @@ static void write_progress(struct subtree *job)
     }
 }
 
-/* Frees the sums, and sends them unless an error occurred. */
+/* Sends the total size of each child's subtree, unless an error occurred, and
+ * frees the totals. */
 static void write_sums(struct subtree *job)
 {
     struct map_link *link;
@@ -188,7 +190,8 @@ static void add_to_child_total(struct subtree *job, const char *path,
     found_sums_add(&sum->size, size);
 }
 
-/* Each of the next three functions returns true if it reported the znode. */
+/* Reports one znode of a tree listing. Like export_node() and
+ * report_if_matching(), returns true if the znode was reported. */
 static bool list_node(struct subtree *job, const struct walk_node *node)
 {
     const char *match = http_query(job->call->request, "match");
@@ -271,8 +274,8 @@ static void on_failure(void *arg, int code, const char *path, bool listing)
     if (skips && listing) {
         job->totals.unreadable++;
     } else if (skips && job->walk.found) {
-        /* Listing the children will fail too, which counts the znode as
-         * unreadable. */
+        /* Count the znode only as visited. It is counted as unreadable later,
+         * when listing its children fails too. */
         job->totals.visited++;
     } else {
         fail_job(job, code, path);

@@ -191,7 +191,8 @@ void api_watch_get(struct call *call)
     if (stream->beat != NULL) {
         (void)event_add(stream->beat, &beat);
     }
-    /* The extra count delays the response until all requests have been sent. */
+    /* Count one extra outstanding request, so that the response does not begin
+     * before all addWatch requests have been sent. */
     stream->missing = 1;
     for (size_t i = 0; i < count; i++) {
         name = http_query_name(call->request, i);

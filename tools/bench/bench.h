@@ -175,8 +175,9 @@ struct bench_options {
     bool marks;
 };
 
-/* The gap workload's results for one interval. Each line of standard input (a
- * "mark") starts a new interval. */
+/* The results of the gap workload, which measures write outages, for one
+ * interval of the run. Each line of standard input (a "mark") starts a new
+ * interval. */
 struct bench_mark {
     char name[64];
     /* The start of the interval, and its longest period without an acknowledged
@@ -192,7 +193,8 @@ struct bench_gap {
     uint64_t longest_ns;
     /* Numbers of lost connections, resumed sessions and expired sessions. */
     uint64_t closed, resumed, expired;
-    uint64_t retried, unanswered; /* writes resent and never answered */
+    /* numbers of writes that were resent, and that were never answered */
+    uint64_t retried, unanswered;
     /* Server errors, in order: acknowledged writes that were lost, writes that
      * were applied twice, zxids that went backward within a session, error
      * replies, and keys that could not be read back. */

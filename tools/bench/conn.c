@@ -82,8 +82,8 @@ static void bind_source_address(int fd, const struct sockaddr_storage *server)
     source.sin_port = 0;
     source.sin_addr.s_addr =
         htonl(INADDR_LOOPBACK + (uint32_t)(fd / ADDRESS_SOCKETS));
-    /* Let connect() choose the port, so that it can be reused for each
-     * server. */
+    /* Let connect() instead of bind() choose the source port, so that the same
+     * port can be used for connections to different servers. */
     (void)setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof(on));
     /* NOLINTNEXTLINE(bugprone-unused-return-value): connect() binds it then */
     (void)bind(fd, (const struct sockaddr *)&source, sizeof(source));
@@ -382,8 +382,8 @@ static void on_read(evutil_socket_t fd, short what, void *arg)
     if (conn->state == BENCH_OPEN) {
         bench_conn_flush(conn);
     }
-    /* TLS may hold more bytes, for which the socket does not become
-     * readable. */
+    /* Schedule another read, because the TLS layer may have buffered more
+     * bytes, for which the socket will not become readable. */
     if (conn->stream.tls != NULL && (size_t)n == sizeof(chunk)) {
         event_active(conn->read_event, EV_READ, 0);
     }

@@ -96,7 +96,8 @@ static void start_new_mark(struct gap *gap, const char *name, size_t len)
     struct bench_mark *new;
 
     if (figures->marks_count > 0) {
-        /* An ongoing gap counts for both the old and the new interval. */
+        /* If writes are currently stalled, count the stall so far in the
+         * interval that is ending. It also counts in the new interval. */
         update_longest_gap(gap, now - gap->last_ack_ns);
     }
     figures->marks =
@@ -246,7 +247,8 @@ static void check_read_back_value(struct writer *writer,
     writer->verifying = false;
     if (header->err != 0 || body.len < 4 + NUMBER_SIZE) {
         gap->figures->refused++;
-        /* The key remains unverified, and the run ends at the deadline. */
+        /* Leave the key unverified after a failed read. The run then ends at
+         * its deadline. */
         return;
     }
     memcpy(digits, body.ptr + 4, NUMBER_SIZE);
@@ -307,7 +309,9 @@ static void check_acked_version(struct writer *writer, uint64_t value,
     struct bench_gap *figures = writer->gap->figures;
 
     if (writer->version >= 0 && version <= writer->version) {
-        figures->lost++; /* An earlier acknowledged write was lost. */
+        /* The version did not increase, so an earlier acknowledged write was
+         * lost. */
+        figures->lost++;
     } else if (writer->version >= 0 &&
                version > writer->version + 1 + (int64_t)writer->maybe_applied) {
         figures->twice++;
@@ -443,8 +447,8 @@ static void on_reply(struct bench_conn *conn,
     struct writer *writer = conn->owner;
 
     if (header->err == ZK_SESSION_EXPIRED || header->err == ZK_SESSION_MOVED) {
-        /* Treat this as a disconnect, so that this write and later ones are
-         * resent. */
+        /* Treat an expired or moved session as a disconnect, so that this write
+         * and later ones are resent. */
         bench_conn_close(conn);
         conn->expired = header->err == ZK_SESSION_EXPIRED;
         on_closed(conn);
@@ -602,8 +606,9 @@ static void open_all_writers(struct gap *gap)
         writer->key = i;
         writer->version = -1;
         writer->server = i % options->servers.targets_count;
-        /* Fail over in both directions, so that not all writers try the same
-         * frozen server. Real clients shuffle their server lists instead. */
+        /* Make half of the writers move backward through the server list on
+         * failover, so that they do not all try the same unresponsive server.
+         * Real clients shuffle their server lists instead. */
         writer->step = i / options->servers.targets_count % 2 == 0
                            ? 1
                            : options->servers.count - 1;

@@ -13,7 +13,8 @@
 #include "tools/bench/bench.h"
 
 #define PINGS_EVERY_MS 10
-/* The delay before checking again for a free connection. */
+/* How long to wait before retrying an overdue operation for which no connection
+ * was free. */
 #define LATE_NS 1000000
 
 struct run;
@@ -240,7 +241,8 @@ static void on_reply(struct bench_conn *conn,
     (void)body;
     if (run->work->kind == KIND_CONNECT) {
         record_completion(run, started_ns, now, header->err);
-        /* The next connection starts when the server has closed this one. */
+        /* Do not reconnect yet. The next connection is opened when the server
+         * has closed this one. */
         return;
     }
     if (run->work->kind == KIND_WATCH) {
@@ -429,7 +431,9 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
         return;
     }
     if (run->work->kind == KIND_WATCH && run->round_left > 0) {
-        run->stopping = true; /* Finish the current round first. */
+        /* Stop only after the current round of watch notifications has
+         * finished. */
+        run->stopping = true;
         return;
     }
     count_unanswered(run);

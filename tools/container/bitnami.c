@@ -124,8 +124,10 @@ static void append_jaas_users(struct settings *settings)
     }
 }
 
-/* Bitnami's image starts without ALLOW_ANONYMOUS_LOGIN. Refuse to start only if
- * another variable shows that the user expects authentication. */
+/* Reports that ZOO_ENABLE_AUTH is off although anonymous access was not
+ * explicitly allowed. This is normally a warning, because Bitnami's image also
+ * starts in that case. It is an error if another variable shows that the user
+ * expects authentication. */
 static void report_missing_authentication(struct settings *settings)
 {
     if (settings_has_variable(settings, "ALLOW_ANONYMOUS_LOGIN") ||
@@ -141,8 +143,10 @@ static void report_missing_authentication(struct settings *settings)
                                 "ALLOW_ANONYMOUS_LOGIN=yes to confirm)"));
 }
 
-/* Bitnami's image sets an ACL on "/" for these users. Corral instead requires
- * every session to authenticate, which also protects the znodes below "/". */
+/* Configures client authentication from ZOO_ENABLE_AUTH and ZOO_SERVER_USERS.
+ * Bitnami's image restricts "/" to those users with an ACL. Corral instead
+ * requires every session to authenticate, which also protects the znodes below
+ * "/". */
 static void apply_client_auth(struct settings *settings)
 {
     bool open = settings_is_yes(settings, "ALLOW_ANONYMOUS_LOGIN");
@@ -322,8 +326,9 @@ void bitnami_apply_variables(struct settings *settings)
     settings->my_id =
         mem_copy_text(settings_get_variable(settings, "ZOO_SERVER_ID", "1"));
     settings_set_text(settings, "dataDir", "/bitnami/zookeeper/data");
-    /* Health checks expect the admin port, which Bitnami enables by default.
-     * Because it also serves the HTTP API, expose it only on request. */
+    /* Bitnami enables the admin port by default, and health checks rely on it.
+     * In Corral that port also serves the HTTP API, so listen only on the
+     * loopback address unless the user has configured the admin server. */
     if (!settings_has_variable(settings, "ZOO_ENABLE_ADMIN_SERVER") &&
         !settings_has_variable(settings, "ZOO_CFG_admin_enableServer") &&
         settings_find(settings, "admin.serverAddress") == NULL) {

@@ -50,11 +50,11 @@ static bool has_official_id(const struct settings *settings)
            !settings_has_variable(settings, "ZOOKEEPER_SERVER_ID");
 }
 
-/* Returns true if there are indirect signs of Bitnami's image. That image
- * requires no variables, so its volume or a setting that only it supports is
- * sufficient. Returns false if Corral already has data in the official image's
- * directory: release 0.3.0 treated such containers as the official image, and
- * its data must remain in use. */
+/* Returns true if a volume or a setting suggests that the container was set up
+ * for Bitnami's image, which requires no variables of its own. Returns false if
+ * Corral already has data in the official image's directory: release 0.3.0
+ * treated such containers as the official image, and that data must remain in
+ * use. */
 static bool suggests_bitnami(const struct settings *settings)
 {
     static const char *const names[] = {"ZOO_TLS_CLIENT_ENABLE",
@@ -98,9 +98,10 @@ static bool differs_from_default(const struct settings *settings,
                       default_value) != 0;
 }
 
-/* Returns the set of images whose variables change the server's peers, ports or
- * users. This is strong evidence, because a variable that is left over from
- * another image usually just repeats a default. */
+/* Returns the set of images whose variables are used to change the server's
+ * peers, ports or users. Such a change strongly indicates the intended image,
+ * whereas a variable that is left over from another image usually just repeats
+ * a default. */
 static unsigned find_required_images(const struct settings *settings)
 {
     const char *servers = settings_peek_variable(settings, "ZOO_SERVERS", "");
@@ -127,7 +128,8 @@ static enum image choose_image(const struct settings *settings)
 {
     unsigned possible = find_possible_images(settings);
     const enum image signs[] = {
-        /* The most reliable evidence comes first. */
+        /* The candidate images, ordered from the most to the least reliable
+         * evidence. */
         settings->input->filled_by,
         image_if_unique(find_required_images(settings) & possible),
         settings->input->mounted_for,

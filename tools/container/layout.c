@@ -114,8 +114,8 @@ void layout_link_zookeeper_data(const char *from, const char *to)
     char *target = text_printf("%s/" ZOOKEEPER_SUBDIRECTORY, from);
     char *link = text_printf("%s/" ZOOKEEPER_SUBDIRECTORY, to);
 
-    /* The link may exist already. If the directory is not writable, the caller
-     * reports that. */
+    /* Ignore errors, because the link may already exist, and the caller reports
+     * a directory that is not writable. */
     (void)!symlink(target, link);
     mem_free(link);
     mem_free(target);
@@ -279,8 +279,9 @@ static void ignore_problem(void *arg, bool error, const char *line)
     (void)line;
 }
 
-/* Reads a zoo.cfg without repeating the problems that corrald will report. Only
- * config_read() sees the members in a dynamic configuration file. */
+/* Reads a zoo.cfg without reporting its problems, which corrald will report
+ * itself. The file is validated silently and then loaded with config_read(),
+ * which also reads the members in a dynamic configuration file. */
 static bool read_config(const char *file, struct config *config)
 {
     struct buf text = {0};

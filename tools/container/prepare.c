@@ -160,8 +160,8 @@ static int write_secret(const char *dir, const struct secret_file *file)
 
     buf_append_text(&text, file->mark);
     buf_append(&text, buf_bytes(file->bytes));
-    /* Do not rewrite a file only to add the marker line, because the disk may
-     * be full. */
+    /* Skip the write if the existing file lacks only the first line that marks
+     * it as generated, because the disk may be full. */
     if (file->bytes->len > 0 &&
         !(read_file(path, &before) &&
           slice_equal(buf_bytes(&before), buf_bytes(file->bytes)))) {
@@ -297,8 +297,8 @@ static bool write_myid_file(const struct settings *settings)
         mem_free(path);
         return true;
     }
-    /* Also replace an empty file, which a power failure or a full disk may have
-     * left. */
+    /* Write myid if it is missing or empty. A power failure or a full disk may
+     * have left an empty file. */
     if (text_file_read(path, FILE_MAX, &before, &why) != 0 || before.len == 0) {
         buf_printf(&text, "%s\n", settings->my_id);
         err = write_file(path, buf_bytes(&text));
@@ -367,7 +367,8 @@ static bool is_owned_by(const char *path, struct user user)
     return stat(path, &status) == 0 && status.st_uid == user.id;
 }
 
-/* nftw() cannot pass an argument to change_owner(). */
+/* The owner that change_owner() sets. It is a global variable because nftw()
+ * cannot pass an argument to its callback. */
 static struct user new_owner;
 
 static int change_owner(const char *path, const struct stat *status, int type,
@@ -464,8 +465,10 @@ static bool write_files(const struct settings *settings, const char *log_dir,
     return *config != NULL && write_myid_file(settings);
 }
 
-/* Creates a directory for the user. If it replaces another directory that has
- * ZooKeeper's files, the import must be able to read those too. */
+/* Creates dir and makes user its owner. replaced is the directory that was
+ * originally configured. If that is a different directory and contains
+ * ZooKeeper's data, links to the data and makes it accessible to user, so that
+ * the server can import it. */
 static void set_up_directory(const char *dir, const char *replaced,
                              struct user user)
 {

@@ -483,8 +483,9 @@ void settings_print(const struct settings *settings, const char *dir,
 {
     static const char all_addresses[] = "quorumListenOnAllIPs";
     bool kept = copy_line_with_prefix(before, "dynamicConfigFile=", out);
-    /* A reconfiguration may have added this key to replace a server address of
-     * 0.0.0.0, so preserve it too. */
+    /* Keep quorumListenOnAllIPs from the previous zoo.cfg along with the
+     * dynamic configuration file. A reconfiguration may have added that key
+     * when it replaced a server address of 0.0.0.0. */
     bool listens = kept && copy_line_with_prefix(before, all_addresses, out);
 
     for (size_t i = 0; i < settings->items_count; i++) {

@@ -31,9 +31,9 @@ struct settings_input {
      * anything else should be logged as a warning. */
     void (*report)(void *arg, bool error, const char *line);
     void *arg; /* passed to read_file() and report() */
-    /* The images that the mounted volumes and the existing data suggest (see
-     * volumes.h). They help to choose an image when variables of several images
-     * are set. */
+    /* The image that the mounted volumes suggest (mounted_for), and the image
+     * that the existing data suggests (filled_by); see volumes.h. They help to
+     * choose an image when variables of several images are set. */
     enum image mounted_for, filled_by;
     bool official_in_use; /* Corral has data in the official image's /data */
 };

@@ -64,7 +64,9 @@ static bool next_mount(FILE *mounts, struct mount *mount)
     if (fscanf(mounts, "%*s %*s %*s %4095s %4095s %4095[^\n]%*[^\n]",
                mount->source, mount->mount_point, options) == 3) {
         unescape_mount_path(mount->mount_point);
-        /* A bind mount of a directory in a tmpfs outlives the container. */
+        /* Flag mounts that are read-only or are a whole tmpfs. A bind mount of
+         * a subdirectory of a tmpfs is not flagged, because it outlives the
+         * container. */
         mount->special = strncmp(options, "ro", 2) == 0 ||
                          (strstr(options, " - tmpfs ") != NULL &&
                           strcmp(mount->source, "/") == 0);
@@ -189,7 +191,8 @@ enum storage volumes_storage_of(const char *dir)
     struct mount mount;
     size_t longest = 0;
 
-    /* The innermost mount applies. The root directory never matches. */
+    /* Find the innermost mount that contains the path, ignoring the container's
+     * root file system. */
     while (next_mount(mounts, &mount)) {
         if (!volumes_path_is_in(path, mount.mount_point) ||
             strlen(mount.mount_point) < longest) {

@@ -26,9 +26,9 @@ static bool is_own_credential(const struct cli *cli,
     return false;
 }
 
-/* Appends an id whose secret can be a password or a SHA-2 or SHA-3 hash. A
- * wrong guess would lock the user out, so the user must choose. Returns NULL,
- * or an error message. */
+/* Appends an ACL id whose secret could be either a password or a SHA-2 or SHA-3
+ * hash. The user must say which it is, because a wrong guess would lock the
+ * user out. Returns NULL, or an error message. */
 static const char *append_ambiguous_id(const struct corral_acl *entry,
                                        struct buf *text)
 {

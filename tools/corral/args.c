@@ -178,8 +178,9 @@ static int store_option(struct parser *parser, const struct cli_option *option,
     index = (size_t)(option - parser->command->options);
     CHECK(index < CLI_OPTIONS_MAX);
     given = &parser->args->values[index];
-    /* A repeated option normally replaces the earlier value. That would lose
-     * the first of two lists, or the start of an intended time range. */
+    /* Reject a repeated list or time option. Keeping only the last value, as
+     * for other options, would silently drop the first list or the start of an
+     * intended time range. */
     if (*given != NULL && option->type == CLI_LIST) {
         return usage_error(parser, "given twice, make it one list with commas",
                            option->name);
@@ -189,7 +190,8 @@ static int store_option(struct parser *parser, const struct cli_option *option,
                            option->name);
     }
     *given = value == NULL ? "" : value;
-    /* These options must be valid even if a later value replaces them. */
+    /* Validate --wait and --release-delay immediately, so that an invalid value
+     * is rejected even if the option is repeated later. */
     if (option->id == CLI_OPTION_WAIT || option->id == CLI_OPTION_DELAY) {
         return check_value(parser->cli, parser->args, index);
     }

@@ -89,7 +89,8 @@ static bool is_stdout(const struct stat *status)
            out.st_ino == status->st_ino;
 }
 
-/* Takes ownership of fd, which is the result of opening path. */
+/* Wraps fd, the result of opening path, in file->file, or reports the error if
+ * the open failed. Takes ownership of fd, and returns the exit status. */
 static int attach_stream(const struct cli *cli, struct atomic_file *file,
                          const char *path, int fd)
 {
@@ -109,9 +110,11 @@ static int attach_stream(const struct cli *cli, struct atomic_file *file,
 static int open_temporary(const struct cli *cli, struct atomic_file *file,
                           mode_t mode)
 {
-    /* Two commands may write the same file at once. */
+    /* Include the PID in the temporary name, because two commands may write the
+     * same file at once. */
     file->part = text_printf("%s.%ld.part", file->target, (long)getpid());
-    (void)unlink(file->part); /* A killed process may have left it behind. */
+    /* Remove any temporary file that a killed process left behind. */
+    (void)unlink(file->part);
     return attach_stream(
         cli, file, file->part,
         open(file->part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode));
@@ -139,7 +142,8 @@ static int open_output(const struct cli *cli, struct atomic_file *file,
         /* The new file must not be readable by more users than the old one. */
         return open_temporary(cli, file, mode & (old.st_mode | 0600));
     }
-    /* Another user could create the pipe in /tmp to read a backup. */
+    /* Refuse a named pipe that another user owns. That user could have created
+     * it, for example in /tmp, to read a backup. */
     if (S_ISFIFO(old.st_mode) && !is_descriptor &&
         is_owned_by_other_user(&old)) {
         return report_cannot_write(

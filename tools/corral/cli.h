@@ -89,9 +89,11 @@ struct cli {
      * helper process that closes the session if corral is killed. */
     bool wants_helper;
     int release_delay_ms;
-    /* Helper's socket, for reaper processes; -1 if it failed to start. */
+    /* Socket to the helper process, which is passed on to reaper processes, or
+     * -1 if the helper failed to start. */
     int helper_fd;
-    /* True if the only child processes are reapers and the helper. */
+    /* True if corral has no child processes other than its own reaper and
+     * helper processes. */
     bool alone;
     /* Result of the last blocking call; see cli_result_slot(). */
     struct corral_result *answer;
@@ -101,11 +103,13 @@ struct cli {
     /* The signalfd, or -1 if signals are not being intercepted. */
     int signal_fd;
     sigset_t signals_before;
-    int signal;       /* Termination signal that was received, or 0. */
-    bool ctrl_c;      /* Set when SIGINT arrives; cleared by the reader. */
+    int signal; /* Termination signal that was received, or 0. */
+    /* Set when SIGINT arrives, and cleared by the code that acts on it. */
+    bool ctrl_c;
     bool interrupted; /* True if SIGINT terminated the last command. */
     int fatal_signal; /* Signal that terminated a command, or 0. */
-    /* True if the child had the terminal, so only it received the SIGINT. */
+    /* True if the child process was in the terminal's foreground, so Ctrl-C
+     * sent SIGINT only to the child. */
     bool had_terminal;
     pthread_mutex_t log_mutex;
     char log_line[256]; /* The client's most recent warning. */
@@ -154,7 +158,7 @@ enum cli_type {
     CLI_TIME,       /* a duration from min to max milliseconds */
     CLI_SIZE,       /* a number of bytes with an optional unit */
     CLI_SIZE_LIMIT, /* a size, or an integer from min to max */
-    CLI_CHOICE      /* one of choices; its number is the index */
+    CLI_CHOICE      /* one of the strings in choices, parsed as its index */
 };
 
 /* Defines an option for parsing, validation, help and completion. A table of
@@ -166,7 +170,7 @@ struct cli_option {
     enum cli_type type;
     int64_t min, max;           /* a max of 0 means INT_MAX */
     const char *const *choices; /* ends with NULL */
-    int excludes[6];            /* options that must not be used with it */
+    int excludes[6]; /* ids of the options that conflict with this one */
     /* The description, which may span lines. NULL hides the option, and ""
      * lists the option together with the next one. */
     const char *help;
@@ -213,8 +217,8 @@ struct cli_args {
     char **command; /* Program and arguments after "--", or NULL. */
     int wait_ms;    /* Value of --wait, or -1 if not given. */
     int delay_ms;   /* Value of --release-delay. */
-    /* The second argument, if it directly follows a command-specific -s
-     * option. */
+    /* The second argument, if it directly follows a -s option of the command
+     * itself. The user may have meant it as the value of -s (--servers). */
     const char *after_s;
     /* True if "-" as data means stdin; false in the shell. */
     bool dash_is_stdin;

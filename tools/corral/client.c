@@ -98,7 +98,8 @@ static struct corral *open_client(struct cli *cli, const char *hosts)
     options.log = on_client_log;
     options.log_arg = cli;
     options.log_level = CORRAL_LOG_INFO;
-    /* No lock is needed because no client is logging now. */
+    /* Reset the state that the log callback updates. No lock is needed, because
+     * no client is logging now. */
     cli->log_line[0] = '\0';
     cli->attempts = cli->permanent_failures = cli->refused_attempts = 0;
     atomic_store(&cli->connected, false);
@@ -125,8 +126,8 @@ static struct corral *open_client(struct cli *cli, const char *hosts)
     for (size_t i = 0; i < cli->auths_count; i++) {
         const struct cli_auth *auth = &cli->auths[i];
 
-        /* An authentication failure is detected later through the client's
-         * state. */
+        /* Ignore the result, because an authentication failure is detected
+         * later through the client's state. */
         (void)corral_add_auth(client, auth->scheme, auth->cert,
                               strlen(auth->cert), NULL, NULL);
     }
@@ -195,7 +196,9 @@ static void print_waiting_notice(struct cli *cli, enum connect_failure failure)
     char why[WHY_SIZE];
 
     if (cli->json && isatty(STDERR_FILENO) != 1) {
-        return; /* A script expects the error to be the only JSON value. */
+        /* Print nothing, because a script that uses --json expects the final
+         * error to be the only JSON value on stderr. */
+        return;
     }
     if (failure == FAILURE_REFUSED) {
         cli_notice(cli, "nothing listens at %.300s: waiting for %g s",
@@ -295,8 +298,8 @@ static void send_session_to_helper(void *client)
 }
 
 /* Starts the helper process, which closes the session if corral is killed. The
- * client option for this cannot be used, because the shell opens its client
- * before it knows that a helper is needed. */
+ * client library's option for starting a helper cannot be used, because the
+ * shell opens its client before it knows that a helper is needed. */
 static void ensure_helper_started(struct cli *cli)
 {
     struct guarded *guarded = &cli->client->guarded;

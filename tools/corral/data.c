@@ -45,7 +45,8 @@ static int finish_reading(struct cli *cli, const char *name, int status,
                            FILE_SIZE_MAX);
     }
     if (status == CLI_OK) {
-        /* The caller can release this with mem_free(). */
+        /* Hand the buffer's memory to the caller, who must free it with
+         * mem_free(). */
         *text = buf_text(bytes);
     } else {
         buf_finish(bytes);

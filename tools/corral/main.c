@@ -120,8 +120,9 @@ static bool has_json_option(char *const *words)
     return false;
 }
 
-/* systemd considers a service stopped cleanly if it dies from one of these
- * signals, but failed if it exits with 128 plus the signal's number. */
+/* Under systemd, terminates this process by re-raising SIGTERM, SIGHUP or
+ * SIGPIPE. systemd treats death from these signals as a clean stop, but treats
+ * an exit status of 128 plus the signal's number as a failure. */
 static void die_for_service_manager(int number)
 {
     sigset_t set;
@@ -161,7 +162,8 @@ static int run_cli(int argc, char **argv)
     status = finish_cli(&cli, status == CLI_HANDLED ? CLI_OK : status);
     if (cli.interrupted && status == 128 + SIGINT) {
         (void)signal(SIGINT, SIG_DFL);
-        /* Ctrl-C at a terminal goes to the whole foreground group. */
+        /* Re-raise SIGINT. If only the child process received the Ctrl-C,
+         * signal the whole process group, as the terminal would have done. */
         (void)kill(cli.had_terminal ? 0 : getpid(), SIGINT);
     }
     if (status == 128 + cli.fatal_signal) {

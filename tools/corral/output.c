@@ -122,9 +122,9 @@ static void append_quota_error_cause(const struct cli *cli, struct buf *text)
     servers_finish(&servers);
 }
 
-/* Appends a hint for an authorization error. The hint mentions the password
- * because a digest password is verified only against an ACL that names the same
- * user. */
+/* Appends a hint for an authorization error. The hint suggests checking the
+ * password, because a wrong digest password is not rejected at login and only
+ * fails to match the ACL. */
 static void append_auth_hint(const struct cli *cli, struct buf *text)
 {
     for (size_t i = 0; i < cli->auths_count; i++) {

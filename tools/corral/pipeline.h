@@ -39,12 +39,13 @@ struct cli_pipeline {
  * requests. */
 void cli_pipeline_init(struct cli_pipeline *pipe, struct cli *cli,
                        const char *what);
-/* Waits until a request of this size fits in the window, and counts it as
- * outstanding. Returns false if the caller must stop sending. */
+/* Waits until the limits on outstanding requests allow another request of this
+ * size, and counts it as outstanding. Returns false if the caller must stop
+ * sending. */
 bool cli_pipeline_reserve(struct cli_pipeline *pipe, size_t bytes);
-/* Records the reply to a request and releases its share of the window. An error
- * that would affect all other requests stops the pipeline. May be called from
- * any thread. */
+/* Records the reply to a request, which then no longer counts as outstanding.
+ * An error that would affect all other requests stops the pipeline. May be
+ * called from any thread. */
 void cli_pipeline_complete(struct cli_pipeline *pipe, int code,
                            const char *path, size_t bytes);
 /* Releases a request's share of the window without recording a result. May be

@@ -353,7 +353,8 @@ int cli_shell(struct cli *cli)
     cli->prompt = isatty(STDIN_FILENO) == 1 && cli->terminal;
     if (cli->prompt) {
         status = run_interactive(cli);
-        /* SIGINT interrupted only a command, not the shell. */
+        /* Clear the flag so that corral does not re-raise SIGINT on exit.
+         * Ctrl-C interrupted only a command, not the shell. */
         cli->interrupted = false;
     } else {
         status = run_script(cli);

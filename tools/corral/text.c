@@ -190,7 +190,9 @@ void cli_size_format(int64_t bytes, char text[16])
     double value = (double)bytes;
     int unit = -1;
 
-    while (value >= 1023.95) { /* Larger values would be rounded to 1024.0. */
+    /* Use the next unit for any value that would be printed as 1024.0 or
+     * more. */
+    while (value >= 1023.95) {
         value /= 1024;
         unit++;
     }
@@ -209,7 +211,8 @@ void cli_age_format(int64_t ms, char text[24])
     } units[] = {{86400000, "d"}, {3600000, "h"}, {60000, "min"}, {1000, "s"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
-        /* Prefer "90 s" to "1 min". */
+        /* Use a unit above seconds only from two of that unit, so that 90
+         * seconds is shown as "90 s" and not "1 min". */
         int64_t least = units[i].ms == 1000 ? 1 : 2;
 
         if (ms >= least * units[i].ms) {
@@ -241,7 +244,8 @@ static const char *parse_acl_entry(char *text, struct corral_acl *entry)
     entry->id = first + 1;
     entry->perms = acl_perms_parse(last + 1);
     if (entry->perms < 0) {
-        /* Restore the text, because the entry may continue after a comma. */
+        /* Put the colons back, because the caller may retry with more text if
+         * the id contains a comma. */
         *first = *last = ':';
         return "perms are of the letters cdrwa";
     }

@@ -67,8 +67,8 @@ enum cli_escape {
     CLI_ESCAPE_LINE,
     /* Like CLI_ESCAPE_LINE, but also keeps newlines and tabs. */
     CLI_ESCAPE_TEXT,
-    /* Escapes all of them and trailing spaces, so that distinct names look
-     * different. */
+    /* Escapes all control and invisible characters and also trailing spaces, so
+     * that distinct names look different. */
     CLI_ESCAPE_NAME
 };
 void cli_escape(struct buf *out, struct slice bytes, enum cli_escape how);

@@ -39,7 +39,8 @@ static void *watch_unread_signals(void *arg)
     int steps = 0, number;
 
     while (pending.fd >= 0 && poll(&pending, 1, -1) >= 0) {
-        /* Count steps instead of time, because the process may be suspended. */
+        /* Count short sleeps instead of reading the clock, so that time spent
+         * suspended does not count toward the limit. */
         (void)poll(NULL, 0, WATCHDOG_STEP_MS);
         steps = poll(&pending, 1, 0) > 0 ? steps + 1 : 0;
         number = steps < WATCHDOG_STEPS
@@ -48,7 +49,8 @@ static void *watch_unread_signals(void *arg)
         if (number > 0) {
             (void)raise(number);
             (void)pthread_sigmask(SIG_UNBLOCK, set, NULL);
-            /* Reached only by PID 1, which is not terminated by the signal. */
+            /* Exit explicitly if this process is PID 1, which the signal does
+             * not terminate. */
             _exit(128 + number);
         }
     }
@@ -70,7 +72,9 @@ static void start_watchdog(const struct cli *cli, const sigset_t *taken)
     for (size_t i = 0; i < ARRAY_SIZE(terminating); i++) {
         int number = terminating[i];
 
-        /* At a prompt, Ctrl-C only interrupts the current command. */
+        /* Watch the termination signals that corral intercepts, except SIGINT
+         * in the interactive shell, where Ctrl-C only interrupts the current
+         * command. */
         if (sigismember(taken, number) == 1 &&
             sigismember(&cli->signals_before, number) == 0 &&
             !(number == SIGINT && cli->prompt)) {

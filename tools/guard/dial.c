@@ -18,7 +18,8 @@
 #include "io/tls/tls.h"
 #include "tools/guard/timer.h"
 
-#define ADDRESSES_MAX 16 /* per host name and address family */
+/* maximum addresses tried per host name and address family */
+#define ADDRESSES_MAX 16
 #define LOOKUP_MS 5000
 #define CONNECT_MS 2000
 /* The timeout for each step of the TLS handshake. It is long because a server
@@ -34,7 +35,8 @@ struct servers {
     /* "No server can be reached" has been reported, and no connection has
      * succeeded since. */
     bool unreachable;
-    bool preferred; /* next was chosen by servers_prefer() */
+    /* True if servers_prefer() chose the server that is tried next. */
+    bool preferred;
 };
 
 struct dial {

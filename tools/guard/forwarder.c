@@ -29,7 +29,9 @@ static bool is_keyboard_signal(int number)
 
 bool forwarder_requests_stop(bool own_group, struct forwarded_signal signal)
 {
-    /* The guard runs daemons, for which SIGHUP usually means "reload". */
+    /* Under "corral guard" (own_group is false), SIGHUP is a request to stop
+     * only if it comes from the terminal, because it usually tells a daemon to
+     * reload. */
     return signal.number == SIGTERM || is_keyboard_signal(signal.number) ||
            (signal.number == SIGHUP && (own_group || signal.from_terminal));
 }
@@ -60,7 +62,9 @@ static void signal_group(const struct forwarder *forwarder, int number)
     }
     process_list_children(getpid(), &children);
     if (children.count == 0 && forwarder->command != 0) {
-        pid_list_add(&children, forwarder->command); /* /proc is missing. */
+        /* No children were found because /proc is missing, so use the command's
+         * PID. */
+        pid_list_add(&children, forwarder->command);
     }
     for (size_t i = 0; i < children.count; i++) {
         if (getpgid(children.pids[i]) == forwarder->group) {
@@ -108,7 +112,8 @@ void forwarder_send(struct forwarder *forwarder, struct forwarded_signal signal)
     bool to_group = should_signal_group(forwarder, signal);
 
     if (forwarder->command != 0 && !forwarder->own_group) {
-        /* A command such as timeout(1) moves to a new process group. */
+        /* Look up the command's process group again, because a command such as
+         * timeout(1) moves to a new one. */
         pid_t group = getpgid(forwarder->command);
 
         forwarder->group = group > 1 ? group : forwarder->group;
@@ -120,7 +125,8 @@ void forwarder_send(struct forwarder *forwarder, struct forwarded_signal signal)
         (void)kill(forwarder->command, signal.number);
     }
     if (stops) {
-        /* A suspended process cannot act on the signal. */
+        /* Send SIGCONT too, because a suspended process cannot act on the
+         * signal to stop. */
         signal_group(forwarder, SIGCONT);
         begin_graceful_stop(forwarder, signal.number, to_group);
         return;
@@ -157,7 +163,8 @@ static int choose_stop_signal(const struct forwarder *forwarder, pid_t pid)
     if (getpgid(pid) == forwarder->group) {
         return forwarder->group_signaled ? 0 : number;
     }
-    /* A daemon would not understand SIGHUP or SIGUSR1 as a request to stop. */
+    /* Use SIGTERM unless the signal came from the keyboard, because a daemon
+     * would not treat SIGHUP or SIGUSR1 as a request to stop. */
     return is_keyboard_signal(number) ? number : SIGTERM;
 }
 

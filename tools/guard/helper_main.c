@@ -47,8 +47,9 @@ static void handle_message(struct helper_state *state, struct slice message)
 
     switch ((enum helper_message)message.ptr[0]) {
         case HELPER_OPTIONS:
-            /* Accept only the first options, because the program may drop
-             * privileges later while the helper keeps its own. */
+            /* Ignore all but the first options message. The client program may
+             * drop its privileges later, and must not then control the more
+             * privileged helper. */
             if (state->options.len == 0) {
                 replace_buffer(&state->options, bytes);
             }
@@ -130,8 +131,8 @@ static void add_auths(struct corral *client, struct slice frames)
            request.op == ZK_OP_AUTH) {
         char *scheme = text_copy(request.auth.scheme);
 
-        /* Ignore errors. Without credentials, the session still expires after
-         * the minimum timeout. */
+        /* Ignore errors. If the session cannot be closed for lack of
+         * credentials, it still expires after the minimum timeout. */
         (void)corral_add_auth(client, scheme, request.auth.auth.ptr,
                               request.auth.auth.len, NULL, NULL);
         mem_free(scheme);

@@ -164,13 +164,15 @@ record_session_from_reply(struct link *link,
 
     memcpy(session.password, response->password.ptr, SESSION_PASSWORD_SIZE);
     if (older != NULL && older != link) {
-        older->session = 0; /* The server will close the older connection. */
+        /* Detach the session from its older connection, which the server will
+         * close. */
+        older->session = 0;
     }
     link->session = session.id;
     link->timeout_ms = session.timeout_ms;
     save_session_to_file(link->links, &session);
-    /* Notify the relay, because a held link can be ended now that its session
-     * is known. */
+    /* Set the same phase again to notify the relay, which may be waiting for
+     * the session ID in order to close the session. */
     set_phase(link, link->phase);
 }
 
@@ -200,9 +202,10 @@ static void on_authenticated(void *arg, const char *failure)
     if (failure != NULL) {
         servers_warn(link->links->servers, link->server_index, "cannot log in",
                      failure);
-        /* Forget the session unless the client was resuming it. A stale session
-         * now expires after its shortened timeout, and a new session owns
-         * nothing because the client never learned of it. */
+        /* Remove the session from the state file unless the client was resuming
+         * it. A session that the relay was trying to close will expire after
+         * its shortened timeout, and a new session owns no znodes because the
+         * client never learned of it. */
         if (link->requested_session == 0) {
             drop_session_and_link(link);
         } else {
@@ -262,7 +265,8 @@ static bool handle_handshake_reply(struct link *link)
     } else if (stale) {
         close_session(link);
     }
-    /* Do not record a read-only session, which exists only on that server. */
+    /* Record the session in the state file, unless the relay is closing it or
+     * it is read-only. A read-only session exists only on one server. */
     if (!stale && !read_only &&
         response.password.len == SESSION_PASSWORD_SIZE) {
         record_session_from_reply(link, &response);
@@ -709,7 +713,8 @@ void link_close_held_session(struct link *link)
     if (link->closing) {
         set_phase(link, LINK_CLOSING);
     } else if (link->session == 0) {
-        return; /* Wait for the handshake reply. */
+        /* The session ID is not known yet, so wait for the handshake reply. */
+        return;
     } else if (link->server.stream.fd < 0 ||
                !frames_at_boundary(&link->client.frames)) {
         /* The connection is closed, or the program died in the middle of a

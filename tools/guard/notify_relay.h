@@ -12,9 +12,9 @@
 struct event_base;
 struct notify_relay;
 
-/* Creates a relay that accepts messages from root and from the given users, who
- * are borrowed. Sets *relay to NULL if NOTIFY_SOCKET names no Unix socket.
- * Returns 0 or an errno. */
+/* Creates a relay that accepts messages from root and from the given users. The
+ * users array is not copied. Sets *relay to NULL if NOTIFY_SOCKET names no Unix
+ * socket. Returns 0 or an errno. */
 int notify_relay_create(struct event_base *base, const uid_t *users,
                         size_t users_count, struct notify_relay **relay);
 /* Returns "NOTIFY_SOCKET=..." for the command. The relay owns the string. */

@@ -31,8 +31,9 @@ enum {
     AGAIN_MS = 20,
     /* The interval for polling for orphans during a graceful shutdown. */
     ORPHANS_MS = 100,
-    /* The grace period for nested reapers and helpers when a process tree is
-     * killed, so that they can release the locks of the killed processes. */
+    /* When a process tree is killed, reaper and helper processes inside it are
+     * spared for this long, so that they can release the locks of the killed
+     * processes. */
     SPARE_MS = 1000,
     /* How long to wait for systemd to signal the rest of a unit after its main
      * process. */
@@ -44,17 +45,20 @@ enum {
 struct reaper_state {
     bool bound;
     pid_t starter;
-    int starter_fd; /* socket to the starter, or -1 once it is closed */
-    int helper_fd;  /* socket to the helper process, or -1 */
+    /* socket to the process that started the reaper, or -1 once it is closed */
+    int starter_fd;
+    int helper_fd; /* socket to the helper process, or -1 */
     struct forwarder forwarder;
     bool reported_empty;
-    bool leave_rest, kill_rest; /* set by the starter's final message */
-    int64_t until_ms;           /* deadline at which the processes are killed */
-    int64_t killed_ms;          /* when killing began, or 0 */
+    /* whether the final request was to leave or to kill the remaining
+     * processes */
+    bool leave_rest, kill_rest;
+    int64_t until_ms;  /* deadline at which the processes are killed */
+    int64_t killed_ms; /* when killing began, or 0 */
     /* The signals that the reaper has received directly from systemd. */
     sigset_t from_manager;
-    /* A signal from systemd to the starter that has not been forwarded yet. Its
-     * number is 0 if there is none. */
+    /* A signal that systemd sent to the reaper's parent, and that has not been
+     * forwarded to the command yet. Its number is 0 if there is none. */
     struct forwarded_signal deferred;
     int64_t deferred_until_ms;
 };
@@ -176,9 +180,9 @@ static bool reap_children(struct reaper_state *state)
 
 /* ---- the command --------------------------------------------------------- */
 
-/* Waits until the starter has prepared the new process group for the command.
- * The starter signals this by sending its first message, which is left in the
- * socket for the reaper process to read. */
+/* Waits until the process that started the reaper has prepared the command's
+ * new process group. That process announces this with its first message, which
+ * is left in the socket for the reaper process to read. */
 static void await_starter(const struct reaper_state *state)
 {
     const struct reaper_report forked = {REAPER_FORKED, getpid(), 0};
@@ -245,7 +249,8 @@ static int start_command(struct reaper_state *state, char *const *command,
 static void forward_signal(struct reaper_state *state,
                            struct forwarded_signal signal)
 {
-    /* The ID of an empty process group may have been reused. */
+    /* Forward nothing once all processes have exited, because their process
+     * group ID may have been reused. */
     if (!state->reported_empty) {
         forwarder_send(&state->forwarder, signal);
     }
@@ -311,8 +316,9 @@ static void read_starter_requests(struct reaper_state *state)
         } else if (n < 0 && errno == EAGAIN) {
             return;
         } else if (n >= 0 || errno != ECONNRESET) {
-            /* The starter has exited. ECONNRESET is excluded because messages
-             * may still be queued after that error. */
+            /* The process that started the reaper has exited. ECONNRESET does
+             * not end the reading, because messages may still be queued after
+             * that error. */
             (void)close(state->starter_fd);
             state->starter_fd = -1;
             state->kill_rest = false; /* Wait for unkillable processes. */
@@ -339,13 +345,14 @@ static void read_signals(struct reaper_state *state, int fd)
             CHECK(sigaddset(&state->from_manager, number) == 0);
         } else if (state->bound && state->forwarder.command != 0 &&
                    (pid_t)info.ssi_pid == state->forwarder.command) {
-            /* A signal that the command sends to its parent is intended for the
-             * starter. */
+            /* The command has signaled its parent. Pass the signal to the
+             * process that started the reaper, for which it is intended. */
             signal_starter(state, number);
         } else if (!state->bound && state->starter_fd < 0 &&
                    sigismember(&forwarded, number) == 1) {
-            /* A guard that has replaced the original starter has no socket to
-             * this process, so it sends signals directly. */
+            /* Forward the signal to the command. It may come from a restarted
+             * "corral guard", which has no socket to this process and therefore
+             * signals it directly. */
             forwarder_send(&state->forwarder,
                            (struct forwarded_signal){.number = number});
         }
@@ -432,7 +439,8 @@ int reaper_main(char *const *args)
     CHECK(sigemptyset(&state.from_manager) == 0);
     CHECK(sigfillset(&set) == 0);
     CHECK(pthread_sigmask(SIG_BLOCK, &set, &before) == 0);
-    /* Children leave no exit status if SIGCHLD is ignored. */
+    /* Restore the default action, because waitpid() cannot report exit statuses
+     * while SIGCHLD is ignored. */
     (void)signal(SIGCHLD, SIG_DFL);
     (void)prctl(PR_SET_NAME, state.bound ? BOUND_NAME : FREE_NAME);
     reaper_adopt_orphans(true);

@@ -47,7 +47,8 @@ struct reaper_options {
      * inherits. */
     int fd;
     bool bound;
-    /* The initial deadline of a bound command, in clock_monotonic_ms() time. */
+    /* The time at which the command is killed unless the deadline is extended,
+     * by clock_monotonic_ms(). Used only if bound is true. */
     int64_t live_until_ms;
     /* Called for a bound command after its process group has been created and
      * before the command is executed. */
@@ -81,9 +82,9 @@ struct reaper_report {
  * result is either a static string or path. */
 const char *reaper_executable_path(char path[PATH_MAX]);
 /* Starts the reaper process and waits until the command is running. Returns 0
- * or an errno. If keeper->pid is set after an error, the caller must still call
+ * or an errno. If reaper->pid is set after an error, the caller must still call
  * reaper_finish(). If the reaper process is killed before it replies, returns
- * ECHILD for a bound command, and 0 for an unbound command, which may be
+ * ECHILD if options->bound is set, and otherwise 0, because the command may be
  * running. */
 int reaper_start(const struct reaper_options *options, struct reaper *reaper);
 

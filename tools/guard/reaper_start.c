@@ -19,7 +19,8 @@
  * kernel, for example on an unreachable file server. */
 #define KILLED_MS 5000
 
-/* Avoids /proc/self/exe where possible, because under valgrind or an explicitly
+/* Returns a path with which this program can be executed again. Avoids
+ * /proc/self/exe where possible, because under valgrind or an explicitly
  * invoked dynamic loader it refers to that tool. After an upgrade has replaced
  * the file, however, it is the only path to the running program. */
 const char *reaper_executable_path(char path[PATH_MAX])

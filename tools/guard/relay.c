@@ -38,8 +38,8 @@ struct relay {
     int fds[FAMILIES]; /* listening sockets, or -1 */
     struct event *accepts[FAMILIES];
     uint16_t port;
-    /* Accepting is paused until a link changes, because the process is out of
-     * file descriptors. */
+    /* True while accepting is paused because the process is out of file
+     * descriptors. Accepting resumes when a connection changes state. */
     bool full;
     bool refused, warned_of_file;
     /* State of the relay_end_sessions() call that is in progress. */
@@ -176,9 +176,9 @@ static void finish_closing_sessions(struct relay *relay)
     done(relay->done_arg);
 }
 
-/* Starts closing the sessions of held links, and destroys links that are not
- * relaying yet. Returns the number of links that the relay must still wait
- * for. */
+/* Starts closing the sessions of connections whose client has left, and
+ * destroys connections that are not relaying yet. Returns the number of
+ * connections that the relay must still wait for. */
 static size_t close_link_sessions(struct relay *relay)
 {
     size_t busy = 0;

@@ -117,9 +117,9 @@ static int write_backup_with_retries(struct cli *cli, struct backup *backup,
 {
     for (int tries = 1;; tries++) {
         struct corral_result *part = NULL;
-        /* A backup includes everything that its client has seen. Sync first, so
-         * that it includes every write that was acknowledged to any client
-         * before the command started. */
+        /* Sync first, so that the backup includes every write that was
+         * acknowledged to any client before the command started. A backup is
+         * only guaranteed to include what its own client has seen. */
         int code = corral_sync_wait(backup->client, "/");
         int status = CLI_OK;
 

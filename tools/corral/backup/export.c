@@ -107,7 +107,8 @@ struct historical_export {
     const struct cli *cli;
     struct export *export;
     bool without_system;
-    /* Root of the last subtree omitted for lack of a value, or NULL. */
+    /* Root of the last subtree that was skipped because the history lacks the
+     * root's data, or NULL. */
     char *left_out;
     int status;
 };
@@ -124,8 +125,8 @@ static void write_historical_node(void *arg, const struct corral_entry *node)
     if ((node->flags & CORRAL_ENTRY_NAME_ONLY) != 0) {
         job->status = cli_fail(job->cli, CORRAL_NO_AUTH, "export", node->path);
     } else if (cli_missing_value_reason(node) != NULL) {
-        /* Skip this subtree without failing, because no user can recover the
-         * value and the other znodes are still needed. */
+        /* The history no longer has this znode's data. Skip its subtree without
+         * failing, so that the other znodes are still exported. */
         (void)cli_error(job->cli, CLI_OK,
                         "export: %.512s and all below it are left out: %s",
                         node->path, cli_missing_value_reason(node));
@@ -303,7 +304,9 @@ static int export_backup(struct cli *cli, struct backup_file *backup,
         }
     } while (status == CLI_OK && records.len > 0);
     arena_destroy(arena);
-    mem_free(export.masked); /* Passwords in a backup are never masked. */
+    /* No warning about masked passwords is needed, because a backup contains
+     * the complete ACLs. */
+    mem_free(export.masked);
     if (status == CLI_OK && export.nodes == 0) {
         status =
             cli_error_about(cli, CLI_NO_NODE,

@@ -27,7 +27,8 @@ struct import {
     /* Destination root (--to), or NULL to keep the paths in the file. */
     const char *to;
     bool skip, overwrite, no_acl;
-    /* Options for sequence counters that would take too long to advance. */
+    /* Options that apply if advancing a parent's sequence counter would take
+     * too long: renumber its sequential children, or keep their numbers. */
     bool renumber, keep_numbers;
     char *root;    /* Root path of the exported subtree. */
     bool headless; /* True if the file has no header line. */

@@ -102,8 +102,9 @@ static void handle_create_result(struct import_node *node, int code)
     bool write = import->overwrite;
 
     if (is_root && !import->overwrite && !import->skip) {
-        /* The root always exists. Write it only if its version shows that it
-         * has never been written. */
+        /* The root znode always exists, so update it instead of creating it.
+         * Expect version 0, so that a root that has already been written is not
+         * overwritten. */
         write = node->line.len > 0 || node->line.acl.count > 0;
         node->version = 0;
     }

@@ -13,10 +13,11 @@
 #define TEMP_NODE_NAME "corral-import" /* Name of temporary znodes. */
 /* Request size in bytes that every server accepts. */
 #define REQUEST_SIZE 32768
-/* Share of the pipeline's window charged per request, so that only a few are in
- * flight. */
+/* The size in bytes that is reserved in the pipeline for each request. It is
+ * deliberately large, so that only a few requests are in flight at once. */
 #define REQUEST_COST (1U << 20)
-/* Bytes in a create plus a delete, excluding their paths. */
+/* The encoded size of one create and one delete operation together, excluding
+ * their paths. */
 #define OPS_SIZE 100
 
 /* ---- ACLs ---------------------------------------------------------------- */
@@ -57,7 +58,7 @@ static bool permits_create(const struct import *import, const char *path,
         {.type = CORRAL_OP_CREATE, .path = node, .create.acl = acl},
         {.type = CORRAL_OP_CREATE, .path = child},
         {.type = CORRAL_OP_DELETE, .path = child, .version = -1},
-        /* A check operation requires the read permission. */
+        /* Test the read permission, which a check operation requires. */
         {.type = CORRAL_OP_CHECK, .path = node, .version = -1},
         {.type = CORRAL_OP_DELETE, .path = node, .version = 7},
     };
@@ -223,7 +224,8 @@ static void on_parent_stat_reply(void *arg, const struct corral_result *result)
         query->parent->present = 0;
         code = CORRAL_OK;
     } else if (code == CORRAL_NO_AUTH) {
-        /* The znode belongs to another user, so leave its counter unchanged. */
+        /* This client may not read the znode. Treat its sequence counter as
+         * high enough, so that the counter is left unchanged. */
         query->parent->present = INT64_MAX;
         code = CORRAL_OK;
     }

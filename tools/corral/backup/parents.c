@@ -10,8 +10,9 @@
 #include "base/mem.h"
 
 #define DIGITS 10
-/* Maximum number of children in an export that are assumed to have been created
- * after the export read their parent's counter. */
+/* An export reads a parent's sequence counter before its children, so their
+ * numbers can exceed the recorded counter. This is the largest excess that is
+ * considered plausible. */
 #define LATE_CREATES 1000000
 /* The maximum length of a sequence number. No counter grows this large, so
  * longer numbers are timestamps or other IDs. */
@@ -20,12 +21,13 @@
 /* An export computes the counter from the 32-bit cversion, so it records the
  * counter modulo this number. */
 #define COUNTER_MODULUS (INT64_C(1) << 31)
-/* A child's number is attributed to a wrapped counter only if the unwrapped
- * counter would be within this distance of the number. Timestamps and other IDs
+/* Decides whether a large number in a child's name came from a sequence counter
+ * that has wrapped around. The number must be within this distance of the
+ * recorded counter plus a multiple of COUNTER_MODULUS. Timestamps and other IDs
  * are rarely that close. */
 #define WRAPPED_LEAD_MAX 10000000
-/* Replaces WRAPPED_LEAD_MAX if nothing else suggests that the counter has
- * wrapped. */
+/* A stricter limit that is used instead of WRAPPED_LEAD_MAX if nothing else
+ * suggests that the sequence counter has wrapped around. */
 #define UNLIKELY_LEAD_MAX 1000
 
 /* Returns the number of digits at the end of name. */
@@ -147,7 +149,8 @@ void import_parents_add_node(struct import_parents *parents, const char *path,
 
     if (next > 0) {
         parent = find_or_add_parent(parents, slice_from_text(path));
-        /* Do not overwrite an unwrapped counter during the second pass. */
+        /* Only increase the counter. In the second pass over the file, it may
+         * already have been corrected for wraparound. */
         parent->next = next > parent->next ? next : parent->next;
     }
     if (!is_child || slash == NULL || slash[1] == '\0') {
@@ -173,14 +176,16 @@ void import_parents_add_node(struct import_parents *parents, const char *path,
     }
 }
 
-/* Returns true if the counter is recorded and differs from the current number
- * of children. Otherwise, the counter is unlikely to have wrapped. */
+/* Returns true if the file records the parent's sequence counter and the
+ * counter differs from the number of children. If the two are equal, the
+ * counter is unlikely to have wrapped around. */
 static bool counter_differs_from_children(const struct import_parent *parent)
 {
     return parent->next >= 0 && parent->next != parent->children;
 }
 
-/* Restores the high bits of the counter if the children's names reveal them. */
+/* Corrects a sequence counter that the export recorded modulo 2^31, if the
+ * numbers in the children's names reveal its high bits. */
 static void unwrap_counter(struct import_parent *parent)
 {
     int64_t recorded = parent->next < 0 ? 0 : parent->next;

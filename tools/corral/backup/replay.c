@@ -33,8 +33,9 @@ struct replay {
     zxid_t zxid; /* Last zxid applied to the tree. */
     /* Time of the last replayed transaction, or 0 if there is none. */
     int64_t time_ms;
-    /* Name of the first file from another ensemble since the last file from the
-     * backup's ensemble, or NULL. */
+    /* Name of the first archive file that was skipped because it belongs to
+     * another ensemble, or NULL. It is reset by each file from the backup's own
+     * ensemble. */
     char *foreign;
     bool reached;
 };

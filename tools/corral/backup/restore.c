@@ -36,8 +36,8 @@ struct restore {
     struct corral *client; /* Client connected to the leader. */
     /* True if the server's last reply said that it is the leader. */
     bool leads;
-    /* True while searching for the leader again after the final request. Errors
-     * are then not reported. */
+    /* True while searching for the leader again after ZK_RESTORE_END was sent.
+     * Errors are not reported during that search. */
     bool again;
     /* The czxid of the new tree's config znode, or 0 if unknown. */
     int64_t zxid;
@@ -67,9 +67,10 @@ const struct cli_option cli_restore_options[] = {
     {0}};
 
 /* Appends a record that tells the leader the last zxid that the old ensemble is
- * known to have issued, which may be later than the zxids of all znodes. The
- * zxid is sent as the mzxid of the config znode. The leader does not restore
- * that znode, but issues only higher zxids afterward. */
+ * known to have issued, so that the leader issues only higher zxids after the
+ * restore. That zxid may be later than the zxids of all znodes. It is sent as
+ * the mzxid of the config znode, which the leader does not otherwise
+ * restore. */
 static int append_last_zxid_record(struct cli *cli, const struct cli_args *args,
                                    const struct backup_file *file,
                                    struct buf *records)
@@ -115,9 +116,9 @@ static int replay_if_requested(struct cli *cli, const struct cli_args *args,
     return replay_archive(cli, file, archive, &end, tree);
 }
 
-/* Reads all fences (subtree ACLs) and returns the client's result code. If any
- * fence exists, only the superuser can restore, and the superuser can list them
- * all. */
+/* Reads all subtree ACLs (fences) and returns the client's result code. The
+ * list is complete whenever the restore is allowed: if any subtree ACL exists,
+ * only the superuser can restore, and the superuser can list them all. */
 static int read_fences(struct cli *cli, struct fence_list *fences)
 {
     int status;
@@ -188,8 +189,9 @@ static int send_restore_step(struct cli *cli, struct restore *restore,
                                    "restore: the leader has changed, nothing "
                                    "was replaced: begin anew");
         case CORRAL_CONNECTION_LOSS:
-            /* The restore may have succeeded; wait_for_restore_result() finds
-             * out. */
+            /* If the connection is lost during ZK_RESTORE_END, the restore may
+             * have succeeded, so let wait_for_restore_result() determine the
+             * outcome. */
             return step == ZK_RESTORE_END ? CLI_OK : report_leader_lost(cli);
         case CORRAL_QUOTA_EXCEEDED:
             return cli_error(cli, CLI_FAILED,
@@ -474,9 +476,10 @@ static int wait_for_restore_result(struct cli *cli, struct restore *restore)
 
     for (;;) {
         int status;
-        /* If the reply to the final request was lost, the request may still be
-         * in flight. A leader that lets this client begin a new restore has
-         * discarded that request. */
+        /* If the reply to ZK_RESTORE_END was lost, that request may still take
+         * effect later. The outcome is certain only once the leader lets this
+         * client begin a new restore, which proves that the old request was
+         * discarded. */
         bool sure =
             restore->zxid != 0 || confirm_request_discarded(cli, restore);
         struct corral *client = cli_root_client(cli, &status);
@@ -532,7 +535,8 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
         status = find_leader(cli, &restore);
     }
     if (status == CLI_OK) {
-        /* The fences are needed only for a warning, so ignore errors. */
+        /* Ignore errors, because the subtree ACLs are needed only for a
+         * warning. */
         (void)read_fences(cli, &restore.fences);
         cli_progress_begin(cli, &restore.progress);
         status = tree == NULL ? send_backup_file(cli, &restore, &file)
@@ -547,7 +551,7 @@ int cli_restore(struct cli *cli, const struct cli_args *args)
                                          (struct slice){0})
                      : report_leader_lost(cli);
     }
-    /* The client's session does not survive the restore. */
+    /* Close the session, because a restore ends all sessions. */
     cli_close_session(cli);
     cli->hosts = restore.hosts;
     if (status == CLI_OK) {

@@ -161,9 +161,9 @@ static void explain_invalid_member_list(const char *members,
     }
 }
 
-/* Servers use only the last entry for each server number. Without this check,
- * copying a line and forgetting to change its number would silently drop a
- * server. */
+/* Returns true if a server number appears twice in joining. Servers use only
+ * the last entry for each number, so copying a line and forgetting to change
+ * its number would silently drop a server. */
 bool cli_reconfig_has_duplicate_id(const char *joining)
 {
     bool seen[SERVER_NUMBER_MAX + 1] = {false};
@@ -181,7 +181,8 @@ bool cli_reconfig_has_duplicate_id(const char *joining)
         id = strtoul((const char *)number.ptr, &end, 10);
         if (equals == NULL || end == (const char *)number.ptr ||
             id > SERVER_NUMBER_MAX) {
-            continue; /* The servers will reject this entry themselves. */
+            /* Skip a malformed entry, which the servers will reject. */
+            continue;
         }
         if (seen[id]) {
             return true;
@@ -415,8 +416,9 @@ static int add_member(struct membership_change *change,
     return status;
 }
 
-/* Adds all given servers as observers in one request. This is needed for a
- * standalone server, which must learn its own address first. */
+/* Adds all given servers as observers in one request. Adding them one by one
+ * does not work for a standalone server, which must first learn its own address
+ * from this request. */
 static int bootstrap_from_standalone(struct membership_change *change,
                                      const struct member *members, size_t count)
 {

@@ -72,7 +72,8 @@ static int read_quota(struct cli *cli, struct corral *client, const char *node,
     return code;
 }
 
-/* Reports the failure of a change. */
+/* Reports the error, if any, from changing a quota, and returns the exit
+ * status. */
 static int report_change_result(const struct cli *cli,
                                 const struct cli_args *args, int code)
 {
@@ -348,7 +349,8 @@ static int print_all_quotas(struct cli *cli, struct corral *client)
 
 int cli_quota_list(struct cli *cli, const struct cli_args *args)
 {
-    /* Only a chroot can have a quota at "/". */
+    /* List all quotas if no path is given. "/" also means all quotas, except
+     * under a chroot, because the real root cannot have a quota. */
     bool all = args->count == 0 ||
                (strcmp(args->words[0], "/") == 0 && cli_chroot(cli)[0] == '\0');
     char *node = all ? NULL : quota_node_path(cli, args->words[0]);

@@ -384,8 +384,8 @@ static int collect_and_print_usage(struct usage *usage)
     if (status == CLI_OK) {
         status = cli_check_reports(usage->cli, "usage", &reports);
     }
-    /* Check the session reports too, because a server may have missed only that
-     * earlier query. */
+    /* Report servers that did not return their session list. A server may have
+     * missed that earlier query even though it answered the usage query. */
     if (status == CLI_OK) {
         status = cli_check_reports(usage->cli, "usage",
                                    &usage->sums.sessions->reports);

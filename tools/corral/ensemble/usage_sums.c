@@ -275,7 +275,8 @@ void usage_add_ephemeral(struct usage_sums *sums, struct slice name,
 void usage_add_report(struct usage_sums *sums, struct report *report)
 {
     char *rest = buf_text(&report->lines), *text;
-    /* Use at least one second, in case the server has just started. */
+    /* The server's sampling period, by which counts are divided to get rates.
+     * It is at least one second, even if the server has just started. */
     double seconds = 1;
 
     while ((text = strsep(&rest, "\n")) != NULL) {

@@ -35,7 +35,8 @@ struct subscription {
     int64_t left; /* Number of changes to print before exiting. */
     /* Resume token of the last printed event that had one, or "". */
     char id[CORRAL_FEED_ID_SIZE];
-    bool at_id; /* True if no entry was printed after the event in id. */
+    /* True if the event with the resume token in id is the last one printed. */
+    bool at_id;
 };
 
 /* ---- output -------------------------------------------------------------- */
@@ -120,8 +121,8 @@ static int resume_subscription(struct subscription *subscription,
 }
 
 /* Connects cli->client to the next untried server. Returns false if none is
- * left. Each server has its own history gaps, so a cursor is reported as too
- * old only after every server has rejected it. */
+ * left. Each server retains different parts of the history, so a resume token
+ * is reported as too old only after every server has rejected it. */
 static bool try_next_server(struct subscription *subscription)
 {
     struct cli *cli = subscription->cli;

@@ -134,10 +134,10 @@ static struct corral_page query_server(struct cli_history *history,
     return history->attempt(client, history->arg);
 }
 
-/* Runs the query on the other servers in turn. Returns the first result that
- * does not depend on which server was queried. If there is none, returns a page
- * with the code that best describes all failures. Appends a description of each
- * failure to reach. */
+/* Runs the query on the other servers in turn, and returns the first result
+ * that does not depend on which server was queried. If there is none, returns a
+ * page with the code that best describes all failures. A description of each
+ * failure is appended to the buffer `reach`. */
 static struct corral_page query_other_servers(struct cli *cli,
                                               struct cli_history *history,
                                               int code, struct buf *reach)

@@ -35,7 +35,9 @@ struct cli_history {
     struct corral_page (*attempt)(struct corral *client, void *arg);
     void *arg;
     struct corral *client; /* Client connected to the server that replied. */
-    struct server_client other; /* Owns client if it is not cli->client. */
+    /* The connection behind the client field, if a server other than that of
+     * cli->client replied. */
+    struct server_client other;
 };
 /* Runs the query on the current server and, if its history cannot answer it, on
  * the other servers of the ensemble. Reports any error and returns the exit

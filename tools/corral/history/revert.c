@@ -240,8 +240,8 @@ static void suggest_export_import(const struct plan_job *job)
 }
 
 /* Suggests "revert --deleted" if the undone transaction deleted a znode whose
- * children were deleted earlier. The last transaction of a deleteall contains
- * only the emptied root of the subtree. */
+ * children were deleted earlier. Undoing the last transaction of a deleteall
+ * restores only the root of the subtree, and not its descendants. */
 static void suggest_revert_deleted(const struct plan_job *job)
 {
     const struct corral_plan *plan = job->plan;

@@ -226,8 +226,9 @@ bool migration_begin_attempt(struct migration *migration)
                                    attempt)) {
         return false;
     }
-    /* No ensemble of an earlier attempt can reach a majority now, so its
-     * servers can safely leave it. */
+    /* A majority is now in the new migration attempt, so a Corral ensemble from
+     * an earlier attempt can never reach a quorum. Tell any servers that joined
+     * such an ensemble to leave it. */
     if (migration_find_joined(migration) != NULL) {
         send_new_attempt(migration, attempt, true);
         (void)migration_wait_for_quorum(migration, migration_is_in_attempt,

@@ -21,7 +21,8 @@
 #include "tools/corral/migrate/migrate.h"
 
 #define CONNECT_MS 1000
-/* checks for a closed port, which follows a stop quickly */
+/* How many times to check whether the election port has closed after ZooKeeper
+ * was stopped. */
 #define DOWN_TRIES 100
 #define ADDRESSES_MAX 8
 
@@ -110,8 +111,8 @@ static void write_script(int fd, struct slice script)
         ssize_t put = write(fd, script.ptr, script.len);
 
         if (put < 0 && errno != EINTR) {
-            /* The shell has exited, and its exit status will report the
-             * error. */
+            /* Stop writing, because the shell has exited. Its exit status will
+             * report the error. */
             return;
         }
         script = slice_after(script, put > 0 ? (size_t)put : 0);
@@ -152,9 +153,9 @@ static bool run_shell(struct zookeeper_host *host, char *command,
     return host->why[0] == '\0';
 }
 
-/* A shell function that succeeds if myid does not contain a number, which
- * prevents ZooKeeper from starting. Deleting myid is not enough, because
- * container images re-create it. */
+/* A shell function that succeeds if the ZooKeeper server is disabled, meaning
+ * that its myid file does not contain a number. Servers are disabled in this
+ * way because container images re-create a deleted myid. */
 static const char is_away[] = "is_away() {\n"
                               "    id=\n"
                               "    { read -r id <\"$D/myid\"; } 2>/dev/null\n"
@@ -311,8 +312,9 @@ static void restart_zookeeper_server(struct migration *migration, size_t index)
     struct zookeeper_host *host = &migration->hosts[index];
     struct buf script = {0};
 
-    /* Do not restart the server if it was stopped in the new attempt, because a
-     * concurrent "finish" command then relies on it staying down. */
+    /* Do not restart the server if the new migration attempt has stopped it,
+     * because a concurrent "corral migrate finish" then relies on the server
+     * staying down. */
     buf_printf(
         &script,
         "a=\n"

@@ -27,8 +27,9 @@
 
 /* ---- Switching over to Corral ---- */
 
-/* Returns true if the server has all transactions up to zxid. After a snapshot
- * at the start of an epoch, its zxid has the counter 0 and is in no log. */
+/* Returns true if the server has all transactions up to zxid. A higher zxid
+ * with counter 0 is also accepted: it marks the start of an epoch, not a
+ * transaction. */
 static bool has_all_transactions(const struct migration_server *server,
                                  uint64_t zxid)
 {
@@ -130,8 +131,8 @@ static void send_join_command(struct migration *migration,
         if (!migration_is_following(server, 0)) {
             continue;
         }
-        /* For a new ensemble, require that the server's zxid is unchanged since
-         * the last poll. An existing ensemble accepts any state. */
+        /* To form a new ensemble, send the zxid from the last poll, which must
+         * still be current. To join an existing one, send 0. */
         (void)snprintf(command, sizeof(command),
                        "join %" PRIx64 " %s %" PRIx32 "%s",
                        is_new ? server->zxid : 0, ensemble->cluster,
@@ -322,7 +323,7 @@ static int resume_migration(struct migration *migration,
     return switch_over_to_corral(migration, &ensemble, false);
 }
 
-/* Sets move->attempt to the attempt in which a quorum of servers follows
+/* Sets migration->attempt to the attempt in which a quorum of servers follows
  * ZooKeeper. Returns false if there is no such attempt, which happens after a
  * partial "abort". */
 static bool find_quorum_attempt(struct migration *migration)

@@ -44,7 +44,7 @@ struct zookeeper_log {
     /* the number of bytes to read next, or 0 for the initial chunk size */
     size_t chunk_size;
     zxid_t last;
-    /* the transactions after move->known, each preceded by its length */
+    /* the transactions after migration->known, each preceded by its length */
     struct buf txns;
 };
 
@@ -87,8 +87,8 @@ void migration_print(const struct migration *migration, enum cli_color color,
 typedef bool server_predicate_fn(const struct migration_server *server,
                                  uint64_t wanted);
 /* The following predicates test whether a Corral server still follows
- * ZooKeeper, or has joined the ensemble that replaces it. They ignore
- * wanted. */
+ * ZooKeeper, or has joined the ensemble that replaces it. The argument `wanted`
+ * is unused, and exists only to match server_predicate_fn. */
 bool migration_is_following(const struct migration_server *server,
                             uint64_t wanted);
 bool migration_has_joined(const struct migration_server *server,
@@ -118,10 +118,10 @@ migration_find_joined(const struct migration *migration);
 /* Returns true if a majority has joined the new ensemble, after which the
  * migration cannot be aborted. */
 bool migration_has_taken_over(const struct migration *migration);
-/* Starts a new attempt, so that no ensemble of an earlier attempt can reach a
- * majority, and makes its servers follow ZooKeeper again. Returns false if no
- * majority of Corral servers is reachable or an ensemble has already taken
- * over. */
+/* Starts a new migration attempt, so that no Corral ensemble from an earlier
+ * attempt can reach a majority. Servers that joined such an ensemble follow
+ * ZooKeeper again. Returns false if no majority of Corral servers is reachable,
+ * or if an ensemble has already taken over. */
 bool migration_begin_attempt(struct migration *migration);
 
 /* ---- stop.c ---- */

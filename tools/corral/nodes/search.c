@@ -109,8 +109,9 @@ int cli_search_run(struct cli_search *search)
              search->request.walk != 0 && !limit_reached(search));
     cli_progress_end(&progress);
     if (code == CORRAL_UNIMPLEMENTED) {
-        /* Apache ZooKeeper also closes the connection after an unknown request,
-         * so wait until the client has reconnected. */
+        /* The server does not support searches. Apache ZooKeeper closes the
+         * connection after an unknown request, so wait for the client to
+         * reconnect before walking the subtree instead. */
         for (int tries = 0; tries < 3; tries++) {
             if (corral_exists_wait(cli->client, search->path, NULL, NULL) !=
                 CORRAL_CONNECTION_LOSS) {

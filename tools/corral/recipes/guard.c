@@ -32,8 +32,8 @@ enum {
     /* The timeout for closing sessions. It is short because a service manager
      * waits for the guard. */
     CLOSE_SESSIONS_MS = 5000,
-    /* how often to check whether an adopted command still locks the state
-     * file */
+    /* how often to check whether a command that an earlier guard started is
+     * still running, which its lock on the state file shows */
     LOCK_POLL_MS = 50,
 };
 
@@ -306,8 +306,8 @@ static void handle_signal(struct guard *guard, struct forwarded_signal signal)
             (void)kill(process, signal.number);
         }
     } else {
-        /* The reaper process was killed, so this process has adopted its
-         * children. */
+        /* Signal this process's own children. The reaper process was killed, so
+         * this process has adopted the command's processes. */
         forwarder_signal_children(
             signal.number, signal.from_terminal ? signal.received_by : -1);
     }
@@ -361,8 +361,8 @@ static char *make_servers_variable(const struct guard *guard)
 
 /* Returns true if a variable must be removed from the command's environment.
  * The command needs none of the guard's credentials or TLS settings, because it
- * connects to the relay in plaintext. WATCHDOG_PID would tell the command that
- * the watchdog is meant for the guard. */
+ * connects to the relay in plaintext. WATCHDOG_PID is removed because it names
+ * the guard, so the command would not send systemd's watchdog notifications. */
 static bool is_hidden_variable(const char *variable)
 {
     char watchdog[32];

@@ -93,7 +93,7 @@ static int release_lock(struct lock_command *hold, int ends)
  *
  * The last three arguments may be NULL. If client is set, the wait ends when
  * its session must have expired. what names the resource in a progress message
- * for long waits, and news reports who holds it. */
+ * for long waits, and tracker reports who holds it. */
 static int wait_for_completion(struct cli *cli, const struct corral *client,
                                const char *what, struct holder_tracker *tracker)
 {
@@ -119,8 +119,8 @@ static int wait_for_completion(struct cli *cli, const struct corral *client,
                 return code;
             }
         }
-        /* The servers expire a session one third of the timeout after the
-         * client considers it lost. */
+        /* Wait until the session must have expired on the servers, which is one
+         * third of the session timeout after the client considers it lost. */
         if (client != NULL && (left > 0 || end == INT64_MAX)) {
             end = now + left + corral_timeout_ms(client) / 3;
         }

@@ -233,8 +233,8 @@ static int process_item(struct cli *cli, const struct cli_args *args,
                                        : run_with_item(cli, args, item);
 
     if (status == CLI_LOST) {
-        /* Do not wait. The library returns the item once a server is reachable
-         * again. */
+        /* Do not wait for the item to be returned to the queue. The library
+         * returns it once a server is reachable again. */
         (void)corral_item_return(item, NULL, NULL);
         return status;
     }
@@ -381,7 +381,8 @@ static int maintain_membership(struct cli *cli, const struct cli_args *args,
         int code = mail->code;
 
         if (mail->type != CLI_EVENT_CHANGED || code == CORRAL_SESSION_EXPIRED) {
-            /* The client's state is checked below. */
+            /* Ignore this event. An expired session is detected below from the
+             * client's state. */
         } else if (code == CORRAL_OK || code == CORRAL_LOST ||
                    code == CORRAL_NODE_EXISTS) {
             print_membership_event(cli, args, code);

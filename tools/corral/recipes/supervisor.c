@@ -116,10 +116,12 @@ static void forward_signal(struct supervisor *supervisor,
         forwarder_requests_stop(jobs_die_with_parent(supervisor), signal);
 
     if (stops) {
-        /* The reaper processes send SIGCONT along with the signal. */
+        /* Suspended jobs will resume, because the reaper processes send SIGCONT
+         * along with a termination signal. */
         supervisor->suspended = false;
         supervisor->cli->signal = signal.number;
-        /* A shell or a nested wrapper turns the signal into an exit status. */
+        /* Record the signal as the cause of termination, because a shell or a
+         * nested wrapper would report it only as an exit status. */
         supervisor->cli->fatal_signal = signal.number;
         supervisor->cli->ctrl_c |= signal.number == SIGINT;
     }
@@ -138,11 +140,13 @@ static bool is_interactive_shell(const struct job *job)
            process_ignores_signal(job->keeper.command, SIGTTIN);
 }
 
-/* Handles a signal that the terminal has sent to a job's group only. */
+/* Forwards a signal that the terminal has sent only to one job's process group,
+ * so that it takes effect as if this process had received it. */
 static void forward_from_job(struct supervisor *supervisor,
                              const struct job *job, int number)
 {
-    /* At a shell's prompt, Ctrl-C only discards the current line. */
+    /* Ignore keyboard signals if the job is an interactive shell, where Ctrl-C
+     * only discards the current line. */
     if (number != 0 && sigismember(&supervisor->signals, number) == 1 &&
         (number == SIGHUP || !is_interactive_shell(job))) {
         forward_signal(supervisor,
@@ -161,7 +165,8 @@ classify_signal(const struct signalfd_siginfo *info)
     bool from_terminal =
         info->ssi_code == SI_KERNEL && (number == SIGINT || number == SIGQUIT ||
                                         number == SIGHUP || number == SIGWINCH);
-    /* A hangup is reported to the session leader alone. */
+    /* On a terminal hangup, the kernel sends SIGHUP only to the session leader,
+     * so the rest of its process group has not received it. */
     bool alone = number == SIGHUP && getsid(0) == getpid();
 
     return (struct forwarded_signal){
@@ -272,8 +277,8 @@ static void suspend_supervisor(struct supervisor *supervisor, int number,
     enum suspension result;
 
     if (sigismember(&supervisor->signals, number) != 1) {
-        /* This process ignores the signal, so only the jobs stay suspended
-         * until "fg". */
+        /* This process cannot be suspended, because it ignores the signal. The
+         * jobs stay suspended until the user runs "fg". */
         supervisor->suspended = true;
         return;
     }
@@ -343,8 +348,9 @@ static void on_terminal_request(struct supervisor *supervisor,
         (void)terminal_lend(&supervisor->terminal, job->group);
         send_job_control_signal(job, SIGCONT);
     } else if (!supervisor->suspended) {
-        /* Suspending the whole group also requests the terminal from an
-         * enclosing corral process. */
+        /* This process is in the background too, so suspend its whole process
+         * group. If another corral process is running this one, that asks it
+         * for the terminal. */
         suspend_supervisor(supervisor, number, true);
     }
 }
@@ -356,7 +362,8 @@ static void on_job_suspended(struct supervisor *supervisor,
 {
     if (number == SIGTSTP && job->exit_ms == 0 &&
         process_ignores_signal(job->keeper.command, SIGTSTP)) {
-        /* The command is an interactive shell, so resume the monitor. */
+        /* The command ignores SIGTSTP, as an interactive shell does. Only the
+         * monitor process was suspended, so resume it. */
         (void)kill(job->monitor, SIGCONT);
     } else if (terminal_is_lent(&supervisor->terminal, job->group)) {
         terminal_take_back(&supervisor->terminal);
@@ -365,8 +372,8 @@ static void on_job_suspended(struct supervisor *supervisor,
     }
 }
 
-/* Ensures that a monitor runs in the job's process group, unless this process
- * is in the same group. */
+/* Starts a monitor process (see terminal.h) in the job's process group if none
+ * is running, unless this process is in the same group. */
 static void ensure_monitor(struct supervisor *supervisor, struct job *job)
 {
     pid_t group = job->exit_ms != 0 || job->keeper.command == 0
@@ -386,7 +393,8 @@ static void ensure_monitor(struct supervisor *supervisor, struct job *job)
          * terminal tries again and the monitor notices. */
         send_job_control_signal(job, SIGCONT);
     } else if (job->exit_ms != 0) {
-        /* The group is empty, so Ctrl-C would no longer reach anyone. */
+        /* Take the terminal back, because the job's process group is empty and
+         * Ctrl-C would no longer reach any process. */
         reclaim_terminal(supervisor, job);
     }
 }
@@ -443,7 +451,8 @@ static void on_command_exit(struct supervisor *supervisor, struct job *job,
         job->stopping = true;
         supervisor->cli->signal = report->stop_signal;
     }
-    /* The command may have died from a Ctrl-C that is not reported yet. */
+    /* Stop the monitor process and forward any signal that it has not reported
+     * yet, because the command may have died from a Ctrl-C. */
     forward_from_job(supervisor, job, monitor_finish(&job->monitor));
     job->monitored = 0;
 }
@@ -503,7 +512,9 @@ struct forwarded_signal supervisor_poll(struct supervisor *supervisor)
             report_remaining_processes(supervisor, job);
         }
     }
-    /* A shell's "fg" sends no SIGCONT to a process that is already running. */
+    /* Resume the jobs if this process is back in the foreground or the terminal
+     * is gone. SIGCONT cannot be relied on, because a shell's "fg" does not
+     * send it to a running process. */
     if (supervisor->suspended && (terminal_is_ours(&supervisor->terminal) ||
                                   terminal_is_gone(&supervisor->terminal))) {
         resume_jobs(supervisor);
@@ -662,8 +673,9 @@ int job_start(struct supervisor *supervisor, const struct job_options *options,
         return CLI_OK;
     }
     (void)stop_reaper(supervisor, job, true);
-    /* E2BIG is the command's error even if the reaper process did not start,
-     * because the reaper process also receives the command's arguments. */
+    /* Report a failure to create a process, as opposed to a failure to execute
+     * the command. E2BIG counts as the latter even if the reaper process did
+     * not start, because the command's arguments caused it. */
     if (err == EAGAIN || err == ECHILD ||
         (job->keeper.pid == 0 && err != E2BIG)) {
         return cli_error(cli, CLI_FAILED, "cannot create a process: %s",
@@ -688,8 +700,9 @@ bool job_is_done(const struct supervisor *supervisor, const struct job *job)
     if (!jobs_die_with_parent(supervisor) || job->exit_ms == 0) {
         return false;
     }
-    /* A service manager signals all processes at once, so an unread signal may
-     * be the one that has terminated the command. */
+    /* The job is not done while a signal is unread. A service manager signals
+     * all processes at once, so that signal may be what terminated the
+     * command. */
     return must_kill(job) || (!job->stopping && !has_signal(supervisor));
 }
 
@@ -702,8 +715,9 @@ int job_finish(struct supervisor *supervisor, struct job *job)
         (void)kill(-job->group, SIGKILL);
     }
     keeper_how = stop_reaper(supervisor, job, must_kill(job));
-    /* If the reaper process died first, the kernel has killed a bound command
-     * with SIGKILL. */
+    /* Determine the command's wait status. If the reaper process died before
+     * reporting it, a command that dies with its parent was killed with
+     * SIGKILL. */
     how = job->exit_ms != 0                  ? job->how
           : jobs_die_with_parent(supervisor) ? WAIT_STATUS_SIGNALED(SIGKILL)
                                              : keeper_how;
@@ -721,7 +735,8 @@ void supervisor_begin(struct supervisor *supervisor, struct cli *cli,
     *supervisor = (struct supervisor){.cli = cli, .mode = mode};
     list_init(&supervisor->jobs);
     terminal_open(&supervisor->terminal);
-    /* If SIGCHLD is ignored, children leave no exit status. */
+    /* Restore the default action, because waitpid() cannot report exit statuses
+     * while SIGCHLD is ignored. */
     (void)signal(SIGCHLD, SIG_DFL);
     forwarder_fill_signal_set(signals);
     CHECK(sigaddset(signals, SIGTSTP) == 0);

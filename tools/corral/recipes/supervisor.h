@@ -49,14 +49,18 @@ struct supervisor {
 struct job {
     struct list link;
     struct reaper keeper;
-    pid_t group;      /* the command's process group */
-    pid_t monitor;    /* see terminal.h; 0 if there is none */
-    pid_t monitored;  /* the group in which a monitor was last started */
-    int64_t kill_ms;  /* the deadline, by clock_monotonic_ms() */
-    int64_t exit_ms;  /* when the command exited; 0 while it runs */
-    int how;          /* the command's status from waitpid() */
-    bool stopping;    /* a signal has requested the job to stop */
-    bool foreground;  /* the job gets the terminal before trying to use it */
+    pid_t group; /* the command's process group */
+    /* PID of the process that watches the job's group for terminal signals (see
+     * terminal.h), or 0 */
+    pid_t monitor;
+    /* the process group in which a monitor process was last started */
+    pid_t monitored;
+    int64_t kill_ms; /* the deadline, by clock_monotonic_ms() */
+    int64_t exit_ms; /* when the command exited; 0 while it runs */
+    int how;         /* the command's status from waitpid() */
+    bool stopping;   /* a signal has requested the job to stop */
+    /* True to move the job to the foreground at once, not only on demand. */
+    bool foreground;
     bool paused;      /* the supervisor has sent SIGTSTP to the job */
     bool lost;        /* the job's lock or other resource was lost */
     bool tree_empty;  /* all of the job's processes have exited */

@@ -45,9 +45,9 @@ bool terminal_is_lent(const struct terminal *terminal, pid_t group)
 {
     pid_t foreground = terminal->lent ? tcgetpgrp(terminal->fd) : -1;
 
-    /* The command may have passed the terminal to another process group, which
-     * may have exited since. The user's shell may also have taken the terminal
-     * back. */
+    /* The terminal is still lent if the foreground group is the command's,
+     * belongs to a descendant, or no longer exists. Any other group means that
+     * the user's shell has taken the terminal back. */
     return foreground > 1 && foreground != getpgrp() &&
            (foreground == group || process_is_descendant(foreground) ||
             (kill(-foreground, 0) != 0 && errno == ESRCH));
@@ -70,8 +70,9 @@ void terminal_take_back(struct terminal *terminal)
 
 /* ---- monitors ------------------------------------------------------------ */
 
-/* Runs in the child of a multithreaded process, so it may only call
- * async-signal-safe functions. All signals are blocked at first. */
+/* The main function of a monitor process. It runs in the child of a
+ * multithreaded process, so it may only call async-signal-safe functions. All
+ * signals are blocked at first. */
 static _Noreturn void run_monitor(pid_t parent, long descriptors_max)
 {
     sigset_t suspending, awaited;
@@ -97,8 +98,9 @@ static _Noreturn void run_monitor(pid_t parent, long descriptors_max)
     (void)sigaddset(&awaited, SIGINT);
     (void)sigaddset(&awaited, SIGQUIT);
     (void)sigaddset(&awaited, SIGRTMAX);
-    /* Linux returns pending standard signals before SIGRTMAX, so the request to
-     * exit cannot overtake a terminal signal. */
+    /* Wait for a terminal signal or for SIGRTMAX, the request to exit. Linux
+     * delivers pending standard signals first, so no terminal signal is lost
+     * when both are pending. */
     while (getppid() == parent) {
         if (sigwaitinfo(&awaited, &info) < 0) {
             continue;
@@ -205,7 +207,8 @@ enum suspension suspend_self(int number, bool whole_group, int limit_ms)
     timer_t timer = {0};
     sigset_t set;
 
-    /* The job may have been continued since the request to suspend it. */
+    /* Do not suspend if a SIGCONT has arrived since the suspension was
+     * requested. */
     if (consume_sigcont() == SUSPENSION_CONTINUED) {
         return SUSPENSION_CONTINUED;
     }
