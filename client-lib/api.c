@@ -143,7 +143,8 @@ int corral_create_sized(struct corral *client, const char *path,
 /* A watch that a request sets or removes. */
 struct watch_args {
     enum watch_action_kind kind;
-    int what; /* see the `what` field of struct extra */
+    /* the watch type, as in the `what` field of struct watch_action */
+    int what;
     const struct corral_watch *watch;
 };
 

@@ -16,18 +16,20 @@ struct process_stamp {
 
 /* Returns the stamp of the calling process. */
 struct process_stamp process_stamp(void);
-/* Returns true if the stamp was taken before a fork() that created the calling
- * process. The threads of such a handle do not exist here, and its locks may be
- * held forever. */
+/* Returns true if the stamp belongs to an ancestor process, which means that
+ * the stamped handle was inherited through fork(). The handle's threads do not
+ * exist in this process, and its locks may be held forever. */
 bool process_inherited(struct process_stamp stamp);
 
-/* Returns the stamp of a client. The stamp is zero unless the client runs a
- * dedicated thread. */
+/* Returns the stamp of the process that owns the client. The stamp is zero,
+ * meaning any process, unless the client runs a dedicated thread. */
 struct process_stamp client_stamp(const struct corral *client);
-/* Returns OK if this process may use the client. Otherwise sets the reason and
- * returns BAD_ARGUMENTS for NULL, or INVALID_STATE for an inherited client. */
+/* Returns OK if this process may use the client. Otherwise, sets the
+ * corral_reason() message and returns BAD_ARGUMENTS for NULL, or INVALID_STATE
+ * for a client that was inherited through fork(). */
 int client_check(const struct corral *client);
-/* Sets the reason for an inherited handle and returns INVALID_STATE. */
+/* Sets the corral_reason() message to explain that the handle was inherited
+ * through fork(), and returns INVALID_STATE. */
 int refuse_inherited(void);
 
 /* Logs the warning "WHAT PATH: CODE" for an error that no callback can report

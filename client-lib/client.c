@@ -250,8 +250,8 @@ void client_wake_locked(struct corral *client)
     }
     client->wake.awake = true;
     client->wake.signaled = true;
-    /* The write cannot fail on a full eventfd, because the client's thread
-     * drains it before each sleep. */
+    /* The write to the eventfd must succeed. Its counter cannot overflow,
+     * because the client's thread resets the counter before each sleep. */
     cancel_block(); /* write() is a cancellation point */
     CHECK(write(client->wake.fd, &one, sizeof(one)) == sizeof(one));
     cancel_unblock();

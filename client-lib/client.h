@@ -29,8 +29,8 @@ struct inbox {
     struct buf bytes; /* the items' encoded frames, concatenated */
     struct pending *items;
     size_t count, capacity;
-    /* True if an item is an auth request, or sets or removes a watch. See
-     * inbox.c. */
+    /* True if any request in the inbox adds credentials, or sets or removes a
+     * watch. Such requests need extra bookkeeping in inbox.c. */
     bool special;
 };
 
@@ -57,8 +57,8 @@ struct corral_listener {
     struct list link;
     corral_event_fn *fn;
     void *arg;
-    /* The event count when the listener was added. Only later events are
-     * delivered. */
+    /* The number of events that had been delivered when this listener was
+     * added. The listener receives only later events. */
     uint64_t since;
 };
 
@@ -79,8 +79,8 @@ struct drive_hooks {
     void *connect_arg;
 };
 
-/* Running totals of submitted requests. Subtracting struct completion_totals
- * yields the outstanding requests. */
+/* Running totals of the submitted requests. These totals minus those in struct
+ * completion_totals give the requests that are still outstanding. */
 struct submit_totals {
     int32_t next_xid;
     size_t count, bytes;
@@ -95,8 +95,8 @@ struct wake {
     int fd;        /* an eventfd; never changes */
     bool awake;    /* the thread will check the inbox before sleeping */
     bool signaled; /* the eventfd must be drained */
-    /* A blocking job has finished, so the thread must run another step before
-     * sleeping. */
+    /* True if a background job has finished, so the client's thread must run
+     * another event loop iteration before sleeping. */
     bool step_again;
 };
 
@@ -114,7 +114,7 @@ struct work {
     struct inbox taken;
     struct list timers; /* delayed posted functions, earliest first */
     struct list due;    /* posted functions that are ready to run */
-    bool left;          /* the last step left work unfinished */
+    bool left;          /* the last event loop iteration left work unfinished */
 };
 
 /* A timer that keeps running during system suspend, unlike poll() timeouts. */
@@ -164,10 +164,12 @@ struct corral {
      * while the session is considered lost. */
     _Atomic int64_t alive_since_ms;
     _Atomic bool stepping;
-    /* True if waiter_end_with_timeout() has timed out and the client's thread
-     * has not run a posted function since then. */
+    /* True if the client's thread appears to be blocked:
+     * waiter_end_with_timeout() timed out, and the thread has not run a posted
+     * function since then. */
     _Atomic bool unresponsive;
-    _Atomic(pthread_t) stepper; /* the thread running the current step */
+    /* the thread that is currently running drive_step() */
+    _Atomic(pthread_t) stepper;
 
     /* Only the client's thread may access these fields. */
     struct work work;
@@ -187,12 +189,13 @@ enum watch_action_kind {
 /* The watch that a pending request sets or removes. */
 struct watch_action {
     enum watch_action_kind kind;
-    /* An enum watch_table for WATCH_ACTION_SET. For WATCH_ACTION_REMOVE, an
-     * enum corral_watch_kind, optionally with CORRAL_WATCHES_LOCAL. */
+    /* The type of the watch. For WATCH_ACTION_SET, this is an enum watch_table.
+     * For WATCH_ACTION_REMOVE, it is an enum corral_watch_kind, optionally
+     * combined with CORRAL_WATCHES_LOCAL. */
     int what;
     bool all; /* remove the watches of all watchers (WATCH_ACTION_REMOVE) */
     struct corral_watch watch;
-    size_t path_len; /* the path includes the chroot */
+    size_t path_len; /* the length of the path, including the chroot */
     char path[];
 };
 
@@ -205,7 +208,8 @@ int client_create(const struct corral_options *options, enum driver driver,
 /* Frees a client. The client must either be closed (see drive_closed()) or
  * never have been started. */
 void client_destroy(struct corral *client);
-/* Like client_check(), but does not set the reason. */
+/* Returns true if the client is not NULL and was not inherited through fork().
+ * Unlike client_check(), does not set corral_reason(). */
 static inline bool client_usable(const struct corral *client)
 {
     return client != NULL && !process_inherited(client->stamp);
@@ -272,11 +276,12 @@ void client_wake_locked(struct corral *client);
 struct completion {
     corral_done_fn *done;
     void *arg;
-    struct watch_action *extra; /* optional; client_submit() takes ownership */
+    /* The watch to set or remove, or NULL. client_submit() takes ownership. */
+    struct watch_action *extra;
 };
 /* Assigns the request an xid and appends it to the inbox. Returns OK or an
- * error code. On error, the completion's extra is freed, but the watch's
- * release callback is not invoked. */
+ * error code. On error, the watch action in asked->extra is freed, but the
+ * watch's release callback is not invoked. */
 int client_submit(struct corral *client, struct client_request *request,
                   const struct completion *asked);
 /* Creates the record of a watch to set or remove. Returns NULL for
@@ -284,8 +289,8 @@ int client_submit(struct corral *client, struct client_request *request,
 struct watch_action *watch_action_create(enum watch_action_kind kind, int what,
                                          struct slice path,
                                          const struct corral_watch *watch);
-/* Frees extra, and invokes the release callback of a watch that was never
- * registered. */
+/* Frees a watch action. If its watch was never registered, also invokes the
+ * watch's release callback. */
 void watch_action_destroy(struct watch_action *extra);
 
 /* A path with the chroot prepended, valid for the duration of one call. */
@@ -319,8 +324,8 @@ void client_finish(struct corral *client);
 
 /* ---- complete.c: on the client's thread ---------------------------------- */
 
-/* Completes a request: sets or removes its watch, invokes its callback and
- * frees its extra. */
+/* Completes a request: sets or removes its watch, invokes its callback, and
+ * frees its watch action (pending->extra). */
 void client_complete_request(struct corral *client, struct pending *pending,
                              const struct corral_result *result);
 void client_fail_request(struct corral *client, struct pending *pending,

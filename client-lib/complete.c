@@ -62,9 +62,10 @@ static int remove_watches(struct corral *client,
     return CORRAL_OK;
 }
 
-/* Removes the server-side watch if no local watchers remain. The original
- * removal was sent as checkWatches because other watchers needed the watch, but
- * they may have gone since. */
+/* Sends removeWatches if no local watchers of the path remain. The
+ * application's removal request was downgraded to checkWatches because other
+ * watchers still needed the server-side watch, but those watchers may have been
+ * removed since. */
 static void remove_server_side_watch(struct corral *client,
                                      const struct watch_action *extra)
 {
@@ -124,8 +125,9 @@ void client_fail_request(struct corral *client, struct pending *pending,
     struct corral_result result = {.code = code};
 
     reason_set("");
-    /* Apache ZooKeeper rejects an oversized request by closing the
-     * connection. */
+    /* If the connection was lost during a very large request, report the size
+     * as a possible cause, because Apache ZooKeeper rejects an oversized
+     * request by closing the connection. */
     if (code == CORRAL_CONNECTION_LOSS && pending->size > CLIENT_REQUEST_SIZE) {
         reason_maybe_too_big(pending->size - 4);
     } else if (code == CORRAL_CONNECTION_LOSS || code == CORRAL_AUTH_FAILED) {

@@ -23,9 +23,10 @@
 #define READS_MAX 8
 #define ARENA_SIZE ((size_t)4 << 10)
 #define WINDOW_FIRST 256
-/* The flow control window also limits the bytes in flight, per request on
- * average and in total, because a server may write everything it has received
- * to disk before replying. */
+/* Limits on the request bytes in flight. Each request slot in the flow control
+ * window allows WINDOW_ITEM_BYTES, up to a total of WINDOW_BYTES_MAX. Bytes are
+ * limited because a server may write everything it has received to disk before
+ * replying. */
 #define WINDOW_ITEM_BYTES ((size_t)4 << 10)
 #define WINDOW_BYTES_MAX ((size_t)16 << 20)
 #define SEND_BATCH_BYTES ((size_t)128 << 10)
@@ -439,10 +440,13 @@ static void handle_connection_loss(struct corral *client)
     struct conn *conn = &client->conn;
     bool already_lost = corral_state(client) == CORRAL_STATE_LOST;
 
-    /* Requests submitted before this point must fail with this connection. */
+    /* Collect the requests that have been submitted so far, so that they fail
+     * with this connection instead of being sent on the next one. */
     client_take_inbox(client);
     if (conn->phase != CONN_UP) {
-        return; /* a host list change has already disconnected */
+        /* client_take_inbox() applied a new host list and has already
+         * disconnected. */
+        return;
     }
     schedule_reconnect(conn, clock_boot_ms());
     conn_close_socket(client);

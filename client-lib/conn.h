@@ -81,8 +81,9 @@ struct set_watches {
 struct link {
     struct stream stream;
     struct login login;
-    /* The ID of the stale session that this connection was opened to close, or
-     * 0. */
+    /* The ID of the stale session (one left behind by a previous run of the
+     * program) that this connection was opened to close, or 0 for a normal
+     * connection. */
     uint64_t stale_id;
     bool closing_stale;       /* closeSession was sent for the stale session */
     int64_t attempt_until_ms; /* deadline for connect and handshake */
@@ -105,14 +106,17 @@ struct link {
      * report. */
     bool held;
     size_t in_at, in_end; /* the range of unprocessed bytes in conn.in */
-    bool input_left;      /* complete frames remain for the next step */
+    /* True if complete frames were left unprocessed for the next event loop
+     * iteration. */
+    bool input_left;
 };
 
 /* The state of the search for a server. Each round tries every resolved address
  * once. */
 struct search {
     struct hosts *hosts;
-    struct names *names; /* DNS lookups; NULL once the connection is over */
+    /* the DNS resolver; NULL after the connection is shut down permanently */
+    struct names *names;
     /* The value of names_version() when this round's addresses were
      * collected. */
     unsigned names_version;
@@ -144,7 +148,9 @@ struct search {
 struct outbox {
     struct buf bytes; /* the encoded frames of the queued requests */
     size_t at;        /* bytes already sent */
-    size_t sendable;  /* bytes after `at` that the window allows sending */
+    /* the number of bytes after offset `at` that flow control allows to be
+     * sent */
+    size_t sendable;
     struct request_queue sent;
     size_t window; /* maximum number of requests in flight */
     bool window_was_full;
@@ -153,10 +159,14 @@ struct outbox {
 
 /* The session state that persists across connections. */
 struct session {
-    bool seen_writable; /* a server with a quorum has created the session */
-    bool begun;         /* the session has been reported to the application */
+    /* True if a writable server, rather than a read-only one, created the
+     * session. */
+    bool seen_writable;
+    bool begun; /* the session has been reported to the application */
     uint64_t last_zxid;
-    int stale_resumes; /* attempts to close the current stale session */
+    /* The number of attempts so far to close a stale session, which is a
+     * session that a previous run of the program left open. */
+    int stale_resumes;
     struct watches *watches;
     struct list auths;
     struct list

@@ -21,16 +21,18 @@
 #define ADDRESSES_MAX 256 /* per round of connection attempts */
 #define RESOLVE_WAIT_MAX_MS 1000
 #define ATTEMPT_MIN_MS 500
-/* The backoff between rounds is capped according to the session timeout, but
- * never below this value. Without a pause, connection attempts that fail
- * immediately would keep drive_step() from returning. */
+/* The minimum value of the cap on the backoff between rounds of connection
+ * attempts. The cap is derived from the session timeout and could otherwise be
+ * 0, in which case attempts that fail immediately would keep drive_step() from
+ * returning. */
 #define ROUND_PAUSE_MIN_MS 10
 #define PROBE_FIRST_MS 200
 #define PROBE_MAX_MS 10000
 #define WAIT_MAX_MS 3600000
 
 /* Logs a warning after a failed round of connection attempts. Warns only once
- * per outage, unless unreachable servers start refusing sessions instead. */
+ * per outage, and again if the cause changes from unreachable servers to
+ * servers that refuse sessions. */
 static void warn_about_failed_round(struct corral *client)
 {
     static const char unreachable[] = "no server can be reached";
@@ -334,8 +336,8 @@ static void check_session_lost(struct corral *client, int64_t now_ms)
                "the session counts as lost: "
                "no answer for two thirds of the time-out");
     client_change_state(client, CORRAL_STATE_LOST);
-    /* A read-only connection remains usable for reads, even though the session
-     * is considered lost. */
+    /* After reporting LOST, return to READ_ONLY, because a read-only connection
+     * can still serve reads. */
     if (state == CORRAL_STATE_READ_ONLY) {
         client_change_state(client, CORRAL_STATE_READ_ONLY);
     }
@@ -367,10 +369,11 @@ static void queue_ping(struct conn *conn, int64_t now_ms)
 }
 
 /* Returns the time at which the server is considered unresponsive, or 0 if no
- * reply is outstanding. That requires both half the session timeout without any
- * message, and a sixth of it without an expected reply. An idle client pings
- * after a third of the timeout, which leaves a sixth to find another server
- * before the session is considered lost. */
+ * reply is outstanding. A server is unresponsive once it has sent nothing for
+ * half the session timeout and a reply has been outstanding for a sixth of the
+ * timeout. An idle client pings after a third of the timeout, so this deadline
+ * leaves a sixth of the timeout to find another server before the session is
+ * considered lost. */
 static int64_t reply_deadline_ms(const struct corral *client)
 {
     const struct outbox *outbox = &client->conn.outbox;
@@ -406,8 +409,9 @@ static void poll_writable_probe(struct corral *client, int64_t now_ms)
     if (probe->job == NULL) {
         if (now_ms >= probe->at_ms) {
             probe->at_ms = now_ms + PROBE_MAX_MS;
-            /* Do not probe through a connect hook. The in-process server closes
-             * the connection itself when it becomes writable again. */
+            /* Do not search for a writable server if a connect hook supplies
+             * the sockets. The server then runs in this process, and closes the
+             * connection itself when it becomes writable again. */
             if (client->hooks.connect == NULL) {
                 probe->job =
                     find_server_writable(client, search->addresses,
@@ -450,7 +454,9 @@ static void tick_connected(struct corral *client, int64_t now_ms)
             conn_disconnect(client, "the server is silent");
             return;
         }
-        link->heard_ms = now_ms; /* a slow callback delayed reading */
+        /* The server has sent data that a slow callback kept the client from
+         * reading, so restart the timeout instead of disconnecting. */
+        link->heard_ms = now_ms;
     }
     if (may_ping(conn) && now_ms >= link->sent_ms + timeout_ms / 3) {
         queue_ping(conn, now_ms);

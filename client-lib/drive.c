@@ -11,7 +11,8 @@
 /* Limits the iterations per step, so that callbacks that keep submitting
  * requests cannot prevent the step from returning. */
 #define ROUNDS_MAX 16
-/* The suspend-aware timer is not armed for timeouts shorter than this. */
+/* The timer that detects system suspend is armed only for timeouts of at least
+ * this many milliseconds. */
 #define SLEEP_LEAST_MS 100
 
 int drive_open(const struct corral_options *options, struct corral **client)

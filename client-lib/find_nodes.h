@@ -13,8 +13,9 @@ struct found_page {
     int64_t walk; /* token for the next request; 0 on the last page */
     int64_t visited, unreadable;
 };
-/* Details of one znode in a page. The result part also holds the znode's path
- * and, if the znode is readable, its stat. */
+/* Additional details of one znode that a search found. The znode's path and, if
+ * the znode is readable, its stat are in the corresponding element of the
+ * result's parts array. */
 struct found_node {
     int32_t kind; /* enum zk_find_kind, or 0 if the znode is unreadable */
     int64_t nodes, bytes;

@@ -162,7 +162,8 @@ static void store_session(struct corral *client,
 {
     int timeout_ms = response->timeout;
 
-    /* Do not increase the timeout, because a read-only server cannot extend the
+    /* When an existing session reconnects to a read-only server, do not accept
+     * a longer timeout, because a read-only server cannot extend the
      * session. */
     if (read_only && client->conn.session.seen_writable &&
         timeout_ms > corral_timeout_ms(client)) {

@@ -95,10 +95,11 @@ static int split_host(struct slice text, struct slice *name, struct slice *port,
     return 0;
 }
 
-/* Returns true if path looks like a chroot followed by a semicolon or space and
- * another host, which indicates a wrong separator. A chroot may contain both
- * characters, so the rest counts as a host only if it has a port or repeats the
- * chroot. */
+/* Returns true if path seems to contain another host after the chroot, as in
+ * "/app;host2:2181", which means that the user separated the hosts with a
+ * semicolon or a space instead of a comma. Both characters are legal in a
+ * chroot, so the remaining text counts as a host only if it has a port or
+ * repeats the chroot. */
 static bool has_other_host(struct slice path)
 {
     for (size_t i = 0; i < path.len; i++) {

@@ -87,8 +87,9 @@ static void move_frames_to_outbox(struct conn *conn, struct inbox *taken)
     buf_clear(&taken->bytes);
 }
 
-/* Returns true if sending this removal to the server would also remove the
- * watch that `set` registers for a different watcher. */
+/* Returns true if sending the watch removal `remove` to the server would also
+ * remove the watch that the pending request `set` registers for a different
+ * watcher. */
 static bool removal_affects_watch(const struct watch_action *remove,
                                   const struct watch_action *set)
 {
@@ -144,7 +145,9 @@ static bool prepare_special_request(struct corral *client, struct pending *item,
         item->done = NULL;
         auth->awaiting = conn->phase == CONN_UP;
         if (!auth->awaiting) {
-            /* The credentials will be sent after the next handshake. */
+            /* The client is not connected, so stop counting the auth request as
+             * outstanding. The stored credentials will be sent after the next
+             * handshake. */
             client_count_completed(client, item);
         }
         return auth->awaiting;
@@ -198,7 +201,8 @@ static void enqueue_requests(struct corral *client)
         item->at_ms = now_ms;
         if (!taken->special ||
             prepare_special_request(client, item, taken->bytes.data + from)) {
-            /* Close the gap if an earlier frame was dropped. */
+            /* If an earlier frame was dropped from the buffer, move this frame
+             * down so that the frames stay contiguous. */
             if (kept != from) {
                 memmove(taken->bytes.data + kept, taken->bytes.data + from,
                         size);

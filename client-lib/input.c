@@ -77,7 +77,8 @@ static void on_event(struct corral *client, struct slice frame)
         .path = strip_chroot(client, wire_event.path),
         .zxid = (int64_t)header.zxid > 0 ? (int64_t)header.zxid : -1,
     };
-    reason_set(""); /* Clear the reason left by an earlier reply. */
+    /* Clear the corral_reason() text left by an earlier reply. */
+    reason_set("");
     watches_notify(conn->session.watches, wire_event.path, &event);
 }
 
@@ -103,7 +104,9 @@ static void on_ping_reply(struct corral *client)
         return;
     }
     if (--link->pings.count > 0) {
-        record_session_alive(client, link->pings.first_ms); /* a lower bound */
+        /* Several pings are outstanding, so use the send time of the oldest as
+         * a safe lower bound. */
+        record_session_alive(client, link->pings.first_ms);
         return;
     }
     record_session_alive(client, link->pings.last_ms);
@@ -157,8 +160,9 @@ static void on_auth(struct corral *client, int32_t code)
 /* The size of the error result and the end marker of a rejected multi. */
 #define MULTI_ERROR_SIZE 22
 
-/* Sets the reason for a reply's code. The reply to an oversized request ends
- * with the server's limit (docs/wire-protocol.md). */
+/* Sets the corral_reason() message that explains a reply's error code. If the
+ * request was too large, the message includes the server's size limit, which
+ * the server appends to the reply (docs/wire-protocol.md). */
 static void set_reason(const struct pending *pending, struct slice frame,
                        int32_t code)
 {
@@ -180,8 +184,8 @@ static void set_reason(const struct pending *pending, struct slice frame,
     } else if (code == CORRAL_MARSHALLING_ERROR) {
         const struct client_op *op = client_op_find(pending->op);
 
-        /* The library never sends malformed requests, so a size limit must have
-         * been exceeded. */
+        /* Attribute the marshalling error to a size limit on the server,
+         * because this library never sends malformed requests. */
         reason_set(op != NULL && op->kind == ZK_OP_READ
                        ? "too long an answer for the server's replySizeMax?"
                        : "too big a change for the server's jute.maxbuffer?");
@@ -208,8 +212,9 @@ static void on_reply(struct corral *client, struct slice frame,
         return;
     }
     pending = request_queue_pop(&outbox->sent);
-    pop_auth_requests(
-        client); /* auth replies may have arrived before this one */
+    /* Remove any auth requests that are now at the head of the queue, because
+     * their replies may have arrived before this one. */
+    pop_auth_requests(client);
     conn->link.answered_ms = pending.at_ms;
     record_session_alive(client, pending.at_ms);
     if ((int64_t)header->zxid > (int64_t)session->last_zxid) {

@@ -17,8 +17,8 @@ void client_set_state(struct corral *client, enum corral_state state)
     (void)pthread_mutex_unlock(&client->lock);
 }
 
-/* Sets the reason for any error that a listener reports because of this
- * state. */
+/* Sets the corral_reason() message for a state, so that listeners that fail a
+ * call because of this state can report the cause. */
 static void set_reason_for_state(const struct corral *client,
                                  enum corral_state state)
 {
@@ -181,7 +181,8 @@ void client_run_posts(struct corral *client, int64_t now_ms)
         struct post *post = LIST_ENTRY(now.next, struct post, link);
 
         list_remove(&post->link);
-        reason_set(""); /* Clear the reason left by an earlier callback. */
+        /* Clear the corral_reason() text left by an earlier callback. */
+        reason_set("");
         post->fn(post->arg);
         mem_free(post);
     }

@@ -12,12 +12,14 @@ struct make_path_job {
     struct corral *client;
     char *path; /* includes the chroot, which may have to be created too */
     size_t full, len;
-    size_t top; /* length of the shortest path to create */
+    /* The length of the topmost ancestor path that may be created. */
+    size_t top;
     int steps_left;
     /* The create mode of the znodes below the topmost path. */
     enum corral_kind kind;
     bool looking; /* the pending request is exists, not create */
-    /* The error of the create request that preceded the exists request. */
+    /* The error from the last create request. The job then checks whether the
+     * znode exists anyway, and reports this error if it does not. */
     int refusal;
     corral_done_fn *done;
     void *arg;

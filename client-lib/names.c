@@ -23,8 +23,8 @@ struct lookup {
     int family;
     bool wanted; /* queued until a thread is available */
     int error;   /* EAI_* code of the last lookup, or 0 on success */
-    /* The last error logged for this name. Used only in the name's first
-     * lookup. */
+    /* The last error that was logged for this host name. Only the first of the
+     * name's two per-family lookups uses this field. */
     int noted;
     struct blocking_job *job;
     struct host_address *known;

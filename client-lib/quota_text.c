@@ -33,7 +33,8 @@ static void parse_pair(struct slice pair, struct quota *quota)
             continue;
         }
         pair = slice_after(pair, name.len);
-        /* Stop at a second "=", as older servers do. */
+        /* Copy the value, and stop at a second "=" so that malformed text is
+         * parsed as older servers parse it. */
         while (len < pair.len && len < sizeof(digits) - 1 &&
                pair.ptr[len] != '=') {
             digits[len] = (char)pair.ptr[len];

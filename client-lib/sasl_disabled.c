@@ -27,7 +27,8 @@ void sasl_destroy(struct sasl *sasl)
     CHECK(sasl == NULL);
 }
 
-/* The remaining functions need a user, which this build never creates. */
+/* The remaining functions are stubs that are never called, because
+ * sasl_user_create() never creates SASL credentials in this build. */
 
 const char *sasl_user_name(const struct sasl_user *user)
 {

@@ -71,7 +71,9 @@ static int open_client(const struct corral_options *given,
     if (code != CORRAL_OK) {
         return code;
     }
-    *client = made; /* the listener may run before this returns */
+    /* Set *client before starting the client, because the listener callback may
+     * run before this function returns. */
+    *client = made;
     code = options->base == NULL ? start_thread(made)
                                  : loop_start(made, options->base);
     if (code != CORRAL_OK) {

@@ -74,7 +74,8 @@ void waiter_complete_with_value(void *arg, int code, void *value,
     waiter->code = code;
     waiter->value = value;
     waiter->discard = discard;
-    /* The reason is thread-local, so copy it for the waiting thread. */
+    /* Copy the corral_reason() message for the waiting thread, because the
+     * message is thread-local. */
     if (code != CORRAL_OK) {
         (void)snprintf(waiter->reason, REASON_SIZE, "%s", corral_reason());
     }
@@ -113,7 +114,9 @@ static void wait_for_completion(struct waiter *waiter)
 int waiter_end(struct waiter *waiter, int code, void **value)
 {
     if (code != CORRAL_OK) {
-        atomic_store(&waiter->refs, 1); /* no callback will follow */
+        /* The call failed to start, so drop the reference of its callback,
+         * which will never run. */
+        atomic_store(&waiter->refs, 1);
     } else {
         wait_for_completion(waiter);
         code = waiter->code;

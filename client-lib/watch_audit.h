@@ -1,4 +1,6 @@
-/* Per-client state that lets recipes recover from permission changes. */
+/* Per-client lists of the watches and deletions that recipes must check or
+ * retry periodically, because an ACL change can make the server drop watch
+ * events or deny a deletion. */
 #ifndef CORRAL_CLIENT_WATCH_AUDIT_H
 #define CORRAL_CLIENT_WATCH_AUDIT_H
 
@@ -9,12 +11,15 @@
 struct corral;
 
 struct watch_audit {
-    struct list watches; /* recipes/common_read.c checks these periodically */
+    /* the watches that recipes/common_read.c checks for dropped events */
+    struct list watches;
     bool scheduled;
-    struct list removals; /* deletions that owned_delete.c retries */
+    /* the denied deletions that recipes/owned_delete.c retries */
+    struct list removals;
 };
 
-/* The result may be used only on the client's thread. */
+/* Returns the client's lists of watches and deletions to check. The result may
+ * be used only on the client's thread. */
 struct watch_audit *client_watch_audit(struct corral *client);
 
 #endif

@@ -18,9 +18,10 @@ struct watched_path {
     uint8_t text[];
 };
 
-/* One watch in one table. The path's list holds a reference, as does each
- * dispatch in progress that includes the watch. The watch is released with the
- * last reference. */
+/* One registered watch of one type. It is reference counted: the path's list of
+ * watchers holds one reference, and each event dispatch in progress holds
+ * another. The watch's release callback runs when the last reference is
+ * dropped. */
 struct watcher {
     struct list link;
     struct watched_path *at; /* the watched path; NULL once removed */
@@ -34,9 +35,10 @@ struct watches {
     struct map paths;
     uint64_t order_next;
     size_t count;
-    size_t session_count;     /* number of watchers with session_events */
-    size_t recursive_count;   /* number of recursive watchers */
-    size_t recursive_len_max; /* upper bound on the length of their paths */
+    size_t session_count;   /* number of watchers with session_events */
+    size_t recursive_count; /* number of recursive watchers */
+    /* an upper bound on the length of the recursively watched paths */
+    size_t recursive_len_max;
 };
 
 /* A watcher that is to receive an event. If several have the same fn and arg,
@@ -282,8 +284,9 @@ static int compare_by_set_order(const void *left, const void *right)
     return a->watcher->order < b->watcher->order ? -1 : 1;
 }
 
-/* Orders notifications so that duplicates are adjacent. One-shot watchers sort
- * first and are thus the ones called, because they cannot be removed during the
+/* Orders notifications so that those with the same callback and argument are
+ * adjacent. Only the first of such duplicates is called. One-shot watchers sort
+ * first, because unlike persistent ones, they cannot be removed during the
  * dispatch. */
 static int compare_by_watcher(const void *left, const void *right)
 {
@@ -496,7 +499,7 @@ void watches_remove(struct watches *watches, struct slice path, int kind,
     }
     mark_duplicates(&round);
     for (size_t i = 0; i < round.count; i++) {
-        /* This also frees the path's entry after its last watcher. */
+        /* Unlinking the path's last watcher also frees the path's entry. */
         unlink_watcher(watches, round.items[i].watcher);
     }
     for (size_t i = 0; i < round.count; i++) {

@@ -189,7 +189,8 @@ static const struct server_state *find_leader(const struct server_state *states,
     return leader;
 }
 
-/* A write needs free disk space on the leader and on a quorum of voters. */
+/* Writes are refused unless the leader and a quorum of voters all have free
+ * disk space. */
 bool diagnose_writes_refused(const struct server_state *states, size_t count)
 {
     const struct server_state *leader = find_leader(states, count);
@@ -282,7 +283,8 @@ static void diagnose_problem(struct server_state *state,
                     state->waits[0] != '\0' ? state->waits : "does not serve",
                     state->waits[0] != '\0' ? advice_for_wait(state->waits)
                                             : "its log says what it waits for");
-        /* The other servers reject an expired certificate. */
+        /* Report an expired certificate as the cause, because the other servers
+         * refuse connections from a server whose certificate has expired. */
         if (state->certificate_ended) {
             (void)snprintf(state->problem, sizeof(state->problem),
                            "its certificate has expired; %s", state->waits);
@@ -345,7 +347,9 @@ void diagnose_absent_members(struct server_state *states, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         if (states[i].problem[0] != '\0') {
-            return; /* This problem may already explain the absence. */
+            /* A problem that is already reported may explain why members are
+             * absent, so do not add another. */
+            return;
         }
     }
     for (size_t i = 0; i < count; i++) {
@@ -374,7 +378,8 @@ static void warn_of_certificate(struct server_state *state)
                    days);
 }
 
-/* Records the most serious condition that may later become a problem. */
+/* Sets the server's warning to the most serious condition that is not a failure
+ * yet but may become one. */
 static void diagnose_warning(struct server_state *state)
 {
     const char *advice = NULL;

@@ -30,7 +30,8 @@ struct server_history {
 };
 
 struct server_state {
-    /* The server replied to srvr, which supplies the following fields. */
+    /* True if the server replied to the srvr command, from which the following
+     * fields are parsed. */
     bool answered;
     /* "leader", "follower", etc.; empty if the server is not serving */
     char role[16];
@@ -51,20 +52,23 @@ struct server_state {
     /* Why the server is not serving clients. Empty if it is serving or is about
      * to. */
     char waits[400];
-    /* N if corrupt data is quarantined in the directory damaged.N, otherwise
-     * 0 */
+    /* The number in the name of the directory, such as 1 for "damaged.1", in
+     * which the server has quarantined corrupt data. 0 if there is no such
+     * directory. */
     int64_t damaged;
     int64_t sync_ms; /* the recent latency of a disk write */
     int64_t looks;   /* leader elections in the last ten minutes */
-    /* The number of leader elections that ended in the same epoch and in a new
-     * epoch. Release 0.3.0 reports neither these counts nor uptime_ms and
+    /* rejoins counts the leader elections after which the epoch was unchanged,
+     * and leader_changes counts those that started a new epoch. Servers of
+     * release 0.3.0 do not report these two fields, uptime_ms or
      * members_absent. */
     int64_t rejoins, leader_changes;
     int64_t uptime_ms;
     int64_t members_absent; /* members not connected to this server */
     int64_t certificate_days;
     bool certificate_ended;
-    bool limits_open; /* Quotas exist, and any client may change them. */
+    /* True if quotas exist and any client is allowed to change them. */
+    bool limits_open;
     struct server_history history;
     /* The following fields are set by diagnose_ensemble(). */
     /* the number of transactions by which the server lags the leader, or

@@ -10,9 +10,12 @@
 #include "client-lib/admin/json.h"
 #include "client-lib/admin/walk.h"
 
-#define EXPORT_MARK "corral_export" /* the header's key for the version */
+/* The JSON key in the header line whose value is the format version. */
+#define EXPORT_MARK "corral_export"
 #define EXPORT_VERSION 1
-#define EXPORT_END "nodes" /* the trailer's key */
+/* The JSON key in the last line whose value is the number of exported
+ * znodes. */
+#define EXPORT_END "nodes"
 
 /* A znode to export. All pointers are borrowed. */
 struct export_node {
@@ -27,14 +30,17 @@ struct export_node {
 enum export_flags {
     EXPORT_NO_ACL = 1,
     EXPORT_STAT = 2,
-    EXPORT_ACL_LAST = 4 /* selects the field order of the HTTP API */
+    /* Writes "acl" as the last field of each znode, as the HTTP API does. */
+    EXPORT_ACL_LAST = 4
 };
 
-/* node must have been read with WALK_DATA_AND_ACL. */
+/* Converts a znode that a subtree traversal has visited into its export form.
+ * The traversal must use WALK_DATA_AND_ACL. */
 struct export_node export_node_from_walk(const struct walk_node *node);
 struct export_node export_node_from_entry(const struct corral_entry *entry);
-/* Returns true if the server hid passwords in an ACL that an import would need.
- * An import skips ephemeral znodes. */
+/* Returns true if the server masked the password hashes in the znode's ACL, so
+ * that an import could not restore the ACL. Returns false for ephemeral znodes,
+ * which an import skips. */
 bool export_node_is_masked(const struct export_node *node);
 
 void export_json_header(struct json *json, const char *root);

@@ -12,8 +12,9 @@
 #include "proto/path.h"
 
 enum {
-    /* two deletes and a create, or two deletes and the deletion of the
-     * parent */
+    /* The maximum number of operations in the multi: deleting the enforced and
+     * the dry-run fence, and then either creating the new fence or deleting the
+     * empty parent znode. */
     OPS_MAX = 3,
     /* the maximum number of attempts if other clients change fences
      * concurrently */

@@ -22,7 +22,8 @@ struct fence_change {
     const char *path;
     struct corral_acl_list acl; /* the new ACL, for FENCE_SET and FENCE_TRY */
     /* The following fields are outputs. */
-    /* which kinds of fence the path had before the change */
+    /* For each kind of fence (enforced or dry-run), true if the path had such a
+     * subtree ACL before the change. */
     bool had[FENCE_KINDS];
     /* a static message with the cause of an error and the remedy, or NULL */
     const char *why;

@@ -37,8 +37,8 @@ static void complete_read(struct fence_reader *reader, int code)
     free_reader(reader);
 }
 
-/* Completes the read if code, the result of sending a request or of its reply,
- * is an error. */
+/* Ends the read with an error unless code is CORRAL_OK. code is either the
+ * return value of sending a request or the code in a reply. */
 static void complete_on_error(struct fence_reader *reader, int code)
 {
     if (code != CORRAL_OK) {
@@ -166,9 +166,10 @@ static void on_parent_acl(void *arg, const struct corral_result *result)
         reader->list->parent = FENCES_PARENT_FOREIGN;
         complete_read(reader, CORRAL_OK);
     } else {
-        /* After an export or a downgrade, the fence znodes can exist on servers
-         * that do not enforce them. Request the fence report to detect this,
-         * because such servers do not support it. */
+        /* Check that the server enforces subtree ACLs (fences), because their
+         * znodes can also exist on a server that ignores them, after an export
+         * or a downgrade. Such a server rejects the request for the fence
+         * report. */
         reader->list->parent = FENCES_PARENT_OURS;
         complete_on_error(reader,
                           client_report(reader->client, ZK_OP_LOAD,

@@ -10,7 +10,8 @@
 #include "client-lib/admin/reports.h"
 #include "proto/fence.h"
 
-/* the ZK_OP_LOAD query that requests the fence report */
+/* The query string of a ZK_OP_LOAD request that asks a server how many requests
+ * each subtree ACL (fence) has denied. */
 #define FENCES_QUERY "fences"
 
 struct refused_client {
@@ -33,8 +34,8 @@ struct listed_fence {
 enum fences_parent {
     FENCES_PARENT_NONE,
     FENCES_PARENT_OURS,
-    /* An application created /zookeeper/fences before fences were
-     * introduced. */
+    /* /zookeeper/fences is an ordinary application znode, created before Corral
+     * reserved that path for subtree ACLs. */
     FENCES_PARENT_FOREIGN
 };
 
@@ -68,8 +69,9 @@ struct listed_fence *fence_list_find(const struct fence_list *list,
  * to the list. */
 void fence_list_add_denials(struct fence_list *list, struct reports *reports);
 
-/* Returns true if a newer release created the fence. Such a fence denies access
- * to everyone except the superuser. */
+/* Returns true if the fence has a format from a newer release, which this
+ * release cannot interpret. Such a fence denies access to everyone except the
+ * superuser. */
 bool listed_fence_is_closed(const struct listed_fence *fence);
 /* Writes all fields of the fence except its path to the current JSON object.
  * The denied requests are included only if counted is true. */

@@ -25,7 +25,7 @@ enum find_condition_id {
 };
 
 struct find_condition {
-    const char *name; /* the query parameter */
+    const char *name; /* the condition's name as an HTTP query parameter */
     enum {
         FIND_PATTERN,
         FIND_TEXT,
@@ -39,10 +39,11 @@ struct find_condition {
 };
 extern const struct find_condition find_conditions[FIND_CONDITIONS];
 
-/* Adds a condition to request, unless text is NULL. For FIND_NUMBER and
- * FIND_AGE, number is the parsed text, with ages in milliseconds. request
- * borrows text. Returns NULL on success, or a static error message that follows
- * the name of the condition. */
+/* Adds a search condition with the value text to request. Does nothing if text
+ * is NULL. For FIND_NUMBER and FIND_AGE conditions, the caller must also pass
+ * the parsed value in number, with ages in milliseconds. request borrows text.
+ * Returns NULL on success, or a static error message for the caller to print
+ * after the condition's name. */
 const char *find_condition_set(const struct find_condition *condition,
                                struct zk_find_request *request,
                                const char *text, int64_t number);

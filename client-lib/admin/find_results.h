@@ -42,16 +42,17 @@ bool found_matches(const struct zk_find_request *request, const char *path,
 
 /* Returns the size of a single znode. */
 struct found_sums found_sums_of_node(const char *path, int64_t bytes);
-/* Returns the size that one entry in the reply to request contributes to the
- * sums. */
+/* Returns the znode count and byte sizes that one entry (part) of a find reply
+ * adds to the totals. request is the request that produced the reply. */
 struct found_sums found_sums_of_part(const struct zk_find_request *request,
                                      const struct corral_result *part);
 void found_sums_add(struct found_sums *to, struct found_sums more);
 /* Estimates the memory that each server needs for the znodes. */
 int64_t found_estimate_memory(const struct found_sums *sums);
-/* Falls back for a server that does not support ZK_FIND_NAME_BYTES, by changing
- * the request to list every znode so that the caller can measure the names.
- * Returns true if the caller must send the request again. */
+/* Checks whether code means that the server cannot total the sizes of znode
+ * names (ZK_FIND_NAME_BYTES). If so, changes the request to list every znode,
+ * so that the caller can measure the names itself, and returns true. The caller
+ * must then send the request again. */
 bool found_retry_without_names(struct zk_find_request *request, int code);
 
 /* Writes the JSON fields "kind" and "stat". */

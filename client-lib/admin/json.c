@@ -104,8 +104,9 @@ void json_quota(struct json *json, const struct quota *quota)
 
 int64_t next_sequence(const struct corral_stat *stat)
 {
-    /* cversion counts creates and deletes. Deletes are creates minus children,
-     * so creates are half of cversion plus children. */
+    /* Compute the number of children ever created, which is the next sequence
+     * number. cversion is creates + deletes, and children_count is creates -
+     * deletes, so their sum is twice the number of creates. */
     return ((uint32_t)stat->cversion + (uint32_t)stat->children_count) / 2;
 }
 

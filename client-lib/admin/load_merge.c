@@ -11,8 +11,8 @@
 #include "base/mem.h"
 #include "client-lib/admin/json.h"
 
-/* The thresholds above which the summary reports high latency or a dominant
- * client. */
+/* The latency and traffic thresholds above which the summary reports slow
+ * requests, or a single client that sends most of the requests. */
 #define SLOW_MS 100
 #define VERY_SLOW_MS 1000
 #define DOMINANT_SHARE 0.5
@@ -22,7 +22,8 @@ enum { SLOWEST_MAX = 20, TOP_CLIENTS_MAX = 10 };
 
 /* The request rate of one client, subtree or operation type. */
 struct rate {
-    /* NULL if unattributed, for example for clients without an identity */
+    /* The name of the client, subtree or operation type. NULL if the requests
+     * have no such name, for example if the client has no identity. */
     const char *name;
     double requests, bytes; /* per second */
 };
@@ -123,7 +124,8 @@ static void add_server_report(struct merge *merge, const cJSON *server)
     double seconds = get_number(server, "period_ms") / 1000;
     const cJSON *item;
 
-    /* Avoid inflated rates for a server that has just started. */
+    /* Divide by at least one second, so that the rates of a server that has
+     * just started are not inflated. */
     seconds = seconds < 1 ? 1 : seconds;
     merge->requests += get_number(server, "requests") / seconds;
     cJSON_ArrayForEach(item, json_get(server, "operations"))
@@ -341,9 +343,9 @@ static const struct rate *find_dominant_by_requests(const struct merge *merge,
                : NULL;
 }
 
-/* Returns the fraction of all requests that rate accounts for. The rates are
- * sampled, so their sum can exceed the total, in which case the sum is used as
- * the total. */
+/* Returns the fraction of all requests that one entry of rates accounts for.
+ * The entries are estimated by sampling, so their sum can exceed the measured
+ * total. In that case, the fraction is relative to their sum. */
 static double request_share(const struct merge *merge,
                             const struct rates *rates, const struct rate *rate)
 {

@@ -5,8 +5,8 @@
 
 #include "client-lib/admin/session_list.h"
 
-/* In all of these functions, node is one part of the result of
- * corral_claim_line(). */
+/* In the functions below, node describes one holder or waiter of the lock. It
+ * is an element of the parts array that corral_claim_line() returns. */
 
 /* Returns the age of the znode, or SESSION_UNKNOWN if the client may not read
  * it. */

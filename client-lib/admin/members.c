@@ -174,8 +174,9 @@ static bool parse_next_server(const char **text, struct client_endpoint *end)
     return false;
 }
 
-/* Returns the port of the entry in names that matches host, or the port of the
- * first entry if none matches. */
+/* Guesses a member's client port from the parsed connect string in names.
+ * Returns the port of the entry for the same host, or the port of the first
+ * entry if the host is not listed. */
 static uint16_t find_port(const struct host_name *names, size_t count,
                           struct slice host)
 {
@@ -256,8 +257,9 @@ size_t members_client_addresses(const char *text, const char *given, bool tls,
                                                      : end.host,
                        end.port);
     }
-    /* Fall back to the given servers if no additional members were found. A
-     * standalone server has no member list, and a chroot hides the list. */
+    /* Fall back to the servers in the connect string if the member list yielded
+     * no additional addresses. This happens with a standalone server, which has
+     * no member list, and with a chroot, which hides /zookeeper/config. */
     if (out->len == 0 ||
         (!all_ports_known && count_hosts(buf_bytes(out)) <= count)) {
         buf_clear(out);

@@ -10,15 +10,16 @@
  * a misspelled member, returns that line instead, because ignoring it would
  * remove the member from the ensemble. */
 const char *members_text_to_list(char *text);
-/* Appends the members' client addresses to out as "host:port,...", and returns
- * the number of members. given is the connect string of the servers that are
- * already known.
+/* Builds a connect string for the whole ensemble from the membership text.
+ * Appends the members' client addresses to out as "host:port,...", and returns
+ * the number of members. `given` is the connect string that the user supplied.
  *
  * If a member's line has no client port, as is usual in zoo.cfg, the port is
- * taken from the given server with the same host name, or else from the first
- * given server. If tls is true, this applies to all members, because their
- * listed ports are plaintext ports, unless one of those ports appears in given.
- * If this finds no additional servers, given itself is appended. */
+ * taken from the server in `given` with the same host name, or else from its
+ * first server. If tls is true, all ports are taken from `given` in this way,
+ * because the members list their plaintext ports; the exception is when a
+ * listed port also appears in `given`. If no additional servers are found,
+ * `given` itself is appended. */
 size_t members_client_addresses(const char *text, const char *given, bool tls,
                                 struct buf *out);
 /* Returns the server ID of the member whose client address is "host:port", or 0

@@ -27,8 +27,9 @@ void json_diff(struct json *json, const struct corral_diff *diff,
 void json_plan(struct json *json, const struct corral_plan *plan,
                bool with_data);
 
-/* Returns a page that contains only the error code, reason and chapters, so
- * that the error can be passed to json_page_error(). */
+/* These functions wrap the error of a failed diff or plan in a struct
+ * corral_page, so that json_page_error() can write it. Only the error code, the
+ * reason and the retained history ranges (chapters) are set. */
 struct corral_page diff_as_page(const struct corral_diff *diff);
 struct corral_page plan_as_page(const struct corral_plan *plan);
 

@@ -37,8 +37,8 @@ static int redact_on_server(struct corral *client, const void *arg,
         .question = CORRAL_HISTORY_FORGET,
         .depth = request->recursive ? CORRAL_ALL_DEPTHS : 0};
     struct corral_page *page = NULL;
-    /* Sync first, because a lagging server would otherwise receive the values
-     * after the redaction. */
+    /* Sync first, because a lagging server could otherwise write the secret
+     * values to its history after the redaction has run. */
     int code = corral_sync_wait(client, "/");
     bool in_tree;
 

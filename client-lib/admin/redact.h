@@ -6,9 +6,10 @@
 
 #include "client-lib/admin/reports.h"
 
-/* A flag in a report's notes, in addition to enum corral_page_note. It means
- * that the live tree still has a value at the path, so checkpoints and the next
- * history chapter contain that value too. */
+/* A flag in struct report's notes field, alongside those of enum
+ * corral_page_note. It means that the znode still holds data in the live tree,
+ * so checkpoints and the history's next base snapshot will contain that data
+ * despite the redaction. */
 #define FORGET_STILL_IN_TREE (1 << 16)
 
 struct forget_request {

@@ -14,7 +14,7 @@ struct report {
     int code;         /* CORRAL_OK if the report is complete */
     char why[400];    /* a human-readable error message if code is an error */
     int64_t session; /* the ID of the session that requested the report, or 0 */
-    int notes;       /* flags that the report_fn sets */
+    int notes;       /* request-specific flags, set by the report_fn callback */
     /* one JSON object per line; use buf_text() to add a terminating NUL */
     struct buf lines;
 };

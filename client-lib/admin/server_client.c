@@ -39,7 +39,8 @@ void owned_access_finish(struct owned_access *own)
     }
 }
 
-/* Keeps the client's last warning, up to the first semicolon. */
+/* Log callback that saves the client's most recent warning as the explanation
+ * of a failure. Only the text before the first semicolon is kept. */
 static void save_last_warning(void *arg, enum corral_log_level level,
                               const char *line)
 {

@@ -78,7 +78,8 @@ static bool supports_hlth(const struct status_query *query, const char *srvr)
     if (strstr(srvr, "version: ") != NULL) {
         return diagnose_supports_hlth(srvr);
     }
-    /* A server that does not serve clients reports its version only in envi. */
+    /* Ask for the version with envi, because the srvr reply omits it while the
+     * server is not serving clients. */
     knows =
         send_four_letter_command(query, FRAME_VERSION_QUERY, &envi, &ignored) &&
         diagnose_supports_hlth((char *)envi.data);
@@ -246,9 +247,10 @@ static bool has_server(const struct servers *servers,
     return false;
 }
 
-/* Moves the servers that are in the connect string and replied, but are not
- * members, from named to the end of servers. These are new machines that will
- * be added or will replace a member. Returns the number of servers moved. */
+/* Moves the servers that replied but are not members of the ensemble from
+ * `named`, which lists the servers in the connect string, to the end of
+ * `servers`. Such servers are new machines that will be added or will replace a
+ * member. Returns the number of servers moved. */
 static size_t append_non_members(struct servers *named, struct servers *servers)
 {
     struct server *all =

@@ -36,7 +36,8 @@ struct listed_session {
 
 struct session_list {
     struct reports reports;
-    /* sorted by ID, excluding the sessions that collected the reports */
+    /* The sessions, sorted by ID. The temporary sessions that were opened to
+     * query the servers are excluded. */
     struct listed_session *items;
     size_t count;
     /* the parsed JSON objects, which own the strings in items */

@@ -88,7 +88,9 @@ static void enqueue_children(const struct step *step,
     }
 }
 
-/* Counts a request that the client accepted, or reports the error. */
+/* Handles the return code of sending a request. On success, counts the request
+ * as outstanding and returns true. Otherwise, reports the error to the `failed`
+ * callback. */
 static bool track_request(struct step *step, int code, bool listing)
 {
     if (code == CORRAL_OK) {
@@ -114,7 +116,9 @@ static bool check_reply(const struct step *step, int code, bool listing)
     return code == CORRAL_OK;
 }
 
-/* Counts a reply. The last reply frees the step and its slot in the window. */
+/* Marks one of the znode's requests as answered. After the last reply, frees
+ * the znode's state and resumes the traversal, which can now start another
+ * znode. */
 static void finish_reply(struct step *step)
 {
     struct walk *walk = step->walk;
@@ -154,7 +158,9 @@ static void on_children(void *arg, const struct corral_result *result)
     bool too_long = result->code == CORRAL_MARSHALLING_ERROR;
     bool listed = !too_long && check_reply(step, result->code, true);
 
-    /* These two errors also prove that the znode exists. */
+    /* Visit the znode even if listing its children failed because the list was
+     * too long or access was denied. Both errors prove that the znode
+     * exists. */
     if ((walk->reads == WALK_PATHS || step->content != NULL) &&
         (listed || too_long || result->code == CORRAL_NO_AUTH)) {
         walk->visit(walk->arg,

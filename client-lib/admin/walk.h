@@ -61,10 +61,10 @@ void walk_init(struct walk *walk, const char *path);
 /* Requests as many znodes as the window allows, or calls done if no work
  * remains. arg is the struct walk. Must not be called after done. */
 void walk_resume(void *arg);
-/* Frees the queue and starts no further znodes. Znodes that were already
- * started are still reported, and done is called after their last reply. If no
- * requests are outstanding, the caller must call walk_resume() to complete the
- * traversal. */
+/* Stops the traversal by discarding the queued paths. Znodes whose requests
+ * were already sent are still reported, and done is called after their last
+ * reply. If no requests are outstanding, the caller must call walk_resume() to
+ * complete the traversal. */
 void walk_stop(struct walk *walk);
 
 /* Returns the names in result in sorted order. The caller must free the array,

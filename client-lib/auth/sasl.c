@@ -52,8 +52,10 @@ struct sasl {
     char *name; /* the user name, for DIGEST-MD5 only */
     bool is_kerberos;
     struct kerberos kerberos;
-    struct buf token; /* the server's token before a step, the client's after */
-    bool last;        /* the client has produced its final token */
+    /* The SASL token: the server's challenge before sasl_step(), and the
+     * client's response afterward. */
+    struct buf token;
+    bool last; /* the client has produced its final token */
     const char *reason;
 };
 

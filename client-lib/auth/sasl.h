@@ -30,7 +30,7 @@ void sasl_destroy(struct sasl *sasl); /* accepts NULL */
  * sasl_step(), sasl_encode_request() and sasl_handle_reply(). None of them
  * accesses the connection. */
 enum sasl_status {
-    SASL_CONTINUE, /* make the next of the three calls */
+    SASL_CONTINUE, /* the exchange needs another step, request or reply */
     SASL_DONE,     /* authentication has succeeded */
     SASL_FAILED,   /* see sasl_reason() */
     SASL_MALFORMED /* the reply cannot be decoded */
@@ -48,8 +48,9 @@ const char *sasl_reason(const struct sasl *sasl);
 
 /* Wraps sasl_step() in a blocking job, which takes ownership of sasl. */
 struct blocking_work sasl_create_step_work(struct sasl *sasl);
-/* Returns the result for the arg of a completed job, and passes the ownership
- * of *sasl back to the caller. */
+/* Returns the status of a completed job from sasl_create_step_work(), where arg
+ * is the job's argument. Stores the exchange in *sasl, which the caller owns
+ * again. */
 enum sasl_status sasl_work_result(void *arg, struct sasl **sasl);
 
 #endif

@@ -134,8 +134,9 @@ static char *get_sasl_user(const struct sasl_callback *callbacks)
  * caller must free the result. */
 static char *get_sasl_password(const struct sasl_callback *callbacks)
 {
-    /* A placeholder for Cyrus SASL's connection, which is opaque to
-     * applications but is never NULL. */
+    /* A dummy object to pass to the callback as the Cyrus SASL connection.
+     * Applications cannot inspect a connection, but may require a non-NULL
+     * pointer. */
     static char connection;
     const struct sasl_callback *callback =
         find_callback(callbacks, CALLBACK_PASSWORD);

@@ -46,8 +46,9 @@ static void on_reply(void *arg, const struct corral_result *result)
     adaptor_deliver(&completion->base, result);
 }
 
-/* Calls the completion on the client's thread. Other callbacks often wait for
- * such a completion, and Apache's library does not delay it either. */
+/* Invokes the application's completion callback directly on the client's thread
+ * instead of queuing it, as Apache's library does. Queued callbacks often wait
+ * for this completion, so it must not be queued behind them. */
 static void complete_on_client_thread(void *arg,
                                       const struct corral_result *result)
 {

@@ -385,9 +385,9 @@ int calls_multi(zhandle_t *zh, int count, const zoo_op_t *ops,
 
 /* ---- watch removal ---- */
 
-/* A check, run on the client's thread, for whether matching watches exist. Only
- * that thread may access the watches, but Apache's API reports ZNOWATCHER
- * synchronously. */
+/* The arguments and result of a check for whether the watches to be removed
+ * exist. Apache's API must return ZNOWATCHER synchronously, but only the
+ * client's thread may access the watches, so the check runs on that thread. */
 struct watch_lookup {
     zhandle_t *zh;
     const struct watch_removal *removal;

@@ -190,7 +190,8 @@ int zookeeper_close(zhandle_t *zh)
         return ZBADARGUMENTS;
     }
     if (!adaptor_is_owner_process(zh)) {
-        /* The session and the connection belong to the parent process. */
+        /* Do not close a handle that was inherited through fork(), because its
+         * session and connection belong to the parent process. */
         return ZOK;
     }
     cancel_block();
@@ -229,7 +230,8 @@ int zoo_state(zhandle_t *zh)
                 return ZOO_SSL_CONNECTING_STATE;
             case CONN_HANDSHAKE:
             case CONN_LOGIN:
-            case CONN_UP: /* the connected state is about to be published */
+            /* connected, but zh->state has not been updated yet */
+            case CONN_UP:
                 return ZOO_ASSOCIATING_STATE;
             case CONN_IDLE:
             case CONN_OVER:

@@ -21,7 +21,7 @@ static int deserialize_String(struct iarchive *in, const char *tag, char **v)
 }
 
 /* Grows a vector's array, if necessary, to hold one more element, and updates
- * the capacity in *room. Returns the array, or NULL if the allocation fails. */
+ * *capacity. Returns the array, or NULL if the allocation fails. */
 static void *grow_vector(void *data, int32_t used, int32_t *capacity,
                          int32_t count, size_t size)
 {
@@ -128,8 +128,8 @@ static void *grow_vector(void *data, int32_t used, int32_t *capacity,
 
 #define ARCHIVE iarchive
 #define DO(type) deserialize_##type
-/* After an error, the vector contains the elements read so far, and the caller
- * must deallocate it. */
+/* Defines the function that deserializes a vector. After an error, the vector
+ * contains the elements read so far, and the caller must deallocate it. */
 #define VECTOR(type, element)                                                \
     int deserialize_##type(struct iarchive *in, const char *tag,             \
                            struct type *v)                                   \

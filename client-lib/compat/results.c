@@ -69,8 +69,8 @@ int answers_copy_acl(const struct corral_result *from, struct ACL_vector *to)
     return 0;
 }
 
-/* Saves the output pointers now, because the application may free ops before
- * the reply arrives. */
+/* Copies the output pointers from ops to results before the multi is sent,
+ * because the application may free ops before the reply arrives. */
 void answers_prepare_multi(int count, const zoo_op_t *ops,
                            zoo_op_result_t *results)
 {

@@ -17,7 +17,9 @@ struct watcher_entry {
     } key;
     zhandle_t *zh;
     size_t refs;
-    size_t unsettled; /* number of refs whose request is still pending */
+    /* the number of this watcher's watches whose request has not completed
+     * yet */
+    size_t unsettled;
 };
 
 /* The watchers to notify of a session event. */
@@ -151,8 +153,8 @@ struct corral_watch *watchers_find(zhandle_t *zh, watcher_fn watcher,
     (void)pthread_mutex_lock(&zh->lock);
     interest = find_watcher(zh, &key);
     if (interest != NULL) {
-        /* Keep the watcher alive, because watches are matched by its
-         * address. */
+        /* Take a reference, because watches are matched by the address of the
+         * watcher entry, which must therefore stay allocated. */
         interest->refs++;
     }
     (void)pthread_mutex_unlock(&zh->lock);

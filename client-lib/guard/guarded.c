@@ -85,8 +85,9 @@ int guarded_init(struct guarded *guarded, const struct corral_options *options,
         }
         buf_finish(&warnings);
     }
-    /* A process started by the previous run may hold the lock indefinitely.
-     * Only warn, so that the program can still start. */
+    /* If the state file is locked, only warn, so that the program can still
+     * start. A process left over from the program's previous run may hold the
+     * lock indefinitely. */
     if (code == CORRAL_BUSY) {
         buf_printf(warning, "%s; the next start will not know this session",
                    corral_reason());

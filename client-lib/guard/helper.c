@@ -114,8 +114,9 @@ void helper_send_session(const struct helper *helper,
         session_file_add(&file, session);
     }
     session_file_format(&file, &text);
-    /* Block when withdrawing the session. If that message were dropped, the
-     * helper could close a session that now belongs to another client. */
+    /* If session is NULL, the message cancels the helper's close of the
+     * session, so block instead of dropping it. Otherwise, the helper could
+     * close a session that now belongs to another client. */
     send_message(helper, HELPER_SESSION, buf_bytes(&text),
                  session == NULL ? 0 : MSG_DONTWAIT);
     buf_wipe(&text);
@@ -198,7 +199,8 @@ void helper_stop(struct helper *helper)
         return;
     }
     helper_send_session(helper, NULL);
-    /* Shut down the socket, because child processes may also have it open. */
+    /* Call shutdown(), because close() alone does not signal EOF to the helper
+     * while child processes still have the socket open. */
     (void)shutdown(helper->fd, SHUT_WR);
     (void)close(helper->fd);
     /* Kill the helper instead of waiting, because it may not have started

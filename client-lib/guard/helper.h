@@ -36,12 +36,14 @@ enum helper_message {
 struct helper;
 
 enum helper_kind {
-    /* For applications. The helper detaches, so that the application's wait()
-     * calls do not see it. The application's children inherit the socket, so
-     * the session stays open until they have exited too. */
+    /* The mode for applications. The helper detaches from the application, so
+     * that the application's wait() calls do not see the helper. The
+     * application's children inherit the socket, so the session stays open
+     * until they have exited too. */
     HELPER_DETACHED,
-    /* For the corral command. The helper remains a child process, and only
-     * reaper processes inherit the socket. */
+    /* The mode for the corral command. The helper remains a child process, and
+     * only the reaper processes (tools/guard/reaper.h) inherit the helper's
+     * socket. */
     HELPER_CHILD
 };
 

@@ -26,8 +26,10 @@ struct own_sessions {
     bool inherited; /* the file was locked before this process called exec */
 
     pthread_mutex_t lock;
-    struct state state;        /* state.fd is -1 if there is no file */
-    struct session_file stale; /* stale sessions; also listed in state */
+    struct state state; /* state.fd is -1 if there is no file */
+    /* The sessions that no client uses any longer and that must be closed. They
+     * are also listed in state.file. */
+    struct session_file stale;
 };
 
 static pthread_mutex_t files_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -174,8 +176,9 @@ void own_sessions_close(struct own_sessions *own)
     if (--own->clients == 0) {
         if (own->state.fd >= 0 && !own->inherited) {
             own->state.file.processes[0] = (struct saved_process){0};
-            /* If this write fails, the file becomes available when the process
-             * exits. */
+            /* Remove this process from the file's owners. A write error can be
+             * ignored, because it only keeps other programs from using the file
+             * until this process exits. */
             (void)save_state_file(own);
             /* Unlock explicitly, because child processes share the lock. */
             (void)flock(own->state.fd, LOCK_UN);
@@ -202,7 +205,9 @@ void own_sessions_remove(struct own_sessions *own, uint64_t id)
     (void)pthread_mutex_lock(&own->lock);
     (void)session_file_remove(&own->stale, id);
     if (session_file_remove(&own->state.file, id)) {
-        (void)save_state_file(own); /* shrinking the file needs no free space */
+        /* Ignore write errors. A full disk cannot cause one, because the file
+         * only shrinks. */
+        (void)save_state_file(own);
     }
     (void)pthread_mutex_unlock(&own->lock);
 }

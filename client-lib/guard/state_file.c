@@ -251,8 +251,9 @@ bool state_lock(struct state *state)
         return false;
     }
     for (size_t i = 0; i < SESSION_FILE_PROCESSES; i++) {
-        /* A recorded process may still be running after closing its locked
-         * descriptor. */
+        /* Getting the file lock does not prove that the previous owner has
+         * exited, because a process can close its descriptor and keep running.
+         * Check the recorded processes too. */
         if (saved_process_is_alive(&state->file.processes[i])) {
             (void)flock(state->fd, LOCK_UN);
             return false;

@@ -127,8 +127,9 @@ static void record_difference(struct comparison *job, const char *path,
     *item = (struct corral_difference){entries_copy_text(job->arena, path),
                                        differs, entry_copy(job->arena, from),
                                        entry_copy(job->arena, to)};
-    /* The znode's children may be visible on only one side. Skip them, so that
-     * they are not reported as created or deleted. */
+    /* If the znode is unreadable, its children may be visible at only one of
+     * the two points in time. Skip the children, so that they are not reported
+     * as created or deleted. */
     if ((differs & CORRAL_DIFFERS_UNREADABLE) != 0 && from != NULL &&
         to != NULL) {
         job->closed = item->path;

@@ -19,8 +19,10 @@
 
 #define HEX "0123456789abcdef"
 enum { CLUSTER_DIGITS_MIN = 16, CLUSTER_DIGITS_MAX = 64, TAG_DIGITS = 4 };
-/* The maximum number of credential tags whose subsets are compared with a
- * cursor's tag. With more tags, too many cursors would match by chance. */
+/* The maximum number of credentials to consider when checking whether a cursor
+ * was issued for a subset of the client's credentials. The check compares the
+ * cursor's 16-bit tag with the sum of the tags of every subset, so more
+ * credentials would cause too many accidental matches. */
 enum { COMBINED_TAGS_MAX = 8 };
 
 /* The read position in the paginated result of one query. */
@@ -42,20 +44,24 @@ struct feed {
     char cluster[CLUSTER_DIGITS_MAX + 1];
     int64_t zxid; /* all events up to this transaction have been delivered */
     int64_t partial_zxid; /* zxid of a partially delivered transaction, or 0 */
-    /* Identifies the credentials for which the events were filtered. */
+    /* A hash of the credentials that the events so far were read with. The
+     * server omits changes that these credentials may not read. */
     uint16_t tag;
     struct page_reader changes;
 
     /* The root of the subtree whose state is being read, or NULL. */
     const char *subtree;
-    /* The APPEARED entry that triggered the subtree read, or NULL while the
-     * initial state is being read. */
+    /* The history entry (APPEARED) for the znode that became readable and whose
+     * subtree is being read. NULL while the feed's initial state is being
+     * read. */
     const struct corral_entry *appeared;
     struct page_reader state;
 
-    bool begun;   /* at least one event with a cursor has been delivered */
-    bool at_end;  /* the server has no more changes */
-    bool current; /* CURRENT has been delivered, and no STALE since then */
+    bool begun;  /* at least one event with a cursor has been delivered */
+    bool at_end; /* the server has no more changes */
+    /* True if the subscriber has been told that it is up to date (a CURRENT
+     * event), and has received no STALE event since then. */
+    bool current;
     bool wants_stale, wants_mark;
 
     struct corral_feed_event event;
@@ -221,8 +227,8 @@ static const struct corral_feed_event *next_state_event(struct feed *feed)
                : NULL;
 }
 
-/* Releases a consumed page of changes. Returns a CURRENT or MARK event if one
- * is due, or NULL. */
+/* Frees a page of changes whose entries have all been delivered. Returns an
+ * up-to-date (CURRENT) or bookmark (MARK) event if one is due, or NULL. */
 static const struct corral_feed_event *finish_changes_page(struct feed *feed)
 {
     int64_t zxid = feed->changes.page->zxid;
@@ -403,8 +409,9 @@ static bool error_means_empty_subtree(const struct feed *feed, int code)
             (code == CORRAL_NO_AUTH && feed->appeared != NULL));
 }
 
-/* Accepts any superset of the previous credentials, because additional
- * credentials cannot hide a change. */
+/* Accepts the given credentials if they include all those that earlier events
+ * were read with. Additional credentials are harmless, because they cannot hide
+ * a change. */
 bool feed_use_credentials(struct feed *feed, const uint16_t *tags, size_t count)
 {
     size_t combined = min_size(count, COMBINED_TAGS_MAX);

@@ -177,7 +177,8 @@ uint64_t client_history_auth_hash(const struct corral *client)
     return hash;
 }
 
-/* FNV-1a. Stored cursors depend on this function, so it must not change. */
+/* Computes an FNV-1a hash. The algorithm must not change, because the change
+ * feed cursors that applications have stored contain its results. */
 static uint32_t stable_hash(uint32_t hash, struct slice bytes)
 {
     for (size_t i = 0; i < bytes.len; i++) {

@@ -14,9 +14,9 @@
 int client_history_query(struct corral *client, const char *path,
                          const struct corral_history_options *options,
                          corral_page_fn *done, void *arg);
-/* Requests the stat of ZK_HISTORY_PROBE. Returns UNIMPLEMENTED unless an
- * earlier probe on this connection has shown that the server supports the
- * history. Must be called on the client's thread. */
+/* Sends an exists request for the special path ZK_HISTORY_PROBE. Returns
+ * UNIMPLEMENTED unless an earlier request on this connection has shown that the
+ * server supports history queries. Must be called on the client's thread. */
 int client_history_probe(struct corral *client, corral_done_fn *done,
                          void *arg);
 /* Validates a point in time. Returns CORRAL_OK or CORRAL_BAD_ARGUMENTS. */

@@ -12,8 +12,9 @@
 
 enum plan_state {
     PLAN_THEN, /* the earlier state that the plan restores */
-    /* The state just after the transaction being undone. For a revert, this
-     * state equals PLAN_NOW. */
+    /* The state just after the transaction that is being undone. A revert plan
+     * undoes no single transaction, so it uses the current state (PLAN_NOW)
+     * here. */
     PLAN_AFTER,
     PLAN_NOW,
     PLAN_STATES

@@ -197,8 +197,9 @@ static void on_dry_run_done(void *arg, const struct corral_result *result)
     }
 }
 
-/* Appends a check for an impossible czxid, so that the multi always fails and
- * changes nothing. The dry run succeeds if that check is the first failure. */
+/* Tests the plan's multi without changing anything. An extra check for an
+ * impossible czxid is appended, so that the multi always fails. If that check
+ * is the first operation to fail, the real multi would have succeeded. */
 void plan_dry_run(struct plan *plan)
 {
     static const struct corral_stat impossible = {.czxid = -1};
@@ -280,8 +281,9 @@ static void on_acl_set(void *arg, const struct corral_result *result)
                                ? "may not be set"
                                : "was not set");
     } else if (result->stat->czxid != step->now->stat.czxid) {
-        /* setACL checks only the aversion, so it also succeeds on a znode that
-         * was deleted and re-created. */
+        /* Report a failure if the ACL was set on a different znode. setACL
+         * checks only the ACL version, so it also succeeds on a znode that was
+         * deleted and re-created. */
         record_acl_failure(
             plan, step, CORRAL_BAD_VERSION,
             "was set on a node that had just been created again");
@@ -339,8 +341,8 @@ static int apply_plan_and_wait(struct corral *client, struct corral_plan *plan)
     WAIT_FOR(NULL, corral_plan_apply(client, plan, wake_waiter, waiting));
 }
 
-/* This wait cannot be canceled, because the callbacks write to the caller's
- * plan. */
+/* Disables thread cancellation while waiting, because the callbacks write to
+ * the caller's plan, which must stay valid until they finish. */
 int corral_plan_apply_wait(struct corral *client, struct corral_plan *plan)
 {
     int code;

@@ -312,11 +312,14 @@ static void begin_revert(struct plan_reader *job, enum corral_moment moment,
 
 /* ---- finding the last deletion ------------------------------------------- */
 
-/* Extends a recursive deletion backward in time by the next older change. A
- * recursive deletion consists of one transaction per znode, children first, and
- * plan->out.cause is the earliest one found so far. Returns false if the
- * recursive deletion began after entry. Session IDs are 0 unless the client is
- * an administrator. */
+/* Checks whether entry, the next older change in the history, belongs to the
+ * recursive deletion that is being traced back. If so, moves the start of the
+ * deletion (plan->out.cause) back to entry. Returns false if the deletion began
+ * after entry.
+ *
+ * A recursive deletion consists of one transaction per znode, children first.
+ * The session IDs in the entries are 0 unless the client is an
+ * administrator. */
 static bool extend_recursive_deletion(struct plan *plan,
                                       const struct corral_entry *entry)
 {
@@ -365,8 +368,9 @@ static void handle_deletions_page(struct plan_reader *job,
                      : more && cause != NULL &&
                            (cause->zxid < job->question.at ||
                             job->question.since_time == 0)) {
-        /* Set since_time if possible, because the server would otherwise search
-         * its entire history. */
+        /* Search the subtree for earlier deletions. Limit the search with
+         * since_time if a deletion has already been found, because the server
+         * would otherwise scan its entire history. */
         job->question.depth = CORRAL_ALL_DEPTHS;
         job->question.at = cause != NULL ? cause->zxid : plan->out.base;
         job->question.since_time = cause == NULL ? 0

@@ -84,9 +84,9 @@ struct plan_row *plan_add_row(struct plan *plan, struct slice path)
 
 /* ---- steps --------------------------------------------------------------- */
 
-/* Appends a step to the row. If the last argument is not CORRAL_WHY_NONE, the
- * action is impossible, and a CORRAL_STEP_STAYS step with that reason is
- * appended instead. */
+/* Adds a step with the given action for the row's znode. If skip_reason is not
+ * CORRAL_WHY_NONE, the action is impossible, so a step that leaves the znode
+ * unchanged (CORRAL_STEP_STAYS) is added instead, with that reason. */
 static void add_step(struct plan_row *row, enum corral_action action,
                      enum corral_why skip_reason)
 {
@@ -157,9 +157,10 @@ static enum corral_why delete_skip_reason(const struct corral_entry *after,
                                            : CORRAL_WHY_NONE;
 }
 
-/* Adds the steps for a znode that exists in all three states. The data and the
- * ACL are compared separately and by content rather than by version, so that a
- * series of changes can be undone one at a time, newest first. */
+/* Adds the steps that restore the data and ACL of a znode that existed before
+ * and after the undone change and still exists. The data and the ACL are
+ * compared separately and by content rather than by version, so that a series
+ * of changes can be undone one at a time, newest first. */
 static void add_update_steps(struct plan_row *row)
 {
     const struct corral_entry *then = row->states[PLAN_THEN];

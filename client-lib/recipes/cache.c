@@ -82,7 +82,8 @@ static void on_watch_added(void *arg, const struct corral_result *result)
             remove_watch(cache);
         }
     } else if (cache->dead) {
-        /* Nothing to do, because the watch was removed with the session. */
+        /* The cache has failed permanently. There is no watch to remove,
+         * because the watch was removed with the session. */
     } else if (cache->watched) {
         cache->tries = 0;
         cache_catch_up(cache);
@@ -153,9 +154,9 @@ static void on_retry_timer(void *arg)
     }
 }
 
-/* Periodically advances the cursor, which would otherwise become too old if the
- * subtree does not change. Also detects znodes that have become readable or
- * unreadable. */
+/* Periodically advances the cache's position in the server's change history,
+ * which would otherwise become too old to resume from if the subtree does not
+ * change. Also detects znodes that have become readable or unreadable. */
 static void on_cursor_timer(void *arg)
 {
     struct corral_cache *cache = arg;

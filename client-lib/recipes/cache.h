@@ -32,8 +32,10 @@ struct cache_node {
     void *data;         /* NULL if the znode's data is null */
     size_t len;
     struct corral_stat stat;
-    uint64_t seen; /* the number of the last full walk that read this znode */
-    bool listed;   /* found in the child list that is being processed */
+    /* The value of corral_cache.full_walks when a reload of the whole subtree
+     * last read this znode. */
+    uint64_t seen;
+    bool listed; /* found in the child list that is being processed */
 };
 
 /* The cache's cursor: the position in the server's change history up to which
@@ -56,7 +58,9 @@ struct corral_cache {
     char *path;
     corral_cache_fn *fn;
     void *arg;
-    struct settled settled; /* becomes OK once the cache is up to date */
+    /* The result that corral_cache_wait() waits for. It becomes OK once the
+     * cache is up to date. */
+    struct settled settled;
     struct recipe_timer retry_timer, cursor_timer;
     bool started, dead;
     bool watch_pending, watched;
@@ -69,14 +73,17 @@ struct corral_cache {
     bool denied; /* the client may not read the root */
     struct cache_cursor place;
 
-    /* The number of the current walk. Replies to the requests of earlier walks
-     * are ignored. */
+    /* The serial number of the current walk, which is a batch of reads that
+     * refreshes the cache. Replies to the requests of earlier walks are
+     * ignored. */
     uint64_t walk;
-    uint64_t full_walks; /* the number of walks started from the root */
+    /* the number of times the whole subtree was reloaded */
+    uint64_t full_walks;
     struct list jobs;
     struct map queued; /* unsent jobs that read a znode's data, by path */
     size_t in_flight;  /* the number of requests in flight */
-    size_t walk_left;  /* unfinished jobs of the current walk */
+    /* the number of unfinished reads in the current refresh */
+    size_t walk_left;
     bool walking, known;
     bool checking; /* cache_check_permissions() is in progress. */
 };
@@ -131,9 +138,9 @@ void cache_free_nodes(struct corral_cache *cache);
 /* Starts a full walk of the subtree, discarding all queued reads. */
 void cache_read_all(struct corral_cache *cache);
 
-/* Refresh selected znodes instead of the whole subtree. After
- * cache_cancel_reads(), call cache_queue_read() for each path, and then
- * cache_start_queued_reads() to start the reads. */
+/* These two functions refresh selected znodes instead of the whole subtree.
+ * Call cache_cancel_reads() first, then cache_queue_read() for each path, and
+ * finally cache_start_queued_reads(). */
 void cache_queue_read(struct corral_cache *cache, const char *path);
 void cache_start_queued_reads(struct corral_cache *cache);
 
@@ -156,7 +163,7 @@ void cache_handle_event(struct corral_cache *cache,
 void cache_catch_up(struct corral_cache *cache);
 
 /* Reads the subtree again if the client's permissions on any of its znodes have
- * changed. Requires that cache->known is true. */
+ * changed. The cache must be up to date (cache->known). */
 void cache_check_permissions(struct corral_cache *cache);
 
 /* ---- cache.c ------------------------------------------------------------- */

@@ -13,14 +13,16 @@
 #include "client-lib/recipes/cache.h"
 
 enum {
-    /* Wait only briefly for the server's index, because a pending query delays
-     * the client's other requests. */
+    /* How long a query may wait for the server to build its history index. The
+     * wait is short, because a pending query delays the client's other
+     * requests. */
     INDEX_WAIT_MS = 1000,
     /* Reload the whole subtree if the number of changes exceeds this value plus
      * twice the number of cached znodes, because reloading is then cheaper. */
     CHANGES_MIN = 2000,
-    /* The number of changes charged for each page, to account for the server's
-     * cost of scanning the history. */
+    /* When deciding whether a full reload is cheaper than reading the history,
+     * each page of results counts as this many extra changes, to account for
+     * the server's cost of scanning the history. */
     PAGE_COST = 100
 };
 
@@ -53,9 +55,10 @@ static void on_chapters(void *arg, const struct corral_page *page)
     recipe_unref(&cache->recipe);
 }
 
-/* Resets the cursor and reloads the whole subtree. If the cluster ID is not yet
- * known on this connection, obtains it with a CHAPTERS query, which does not
- * need the history index. */
+/* Resets the cache's position in the history, and reloads the whole subtree. If
+ * the cluster ID is not yet known on this connection, obtains it by listing the
+ * history's retained ranges (a CHAPTERS query), which does not need the history
+ * index. */
 static void reload_subtree(struct corral_cache *cache)
 {
     static const struct corral_history_options chapters = {
@@ -96,8 +99,8 @@ static bool request_changes(struct catch_up *catch_up, const char *next,
                           catch_up) == CORRAL_OK;
 }
 
-/* Returns true if the cache still exists and no later walk has superseded this
- * query. */
+/* Returns true if the query's result is still needed, which means that the
+ * cache still exists and has not started a newer refresh. */
 static bool is_current(const struct catch_up *catch_up)
 {
     return !catch_up->cache->recipe.ended &&
@@ -214,10 +217,10 @@ static bool changes_permissions(const struct corral_page *page)
     return false;
 }
 
-/* Handles a page of changes during a permission check, and reads the whole
- * subtree again if permissions may have changed. That read reports only
- * differences, so it does not repeat events from the watch. If the connection
- * is lost, the next check starts at the same zxid. */
+/* Handles a page of history during a permission check, and reloads the whole
+ * subtree if permissions may have changed. The reload reports only actual
+ * differences, so the application sees no event twice. If the connection is
+ * lost, the next check starts at the same zxid. */
 static void on_permission_page(void *arg, const struct corral_page *page)
 {
     struct catch_up *check = arg;
@@ -248,8 +251,8 @@ static void on_permission_probe(void *arg, const struct corral_result *result)
     if (!is_current(check) || result->code != CORRAL_OK) {
         finish_permission_check(check, 0);
     } else if (result->stat->mzxid <= check->from.zxid) {
-        /* A server of release 0.3.0 always reports an mzxid of 0, so
-         * permissions may have changed anyway. */
+        /* Do not record the check as complete if the mzxid is 0. Servers of
+         * release 0.3.0 always report 0, even if permissions have changed. */
         finish_permission_check(check,
                                 result->stat->mzxid == 0 ? 0 : result->zxid);
     } else if (check->from.cluster[0] == '\0' ||

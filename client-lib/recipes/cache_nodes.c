@@ -113,8 +113,8 @@ struct list *cache_sibling_list(struct corral_cache *cache, const char *path)
     return parent == NULL ? NULL : &parent->children;
 }
 
-/* Removes the leaves first, so that the application never sees a child without
- * its parent. */
+/* Removes a znode and its descendants from the cache, leaves first, so that the
+ * application never sees a child without its parent. */
 bool cache_remove(struct corral_cache *cache, struct cache_node *node)
 {
     bool more = node != NULL;

@@ -20,7 +20,9 @@ struct read_job {
     struct corral_cache *cache;
     char *path;
     enum job_kind kind;
-    bool walks; /* the current walk cannot finish before this job */
+    /* True if this read is part of the current refresh, which cannot finish
+     * until the read does. */
+    bool walks;
     uint64_t walk;
 };
 
@@ -154,16 +156,17 @@ static void handle_child_list(struct corral_cache *cache,
     }
 }
 
-/* Records the completion of a job. When the walk has finished, marks the cache
- * as up to date. If no reads remain, also advances the cursor to the reply's
- * zxid, which is safe because all events up to that zxid arrived before the
- * reply. */
+/* Records the completion of a read. After the last read of a refresh, marks the
+ * cache as up to date. If no other reads remain, also advances the cache's
+ * position in the history to the reply's zxid. That is safe, because all watch
+ * events up to that zxid arrived before the reply. */
 static void record_job_done(struct corral_cache *cache,
                             const struct read_job *job, int64_t zxid)
 {
     cache->walk_left -= job->walks;
     if (cache->place.checked == 0) {
-        /* This is the first reply of a full walk. */
+        /* This is the first reply of a full reload, so the reloaded znodes
+         * reflect all permission changes up to its zxid. */
         recipe_lock(&cache->recipe);
         cache->place.checked = zxid;
         recipe_unlock(&cache->recipe);
@@ -198,8 +201,8 @@ static void on_read_reply(void *arg, const struct corral_result *result)
             } else if (job->kind == JOB_NODE) {
                 handle_node_data(cache, job, result);
             } else if (cache->denied != (result->code == CORRAL_NO_AUTH)) {
-                /* Read the root again, because permission changes trigger no
-                 * watch event. */
+                /* The root has become readable or unreadable, so read it again.
+                 * Permission changes trigger no watch event. */
                 queue_node_read(cache, cache->path, job->walks);
             }
             if (!cache->recipe.ended && job->walk == cache->walk) {

@@ -40,7 +40,8 @@ static void on_node_removed(void *arg, int code)
     recipe_unref(&claim->recipe);
 }
 
-/* Starts deleting *node, if any, and tracks the deletion in claim->removed. */
+/* Starts deleting the znode *node, if there is one. claim->removed stays BUSY
+ * until the deletion completes. */
 static void remove_node(struct corral_claim *claim, struct recipe_node **node)
 {
     if (*node != NULL) {
@@ -88,7 +89,8 @@ static void abandon_claim_with_cause(struct corral_claim *claim, int code,
     if (claim->state == CLAIM_IDLE) {
         return;
     }
-    /* Save the reason, because the requests below may overwrite it. */
+    /* Save the corral_reason() message, because the requests below may
+     * overwrite it. */
     (void)snprintf(reason, sizeof(reason), "%s", corral_reason());
     ours = publish_released(claim, held ? cause : CORRAL_OK);
     claim->state = CLAIM_IDLE;
@@ -123,10 +125,11 @@ static void on_session_checked(void *arg, const struct corral_result *result)
     }
 }
 
-/* Handles an error for a znode that is expected to exist. When a session
- * expires, the deletion of its znodes is reported before the expiration. A
- * waiting client therefore sends one more request to determine the cause, but a
- * lock holder must report the loss immediately. */
+/* Handles an error for a znode that is expected to exist. A missing znode may
+ * mean that the session has expired, because the deletion of a session's znodes
+ * is reported before the expiration. A waiting client therefore sends one more
+ * request to determine the cause, whereas a lock holder must report the loss
+ * immediately. */
 static void handle_node_error(struct corral_claim *claim, int code)
 {
     if (code == CORRAL_NO_NODE &&
@@ -214,7 +217,8 @@ static void complete_acquire(struct corral_claim *claim)
         return;
     }
     if (corral_time_left_ms(claim->recipe.client) <= 0) {
-        /* The replies arrived so late that the session may have expired. */
+        /* Give up the lock, because the replies arrived so late that the
+         * session may already have expired. */
         abandon_claim(claim, CORRAL_LOST);
         return;
     }
@@ -302,8 +306,8 @@ static struct recipe_node *create_contender_node(struct corral_claim *claim,
 
 /* ---- semaphore leases ---------------------------------------------------- */
 
-/* Checks that the number of leases matches the number that kazoo stores in the
- * semaphore's znode. */
+/* Checks that this client's limit on the number of leases matches the limit
+ * that kazoo stores in the semaphore's znode. */
 static void on_lease_limit(void *arg, const struct corral_result *result)
 {
     struct corral_claim *claim = arg;
@@ -391,10 +395,10 @@ static void on_free_lease_check(void *arg, const struct corral_result *result)
     }
 }
 
-/* Watches the leases of a semaphore during a single attempt to acquire it.
- * While a lease is free, the clients ahead in the wait queue do not block. The
- * attempt therefore waits for its turn, and fails as soon as all leases are
- * taken. */
+/* Watches a semaphore's leases during a non-blocking acquire (wait_ms 0), so
+ * that the call fails as soon as all leases are taken. While a lease is free,
+ * the call can wait for its turn in the queue, because the clients ahead of it
+ * will not block. */
 static void watch_free_leases(struct corral_claim *claim)
 {
     recipe_watch(&claim->vacancy, claim->recipe.client, RECIPE_CHILDREN,
@@ -521,8 +525,9 @@ void claim_handle_acquire(void *arg)
                               on_queue_node_created);
 }
 
-/* Completes the release call only after the znodes have been deleted.
- * abandon_claim() starts those deletions. */
+/* Handles a release call on the client's thread. The call completes only after
+ * the lock's znodes, whose deletion abandon_claim() starts, have been
+ * deleted. */
 void claim_handle_release(void *arg)
 {
     struct claim_request *request = arg;

@@ -26,7 +26,9 @@ enum claim_state {
  * thread. */
 struct claim_request {
     struct corral_claim *claim;
-    uint64_t ticket; /* identifies the acquisition that this call refers to */
+    /* The value of claim_shared.ticket for the acquire call that this request
+     * refers to. */
+    uint64_t ticket;
     int wait_ms;
     corral_code_fn *done;
     void *arg;
@@ -39,8 +41,8 @@ struct claim_shared {
     enum { CLAIM_FREE, CLAIM_REQUESTED, CLAIM_TAKEN } phase;
     uint64_t ticket; /* incremented by each acquire call */
     int64_t token;   /* the fencing token, or 0 if the lock is not held */
-    /* The cause of the last loss, for recipe_lost_error(), or OK if the lock
-     * was not lost. */
+    /* Why the lock was last lost, as an error code to pass to
+     * recipe_lost_error(), or OK if the lock was not lost. */
     int loss;
     char *node; /* the name of the contender's znode, or NULL */
 };
@@ -73,16 +75,22 @@ struct corral_claim {
     /* Watches a semaphore's leases while an acquire call with wait_ms 0 is in
      * the wait queue. */
     struct recipe_watch *vacancy;
-    int64_t czxid;        /* the czxid of the contender's znode; 0 if unknown */
-    int32_t version_seen; /* the last known data version of that znode */
-    bool revoked;         /* report CORRAL_REVOKED once the claim is held */
+    int64_t czxid; /* the czxid of the contender's znode, or 0 if unknown */
+    /* the last known data version of the contender's znode */
+    int32_t version_seen;
+    /* True if another client has requested revocation. CORRAL_REVOKED is
+     * reported once the lock is held. */
+    bool revoked;
     bool size_missing;
-    int removing;           /* the number of znode deletions in progress */
-    struct settled removed; /* BUSY while znode deletions are in progress */
+    int removing; /* the number of znode deletions in progress */
+    /* A waitable result that is BUSY until all of the lock's znode deletions
+     * have completed. */
+    struct settled removed;
 };
 
-/* Process an acquire or release call on the client's thread. They are scheduled
- * with recipe_call_locked(), and free arg, a struct claim_request. */
+/* These functions process an acquire or release call on the client's thread.
+ * They are scheduled with recipe_call_locked(). arg is a struct claim_request,
+ * which they free. */
 void claim_handle_acquire(void *arg);
 void claim_handle_release(void *arg);
 

@@ -122,9 +122,9 @@ void corral_claim_destroy(struct corral_claim *claim)
     recipe_destroy(claim);
 }
 
-/* Forwards a request to the client's thread. The caller must hold the recipe's
- * mutex, so that requests run in the same order as the phase changes that they
- * belong to. */
+/* Forwards an acquire or release request to the client's thread. The caller
+ * must hold the recipe's mutex, so that requests run in the same order in which
+ * they changed the lock's shared state. */
 static void forward_request(struct corral_claim *claim,
                             void (*fn)(void *request),
                             const struct claim_request *given)
@@ -137,8 +137,9 @@ static void forward_request(struct corral_claim *claim,
     recipe_call_locked(&claim->recipe, fn, request);
 }
 
-/* Updates the phase on the calling thread, so that the caller's next call sees
- * the change even if the client's thread has not run yet. */
+/* Starts acquiring the lock. The lock's shared state is updated on the calling
+ * thread, so that the caller's next call sees the change even if the client's
+ * thread has not run yet. */
 int corral_claim_acquire(struct corral_claim *claim, int wait_ms,
                          corral_code_fn *done, void *arg)
 {
@@ -192,8 +193,9 @@ static void release_on_cancel(void *claim)
     (void)corral_claim_release(claim, NULL, NULL);
 }
 
-/* Leaves the wait queue if the thread is canceled. Otherwise, the lock would
- * later be acquired with no thread to release it. */
+/* Acquires the lock and blocks until it is held. If the thread is canceled,
+ * leaves the wait queue, because the lock would otherwise be acquired later
+ * with no thread to release it. */
 int corral_claim_acquire_wait(struct corral_claim *claim, int wait_ms)
 {
     struct waiter *waiting;
@@ -217,9 +219,10 @@ int corral_claim_release_wait(struct corral_claim *claim)
              corral_claim_release(claim, waiter_complete_with_code, waiting));
 }
 
-/* Also checks the session timeout, because after the process has been
- * suspended, this function may run before the client's thread notices that the
- * session timed out. In that case, it marks the lock as lost itself. */
+/* Returns the fencing token, or 0 if the lock is not held. Marks the lock as
+ * lost if the session has timed out, because after the process has been
+ * suspended, this function may run before the client's thread notices the
+ * timeout. */
 int64_t corral_claim_token(const struct corral_claim *claim)
 {
     /* Cast away const. Only fields that the mutex protects are modified. */
@@ -299,7 +302,8 @@ static int release_lock(struct corral_claim *lock)
         code = corral_claim_release(lock, NULL, NULL);
     }
     if (lost || code == CORRAL_INVALID_STATE) {
-        /* Call this only to set corral_reason(). */
+        /* corral_claim_held() is called only for its side effect, which is to
+         * explain the loss in corral_reason(). */
         (void)corral_claim_held(lock);
         return CORRAL_LOST;
     }

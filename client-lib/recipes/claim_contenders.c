@@ -19,7 +19,9 @@ struct queue_listing {
     corral_done_fn *line_done;
     corral_code_fn *revoke_done; /* may be NULL */
     void *arg;
-    size_t at;    /* index in ends[] of the parent that is being listed */
+    /* The index in parent_suffixes[] of the parent znode that is being
+     * listed. */
+    size_t at;
     char **paths; /* the paths of the contenders found so far */
     size_t count, capacity;
 };
@@ -126,10 +128,11 @@ static bool waits_for_lease(const struct queue_listing *listing,
            strncmp(path + len, "/locks/", strlen("/locks/")) == 0;
 }
 
-/* Returns true if the lease at index `at` is not held yet. The first contender
- * of a Curator semaphore creates its lease before one is free, and stays in the
- * wait queue until it holds that lease. Because leases are sorted first, such a
- * lease is directly followed by its owner's znode in the wait queue. */
+/* Returns true if the semaphore lease at index `at` of the sorted contender
+ * list exists but is not held yet. In a Curator semaphore, the first waiter
+ * creates its lease znode before a lease is free, and stays in the wait queue
+ * until one is. Leases sort before waiters, so a pending lease is directly
+ * followed by its owner's znode in the wait queue. */
 static bool is_pending_lease(const struct corral_result *line, size_t at)
 {
     const struct corral_stat *lease = line->parts[at].stat, *first;

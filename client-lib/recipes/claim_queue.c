@@ -9,7 +9,8 @@
 
 enum {
     DIGITS_MIN = 10,
-    /* The minus sign takes up one of the ten characters. */
+    /* Sequence numbers are padded to ten characters, so a negative number may
+     * have only nine digits after its minus sign. */
     DIGITS_MIN_NEGATIVE = 9,
     DIGITS_MAX = 19 /* longer numbers do not fit in 64 bits */
 };

@@ -21,8 +21,9 @@ enum {
     DENIED_PAUSE_STEP_MS = 250,
     DENIED_PAUSE_MAX_MS = 5000,
     FALLBACK_TIMEOUT_MS = 10000, /* used until the session timeout is known */
-    /* If a timer's callback runs more than EARLY_MS before its deadline, the
-     * client is closing. */
+    /* A closing client runs all delayed callbacks immediately. A timer callback
+     * that runs more than this many milliseconds before its deadline is
+     * therefore taken as a sign that the client is closing. */
     EARLY_MS = 50
 };
 

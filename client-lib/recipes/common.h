@@ -91,7 +91,8 @@ int recipe_timeout_ms(const struct corral *client, int wait_ms);
  * request holds another. */
 struct recipe {
     struct corral *client;
-    /* A copy of the client's stamp, because the client may be freed before the
+    /* Identifies the process that owns the client, to detect use after fork().
+     * It is copied from the client, because the client may be freed before the
      * recipe. */
     struct process_stamp stamp;
     const struct recipe_type *type;
@@ -262,8 +263,9 @@ void recipe_read(struct recipe_watch **slot, struct corral *client,
                  enum recipe_watch_kind kind, const char *path,
                  corral_done_fn *answer, void *arg);
 
-/* Disables the periodic check for a watch that was just started. The check
- * stays disabled when the watch is renewed after a change. */
+/* Disables the periodic check for dropped events (see recipe_watch()) on a
+ * watch that was just started. The check stays disabled when the watch is
+ * renewed after a change. */
 void recipe_watch_skip_audit(struct recipe_watch *watch);
 
 /* Returns true once the watch's current read has succeeded, which includes

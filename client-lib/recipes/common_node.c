@@ -54,9 +54,11 @@ struct recipe_node {
     struct corral_result *contents;
     bool optional_data;
     int parents_tries;
-    /* The number of denied attempts to search for an unwanted znode. */
+    /* The number of times that listing the parent was denied while searching
+     * for the znode in order to delete it. Determines the retry backoff. */
     int refusals;
-    int lost; /* the number of create requests lost with a connection */
+    /* The number of create requests that failed with a connection loss. */
+    int lost;
     int code;
     /* The callback for the creation, and later for the removal. */
     corral_code_fn *done;
@@ -114,7 +116,8 @@ const char *recipe_node_path(const struct recipe_node *node)
 static void restart_search(void *node);
 
 /* Reports a failure to the caller. If the znode's removal has been requested,
- * frees the node unless it has to keep searching for the znode. */
+ * also frees node, unless the znode may exist and must still be found and
+ * deleted. */
 static void fail_node(struct recipe_node *node, int code)
 {
     corral_code_fn *done = node->done;

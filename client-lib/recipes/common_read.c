@@ -23,9 +23,12 @@ struct recipe_watch {
     bool fired;   /* the watch has fired */
 
     /* The state of the periodic check for dropped events. */
-    struct list in_audit; /* Linked while the watch is set and has not fired. */
+    /* The entry in the client's list of watches to check. Linked while the
+     * watch is set and has not fired. */
+    struct list in_audit;
     bool skips_audit;
-    /* The watch has not fired since the last round of checks. */
+    /* True if the watch was already idle during the previous periodic check for
+     * dropped events, so the next check must verify it. */
     bool audit_due;
     bool auditing; /* a check is waiting for its reply */
     int64_t seen;  /* last_change_zxid() of the most recent read */
@@ -80,9 +83,10 @@ static void on_audit_reply(void *arg, const struct corral_result *result)
     watch_unref(watch);
 }
 
-/* Checks the watches that have not fired since the previous round. All watches
- * of a client share one timer, because corral_post() cannot be canceled and
- * most watches fire long before their check is due. */
+/* Checks whether the server has dropped an event for any watch that has not
+ * fired since the previous check. All watches of a client share one timer,
+ * because corral_post() cannot be canceled and most watches fire long before
+ * their check is due. */
 static void audit_idle_watches(void *client)
 {
     struct watch_audit *audit = client_watch_audit(client);

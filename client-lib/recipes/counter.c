@@ -127,8 +127,9 @@ static int send_step(void *arg, corral_done_fn *done, void *done_arg)
     struct corral *client = counter->call.client;
     const char *path = counter->call.path;
     struct encoded_value *sum = &counter->sum_bytes;
-    /* Create the marker first, so that a repeated multi fails with NODE_EXISTS
-     * rather than BAD_VERSION. */
+    /* Put the creation of the marker znode first, so that resending a multi
+     * that was already applied fails with NODE_EXISTS rather than
+     * BAD_VERSION. */
     struct corral_op ops[] = {{.type = CORRAL_OP_CREATE,
                                .path = counter->marker,
                                .data = "",
@@ -194,8 +195,9 @@ static void write_sum(struct counter *counter)
     start_step(counter, STEP_SET_WITH_MARKER);
 }
 
-/* Returns true if the plain set was certainly not applied, because the version
- * after `before` holds another client's value. */
+/* Returns true if a setData request whose reply was lost was certainly not
+ * applied. That is the case if the counter is now at version before + 1 but
+ * holds a different value, which another client must have written. */
 static bool set_was_not_applied(const struct counter *counter, int32_t before)
 {
     const struct encoded_value *ours = &counter->sum_bytes;

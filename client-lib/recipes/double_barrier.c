@@ -33,9 +33,10 @@ enum barrier_step {
     /* Steps for entering, before the member's znode exists. */
     STEP_READ,   /* read the version of the barrier's znode */
     STEP_PARENT, /* create the barrier's znode */
-    STEP_PEEK,   /* check for a leftover `ready` znode without members */
-    STEP_CLEAN,  /* delete a leftover `ready`, which would admit us too early */
-    STEP_JOIN,   /* create the member's znode if the version is unchanged */
+    /* check whether an earlier round left the `ready` znode behind */
+    STEP_PEEK,
+    STEP_CLEAN, /* delete a leftover `ready`, which would admit us too early */
+    STEP_JOIN,  /* create the member's znode if the version is unchanged */
     /* Steps for entering, after the member's znode has been created. */
     STEP_WATCH, /* watch the barrier's version and the `ready` znode */
     STEP_COUNT, /* list the members */
@@ -63,8 +64,9 @@ struct corral_double_barrier {
     struct retry *request; /* the current step's request */
     struct recipe_watch *watch, *ready_watch;
     char *node; /* the path of this member's znode, or NULL */
-    /* The data that the barrier's znode had on arrival, which the admitting
-     * multi writes back unchanged. */
+    /* The data of the barrier's znode when this member arrived. The multi that
+     * admits the members writes this data back unchanged, only to increment the
+     * znode's version. */
     void *data;
     size_t len;
     int32_t version;
@@ -166,9 +168,9 @@ static void update_member_list(struct corral_double_barrier *barrier,
 
 /* ---- requests ------------------------------------------------------------ */
 
-/* Sends the multi that admits the members. If more than the required number
- * have arrived, checks only that number of them, because the size of a multi is
- * limited. */
+/* Sends the multi that opens the barrier, after checking that the members'
+ * znodes still exist. If more members than required have arrived, checks only
+ * the required number, because the size of a multi is limited. */
 static int send_admit_multi(const struct corral_double_barrier *barrier,
                             corral_done_fn *done, void *arg)
 {
@@ -357,9 +359,9 @@ static enum barrier_step next_leave_step(struct corral_double_barrier *barrier,
             return STEP_LIST;
         default: /* STEP_LAST */
             if (missing && barrier->has_node) {
-                /* One of the two znodes is already gone, so delete only the
-                 * other. kazoo's members delete `ready` as soon as they start
-                 * leaving. */
+                /* Either this member's znode or `ready` is already gone, so
+                 * delete only the remaining one. `ready` can be missing because
+                 * kazoo's members delete it as soon as they start leaving. */
                 barrier->has_node = first;
                 return first ? STEP_LEAVE : STEP_LAST;
             }
@@ -453,8 +455,9 @@ static void start_step(struct corral_double_barrier *barrier,
                          on_barrier_node_read, barrier);
             return;
         case STEP_AWAIT_MEMBER:
-            /* The member whose name sorts first waits for the last one, and all
-             * other members wait for the first. */
+            /* Choose the member to wait for. The member whose name sorts first
+             * waits for the member whose name sorts last, and all other members
+             * wait for the first. */
             other = recipe_join_path(
                 barrier->path,
                 barrier->others[barrier->has_node ? barrier->others_count - 1
@@ -501,7 +504,8 @@ static void on_session_state(void *recipe, enum corral_state state)
     if (code == CORRAL_OK || barrier->step == STEP_OUT) {
         return;
     }
-    /* The session is over, so the servers delete the znode. */
+    /* In any state other than LOST, the session has ended and the servers
+     * delete this member's znode, so only forget its path. */
     if (code != CORRAL_LOST) {
         clear_own_path(barrier);
     } else if (barrier->node == NULL) {
@@ -551,7 +555,8 @@ int corral_double_barrier_create(struct corral *client, const char *path,
     if (!recipe_path_ok(path)) {
         return CORRAL_BAD_ARGUMENTS;
     }
-    /* Limit the count, because the admitting multi checks every member. */
+    /* Limit the number of members, because the multi that opens the barrier
+     * contains one check operation per member. */
     if (count < 1 || count > 5000) {
         return reason_bad_arguments(
             "invalid number of members %d: expected 1 to 5000", count);

@@ -17,8 +17,10 @@ struct gather_slot {
 struct gathering {
     struct gather_slot *slots;
     size_t count;
-    size_t
-        left; /* outstanding reads, plus one until gather_node_data() returns */
+    /* The number of outstanding reads. The count is one higher until
+     * gather_node_data() returns, so that the results are not delivered
+     * early. */
+    size_t left;
     corral_done_fn *done;
     void *arg;
 };

@@ -16,9 +16,11 @@ struct group_entry {
     struct recipe_watch *watch;
     int64_t czxid, mzxid;
     bool reported; /* CORRAL_MEMBER_JOINED has been reported */
-    bool first;    /* in the initial listing, and not reported yet */
-    bool denied;   /* the last read of the member's data was denied */
-    bool listed;   /* found in the listing that is being processed */
+    /* True if the member was in the group's initial listing and has not been
+     * reported yet. */
+    bool first;
+    bool denied; /* the last read of the member's data was denied */
+    bool listed; /* found in the listing that is being processed */
 };
 
 struct corral_group {
@@ -137,8 +139,9 @@ static void on_member_data(void *arg, const struct corral_result *result)
 
 /* ---- the member list ----------------------------------------------------- */
 
-/* Watches a member. The periodic check is skipped, because the check of the
- * group's watch also covers the members. */
+/* Watches a member's data. The periodic check for dropped watch events is
+ * disabled, because the check on the group's own watch also covers the
+ * members. */
 static void watch_entry(struct group_entry *entry)
 {
     recipe_watch(&entry->watch, entry->group->recipe.client, RECIPE_GET,
@@ -158,7 +161,8 @@ static void add_listed_member(struct corral_group *group, const char *name)
         entry = MAP_ENTRY(link, struct group_entry, link);
         entry->listed = true;
         if (entry->denied || group->errors > 0) {
-            /* The member's watch may no longer be set. */
+            /* Set the member's watch again, because the earlier error may have
+             * removed it. */
             watch_entry(entry);
         }
         return;
@@ -352,9 +356,10 @@ static bool is_listing_denied(struct corral *client, const char *path)
                FIRST_READ_MS) == CORRAL_NO_AUTH;
 }
 
-/* Reports NO_AUTH through the return code. Errors cannot be added to enum
- * corral_member_change, because existing callbacks use its values as array
- * indexes. */
+/* Starts watching a group, after checking that the client may list it. NO_AUTH
+ * is returned here instead of being passed to fn, because existing callbacks
+ * use the values of enum corral_member_change as array indexes, so no error
+ * value can be added to that enum. */
 int corral_group_watch(struct corral *client, const char *path,
                        corral_member_fn *fn, void *arg,
                        struct corral_group **group)

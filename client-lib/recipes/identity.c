@@ -13,8 +13,9 @@
 
 enum { USERS_SIZE_MAX = 1024 * 1024, HOST_SIZE = 256 };
 
-/* Replaces control characters and invalid UTF-8, because kazoo and Curator
- * decode the description as UTF-8, and operators expect a single line. */
+/* Appends name to out, replacing control characters and invalid UTF-8, because
+ * kazoo and Curator decode the description as UTF-8, and operators expect a
+ * single line. */
 void recipe_identity_append(struct buf *out, struct slice name)
 {
     bool text = utf8_is_text(name);

@@ -28,9 +28,11 @@ struct corral_member {
     corral_code_fn *changed;
     void *arg;
     enum member_step step;
-    bool made;        /* a create request was sent, so the znode may exist */
-    bool name_in_use; /* NODE_EXISTS was the last result reported */
-    int64_t czxid;    /* the czxid of the member's znode, or 0 if unknown */
+    bool made; /* a create request was sent, so the znode may exist */
+    /* True if the last result reported was NODE_EXISTS, meaning that the
+     * member's name is already in use. */
+    bool name_in_use;
+    int64_t czxid; /* the czxid of the member's znode, or 0 if unknown */
     struct recipe_watch *watch;
     /* The pending request that creates the znode or its parents, and the
      * pending request that writes its data. */
@@ -145,8 +147,9 @@ static void on_written(void *arg, const struct corral_result *result)
     struct corral_member *member = arg;
 
     if (result->code == CORRAL_NO_NODE) {
-        /* Report success, because the watch will detect the deletion and
-         * re-create the znode with this data. */
+        /* The member's znode has been deleted. Report success anyway, because
+         * the watch will detect the deletion and re-create the znode with this
+         * data. */
         complete_updates(member, member->sent, CORRAL_OK);
         return;
     }

@@ -24,7 +24,8 @@ struct owned {
     bool sent; /* a request is awaiting its reply */
     bool harmless;
     int refusals;
-    /* Linked into watch_audit.removals after the first denied deletion. */
+    /* The entry in the client's list of deletions to retry
+     * (watch_audit.removals). Linked once a deletion has been denied. */
     struct list link;
     bool canceled; /* the deletion was canceled by owned_cancel_removal() */
     corral_code_fn *done;

@@ -68,8 +68,8 @@ static void handle_session_loss(void *partition)
     mark_shares_lost(partition, CORRAL_LOST);
 }
 
-/* Removes this member's znode and stops its watches, so that the other members
- * no longer leave partitions for it. */
+/* Deletes this member's znode and stops its watches, so that the other members
+ * stop counting this member when they divide the partitions. */
 static void leave_member_list(struct corral_partition *partition)
 {
     recipe_unwatch(&partition->members);
@@ -148,7 +148,9 @@ static void acquire_free_shares(struct corral_partition *partition)
             &partition->shares[(first + i) % partition->count];
 
         if (!share->listed && share->step == SHARE_NONE) {
-            share->listed = true; /* try each partition only once per listing */
+            /* Mark the partition as taken, so that it is not tried again until
+             * the next listing. */
+            share->listed = true;
             share_acquire(share);
         }
     }
@@ -438,9 +440,10 @@ int corral_partition_give(struct corral_partition *partition, int number,
     return code;
 }
 
-/* Also checks the session timeout, because after the process has been
- * suspended, this function may run before the client's thread notices that the
- * session timed out. In that case, it marks all partitions as lost itself. */
+/* Returns the partition's fencing token, or 0 if the partition is not held.
+ * Marks all partitions as lost if the session has timed out, because after the
+ * process has been suspended, this function may run before the client's thread
+ * notices the timeout. */
 int64_t corral_partition_token(const struct corral_partition *partition,
                                int number)
 {

@@ -76,7 +76,8 @@ struct corral_partition {
     /* Watches the list of held partitions while this member is below its
      * quota. */
     struct recipe_watch *taken;
-    struct retry *making; /* the request that creates the shares znode */
+    /* the request that creates the parent znode PATH/shares */
+    struct retry *making;
     bool taken_known;
     uint64_t acquire_count;
 };
@@ -102,11 +103,12 @@ void share_acquire(struct share *share);
 void share_request_release(struct share *share);
 
 /* Deletes the znode of a partition that the application has released or never
- * received. sure has the same meaning as in owned_node_remove(). */
+ * received. Unless sure is true, first verifies that the znode belongs to this
+ * session. */
 void share_remove(struct share *share, bool sure);
 
 /* Marks the partition as lost, and removes its znode if the znode still exists.
- * cause has the same meaning as in recipe_lost_error(). */
+ * cause is the error code that describes the loss (see recipe_lost_error()). */
 void share_mark_lost(struct share *share, int cause);
 
 /* Cancels the acquisition of a partition, if one is in progress. */

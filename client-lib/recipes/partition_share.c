@@ -88,7 +88,9 @@ void share_request_release(struct share *share)
 {
     set_share_step(share, SHARE_ASKED);
     recipe_lock(&share->partition->recipe);
-    /* A token of 0 means that the partition's loss is about to be reported. */
+    /* Record the release request only if the partition is still held. A token
+     * of 0 means that the partition has been lost, which is about to be
+     * reported. */
     share->asked = share->token != 0;
     recipe_unlock(&share->partition->recipe);
     notify_change(share, CORRAL_SHARE_ASKED);

@@ -157,8 +157,9 @@ static void on_parent_created(void *arg, const struct corral_result *result)
 {
     struct corral_queue *queue = arg;
 
-    /* Only producers need the parent znode of the receipts. Skip it for
-     * consumers, which must not fail if creating it would exceed a quota. */
+    /* Create the third parent znode, `puts`, only if a put is in progress.
+     * Consumers do not need that znode, and must not fail if creating it would
+     * exceed a quota. */
     int last = list_empty(&queue->puts_sent) ? 2 : 3;
 
     if (result->code == CORRAL_OK && queue->making < last) {

@@ -64,11 +64,17 @@ struct corral_queue {
     struct list puts_waiting, puts_sent, puts_done;
     char *receipt;
     bool receipt_exists;
-    /* The request that creates the receipt or sends a batch. */
+    /* The pending request that sends a batch of items, or that creates the
+     * receipt znode, which detects whether a resent batch was already
+     * applied. */
     struct retry *put;
-    int put_tries;       /* the number of times the current batch was sent */
-    int32_t put_version; /* the expected version of the receipt znode */
-    size_t put_single;   /* the number of puts to send individually */
+    int put_tries; /* the number of times the current batch was sent */
+    /* The expected version of this producer's receipt znode, which each batch
+     * increments. */
+    int32_t put_version;
+    /* The number of upcoming puts to send one at a time, in order to find which
+     * put of a rejected batch caused the error. */
+    size_t put_single;
 
     /* Consumer state. */
     struct list takes_waiting, takes_locking, takes_done;
@@ -113,15 +119,17 @@ void queue_take_free(struct corral_queue *queue);
  * queue_take_handle_lock_result(). */
 void queue_item_try_lock(struct queue_take *take, const char *name);
 
-/* Handles the outcome of an attempt to lock an entry. OK completes the take
- * with its item. After NODE_EXISTS or NO_NODE, the take keeps waiting, because
- * another client got the entry first or, if no_parent is true, the `taken`
- * znode is missing. Any other code fails the take. */
+/* Handles the outcome of an attempt to lock an entry for a pending
+ * corral_queue_take() call. If code is OK, the call completes with its item.
+ * NODE_EXISTS and NO_NODE mean that another client got the entry first or, if
+ * no_parent is true, that the `taken` znode is missing; the call then keeps
+ * waiting. Any other code fails the call. */
 void queue_take_handle_lock_result(struct queue_take *take, int code,
                                    bool no_parent);
 
-/* Detaches an item from a take that was canceled. If the item is locked later,
- * it is returned to the queue. */
+/* Detaches an item from a corral_queue_take() call that was canceled. If the
+ * attempt to lock the item still succeeds, the item is returned to the
+ * queue. */
 void queue_item_detach(struct corral_item *item);
 
 #endif

@@ -218,9 +218,9 @@ static void on_step_reply(void *arg, const struct corral_result *result)
             }
             complete_finish_call(item, code);
             break;
-        /* In ITEM_CHECK, a missing entry means that the earlier attempt
-         * succeeded, because the multi deleted either both znodes or
-         * neither. */
+        /* In ITEM_CHECK, a missing entry means that an earlier attempt to
+         * finish the item succeeded, because its multi deletes the entry and
+         * the lock znode atomically. */
         default:
             code = code == CORRAL_OK ? recipe_lost_error(CORRAL_NO_NODE) : code;
             complete_finish_call(item,

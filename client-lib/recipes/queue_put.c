@@ -145,9 +145,9 @@ static bool batch_may_be_applied(const struct corral_queue *queue)
     return queue->put_tries > 1;
 }
 
-/* Runs the callbacks of the completed puts. Removes one put from the list at a
- * time, because any callback may destroy the queue, which completes the
- * rest. */
+/* Runs the callbacks of the completed put calls. Removes the calls from the
+ * list one at a time, because any callback may destroy the queue, and
+ * destroying the queue completes the remaining calls. */
 static void run_put_callbacks(struct corral_queue *queue)
 {
     while (!list_empty(&queue->puts_done)) {
@@ -176,8 +176,9 @@ static void complete_puts(struct list *from, struct corral_queue *queue,
     queue_put_send_next(queue);
 }
 
-/* Handles a batch that failed on the update of the receipt. After a retry,
- * BAD_VERSION means that the earlier attempt succeeded. */
+/* Handles a batch whose multi failed on its first operation, the versioned
+ * update of this producer's receipt znode. If the batch was resent, BAD_VERSION
+ * means that an earlier attempt was applied. */
 static void handle_receipt_error(struct corral_queue *queue, int code)
 {
     if (code == CORRAL_BAD_VERSION && batch_may_be_applied(queue)) {
@@ -240,8 +241,9 @@ static void on_batch_reply(void *arg, const struct corral_result *result)
         complete_puts(&queue->puts_sent, queue, CORRAL_OK);
     } else if (result->parts_count == 0 || part > 0) {
         if (part > 0) {
-            /* The receipt's version matched, so no earlier attempt was applied
-             * either. */
+            /* The multi passed its first operation, the version check on the
+             * receipt znode, which proves that no earlier attempt of this batch
+             * was applied. */
             queue->put_tries = 0;
         }
         if (result->code == CORRAL_NO_NODE) {

@@ -19,8 +19,8 @@
 
 enum { POLL_MS = 1000 };
 
-/* Assigns the available entries to the waiting takes, and starts locking
- * them. */
+/* Assigns the available entries to the waiting corral_queue_take() calls, and
+ * starts locking those entries. */
 static void assign_entries(struct corral_queue *queue)
 {
     while (!list_empty(&queue->takes_waiting) &&
@@ -228,13 +228,14 @@ static void leave_wait_queue(struct corral_queue *queue)
     queue->position = CONSUMER_LEAVING;
     if (corral_claim_release(queue->claim, on_wait_queue_left, queue) !=
         CORRAL_OK) {
-        queue->position = CONSUMER_IDLE; /* the lock was not held or awaited */
+        /* The release failed, so this consumer was not in the wait queue. */
+        queue->position = CONSUMER_IDLE;
     }
 }
 
-/* Runs the callbacks of the completed takes. Removes one take from the list at
- * a time, because any callback may destroy the queue, which completes the
- * rest. */
+/* Runs the callbacks of the completed take calls. Removes the calls from the
+ * list one at a time, because any callback may destroy the queue, and
+ * destroying the queue completes the remaining calls. */
 static void run_take_callbacks(struct corral_queue *queue)
 {
     while (!list_empty(&queue->takes_done)) {

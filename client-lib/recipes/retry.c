@@ -6,14 +6,15 @@
 #include "base/check.h"
 #include "base/mem.h"
 
-/* A request that is being retried. Exactly one request or posted callback is
- * pending at any time, and it frees this struct if the retry has been
- * stopped. */
+/* A request that is being retried. At any time, exactly one reply or posted
+ * callback is pending. If the retry has been stopped, the handler of that reply
+ * or callback frees this struct. */
 struct retry {
     struct corral *client;
     struct recipe *recipe; /* the owning recipe, or NULL if there is none */
     struct retry **slot;   /* the owner's pointer; NULL once stopped */
-    struct retry *own;     /* the target of slot if the retry has no owner */
+    /* If the retry has no owner, `slot` points to this field instead. */
+    struct retry *own;
     retry_send_fn *send;
     corral_done_fn *answer;
     void *arg;
@@ -128,7 +129,9 @@ static void send_attempt(void *arg)
                          ? CORRAL_CLOSING
                          : retry->send(retry->arg, on_reply, retry);
     if (retry->refused != CORRAL_OK) {
-        /* Count at least one attempt, so that the retry is delayed. */
+        /* Count the rejected send as an attempt if it was the first, so that
+         * the next attempt waits for a backoff instead of running
+         * immediately. */
         retry->tries += retry->tries == 0;
         retry->reason = mem_copy_text(corral_reason());
         corral_post(retry->client, 0, on_send_rejected, retry);

@@ -24,10 +24,12 @@ SIZED_ASSERT_NO_PADDING(struct corral_follow_options, wait_ms);
 
 enum {
     BOOKMARK_MS = 15000,
-    /* The maximum bookmark interval. The query for each bookmark renews the
-     * server's watch, which would otherwise expire. */
+    /* The maximum interval between bookmark events. Each bookmark sends a
+     * history query, which also renews the server's change notifications before
+     * they expire. */
     BOOKMARK_MAX_MS = 30000,
-    POLL_MS = 250, /* used if the server sends no notifications */
+    /* the polling interval if the server sends no change notifications */
+    POLL_MS = 250,
     CREDENTIALS_MAX = 32,
 };
 _Static_assert(BOOKMARK_MAX_MS < ZK_HISTORY_WATCH_MS, "the watch must not end");
@@ -44,10 +46,10 @@ struct corral_follower {
     /* A page that has not been passed to the feed yet. */
     struct corral_page *answer;
     bool started, in_flight, synced;
-    /* True if a sync must precede the next query. A server omits the changes of
-     * znodes that are unreadable in its current state. A server that lags
-     * behind the previous server would omit those changes without reporting the
-     * znodes as removed, so it must catch up first. */
+    /* True if a sync must precede the next query, so that a lagging server
+     * catches up with the server that was used before. A server omits the
+     * changes of znodes that are unreadable in its current state, so a lagging
+     * server could omit changes without reporting those znodes as removed. */
     bool must_sync;
     bool answered; /* A server has sent a page. */
     bool watched;  /* the server will send a notification of new changes */
@@ -215,7 +217,8 @@ static void handle_page(struct corral_follower *subscriber,
 
 /* ---- event delivery ------------------------------------------------------ */
 
-/* Hands the feed over to the application, and wakes corral_follow_next(). */
+/* Transfers ownership of the change feed from the client's thread to the
+ * application, and wakes any thread that is waiting in corral_follow_next(). */
 static void lend_feed_to_app(struct corral_follower *subscriber,
                              const struct corral_feed_event *first)
 {
@@ -398,7 +401,9 @@ static void create_subscriber(struct corral *client, const char *path,
     made->path = mem_copy_text(path);
     made->feed = feed;
     made->must_sync = resumes;
-    /* A continued feed is no longer up to date, so it must report STALE. */
+    /* Mark the subscription as interrupted, so that a feed taken over from an
+     * earlier subscription reports that it is no longer up to date (a STALE
+     * event). */
     made->interrupted = true;
     made->bell = (struct history_listener){
         .path = made->path, .fn = on_change_notification, .arg = made};
