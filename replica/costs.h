@@ -15,7 +15,8 @@
 #define COST_AUDIT_LINE 8    /* formats a line of the audit log */
 #define COST_USAGE_LINE 4    /* formats a line of the usage report */
 
-/* Fair queuing also charges these costs to a client's identity. */
+/* Fair queuing (tenants/fair_queue.h) counts the following costs toward each
+ * client identity's share, in addition to the work done for its requests. */
 #define COST_SOCKET 32 /* reads and writes the socket of a connection */
 #define COST_READ 2
 #define COST_WRITE 6 /* proposes a write, and later applies it */

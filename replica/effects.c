@@ -21,8 +21,9 @@ void replica_effects_clear(struct replica_effects *effects)
     for (size_t i = 0; i < effects->count; i++) {
         struct replica_effect *effect = &effects->items[i];
 
-        /* server/ sets a reference to NULL, or a count to 0, when it takes
-         * ownership. */
+        /* Release only the payloads that the effect still owns. When the server
+         * takes over a payload, it sets the pointer to NULL or the count to
+         * 0. */
         if (effect->type == REPLICA_STORE) {
             blob_unref(effect->store.payload);
         } else if (effect->type == REPLICA_SEND_PEER) {

@@ -261,8 +261,9 @@ bool inspect_conn_find(const struct replica *replica, uint64_t conn_id,
     return true;
 }
 
-/* If the connection at the cursor has closed, the iteration continues with the
- * next higher ID, because IDs increase in order of arrival. */
+/* Gets the next connection. If the connection at the cursor has closed, the
+ * iteration continues with the next higher ID, because IDs increase in order of
+ * arrival. */
 bool inspect_conn_next(const struct replica *replica, uint64_t *cursor,
                        struct inspect_conn *conn)
 {

@@ -158,8 +158,8 @@ bool inspect_learner(const struct replica *replica, size_t index,
 struct inspect_member {
     size_t index;
     uint64_t id;
-    /* True if the server is a member now or until the current change
-     * completes. */
+    /* True if the server is a member, or remains one until the membership
+     * change in progress completes. */
     bool named;
     /* True if the last membership record lists the server among the new
      * members. */

@@ -290,8 +290,8 @@ static void handle_peer_input(struct replica *r,
     } else {
         in.type =
             input->type == REPLICA_PEER_UP ? ZAB_IN_PEER_UP : ZAB_IN_PEER_DOWN;
-        /* Do not merge later messages with earlier ones, because they will use
-         * a different link. */
+        /* Stop merging outgoing messages into earlier ones, because a link has
+         * gone up or down and later messages will use a different link. */
         r->out->merge_at = 0;
         if (input->link == PEER_LINK_LEARNER) {
             learner_queue_discard_link(r, input->peer_id);
@@ -364,8 +364,9 @@ static void handle_store_result(struct replica *r,
         case STORE_SNAP_END:
         case STORE_READ_LOG:
         case STORE_READ_SNAP:
-            /* Make every session record its author again, because the history
-             * of a learner that receives a snapshot starts at that snapshot. */
+            /* Make every session include its author in its next transaction,
+             * because a learner that receives a snapshot has no earlier history
+             * from which to look up authors. */
             if (result->type == STORE_READ_SNAP && result->last &&
                 r->role.leading) {
                 session_reset_all_authors(r->sessions);
@@ -428,7 +429,8 @@ static void dispatch_input(struct replica *r, const struct replica_input *input)
             }
             break;
         case REPLICA_RESIGN:
-            if (!r->standalone) { /* A standalone server has no successor. */
+            /* A standalone server has nobody to transfer leadership to. */
+            if (!r->standalone) {
                 replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_RESIGN});
             }
             break;
@@ -447,9 +449,10 @@ static void dispatch_input(struct replica *r, const struct replica_input *input)
     }
 }
 
-/* Sends the COMMITs that zab has delayed once commit_wait_ms has passed. They
- * are sent immediately if proposals are infrequent, because no proposal is
- * likely to carry them in time. */
+/* Sends the COMMIT messages that zab has delayed in order to combine them with
+ * the next proposal. They are sent after commit_wait_ms, or immediately if
+ * proposals are infrequent, because no proposal is then likely to follow in
+ * time. */
 static void flush_delayed_commits(struct replica *r)
 {
     int64_t *due_ms = &r->server.commits_due_ms;
@@ -496,7 +499,8 @@ void replica_step(struct replica *r, const struct replica_input *input,
     dispatch_input(r, input);
     if (input->type == REPLICA_CONTINUE) {
         scheduler_run(r);
-        /* This is the last step of a wake-up, so the round ends. */
+        /* REPLICA_CONTINUE is the last step in an iteration of the event loop,
+         * so start a new round of fair queuing. */
         r->fair_queue.round++;
     } else if (!r->server.work_left && scheduler_has_work(r)) {
         scheduler_run(r);

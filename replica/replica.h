@@ -38,7 +38,9 @@ struct replica_config {
     /* The output high-water mark. Once a connection has this many unsent bytes,
      * its queued reads wait for REPLICA_CLIENT_DRAINED. */
     uint32_t output_mark;
-    uint64_t backlog_max; /* In bytes. See replica_is_backlogged(). */
+    /* The total size of unapplied transactions, in bytes, above which
+     * replica_is_backlogged() returns true. */
+    uint64_t backlog_max;
     /* Random bytes from the kernel, used for the cluster ID and for hash
      * seeds. */
     uint8_t entropy[32];
@@ -97,7 +99,8 @@ struct replica_config {
     bool reconfig; /* The reconfigEnabled setting. */
     /* If true, reconfig must leave at least two voters. */
     bool standalone_enabled;
-    /* True if the data was created by this release or a later one. */
+    /* True if this server's data directory was created by a release that
+     * supports membership records. */
     bool data_is_new;
     /* The latency above which a request is logged, or 0 to log none. */
     uint32_t slow_request_ms;
@@ -194,8 +197,8 @@ struct replica_input {
     /* For REPLICA_PEER_UP, the digest of that server's operator password, or
      * absent. Borrowed. */
     struct slice operator_digest;
-    /* For REPLICA_TICK, true if the oracle allows this server to continue
-     * without the other of two voters. */
+    /* For REPLICA_TICK, true if the quorum oracle (oraclePath) allows this
+     * server to continue alone in an ensemble of two voters. */
     bool oracle;
     union {
         struct slice frame; /* Borrowed for the duration of the step. */
@@ -216,7 +219,8 @@ struct replica_input {
         } opened;
         struct {
             uint64_t free_bytes;
-            /* The part of diskReserve that is currently in effect. */
+            /* The number of bytes of the diskReserve setting that are currently
+             * in effect. */
             uint64_t reserve_bytes;
             bool low;
         } disk;
@@ -318,8 +322,8 @@ struct replica_effects {
     struct replica_effect *items;
     size_t count, capacity;
     struct arena *bytes;
-    /* One more than the index of the message that the next message may be
-     * merged into, or 0 if there is none. */
+    /* The index in items, plus 1, of the peer message that the next message may
+     * be merged into, or 0 if there is none. */
     size_t merge_at;
     size_t merge_bytes; /* The total payload size of the message at merge_at. */
 };
@@ -359,8 +363,8 @@ bool replica_has_work(const struct replica *replica);
 /* Returns true if the size of the committed transactions that are waiting to be
  * applied exceeds backlog_max. */
 bool replica_is_backlogged(const struct replica *replica);
-/* Returns true if the REPLICA_STORE_RESULT inputs for log appends may be
- * delayed until the next other input. */
+/* Returns true if the caller may postpone the REPLICA_STORE_RESULT inputs of
+ * completed log appends until it has another input for the replica. */
 bool replica_appends_may_wait(const struct replica *replica);
 /* Returns true if the only consequence of a completed append would be an ACK to
  * the leader with the append's zxid. In that case, fills in *ack. */
@@ -370,8 +374,9 @@ bool replica_only_acks_appends(const struct replica *replica,
  * input arrives first, or 0 if there is no such deadline. */
 int64_t replica_due_ms(const struct replica *replica);
 
-/* replica_prefetch() loads the memory that up to this many upcoming frames will
- * use into the CPU cache. It does not change any state. */
+/* The maximum number of upcoming frames per call of replica_prefetch(). That
+ * function loads the memory that the frames will use into the CPU cache, and
+ * changes no state. */
 #define REPLICA_PREFETCH_MAX 16
 struct replica_prefetched {
     uint64_t conn_id;
@@ -385,7 +390,8 @@ void replica_prefetch(const struct replica *replica,
  * is too old. */
 uint32_t replica_min_peer_version(const struct replica *replica);
 
-/* server/ reads the replica's state through replica/inspect.h, and includes no
- * other header of the I/O-free layers. */
+/* The code in server/ reads the replica's state only through replica/inspect.h.
+ * It does not include the headers of the modules that the replica is built
+ * from. */
 
 #endif

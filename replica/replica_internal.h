@@ -40,8 +40,9 @@
 #include "znode/watch.h"
 
 #define TICK_MS 20
-/* The limit on the total size of pending requests, which one request may
- * exceed. It keeps a stalled disk or busy learners from exhausting the leader's
+/* The limit on the total size of the requests that are waiting for a result
+ * from the leader. A single request may take the total over this limit. The
+ * limit keeps a stalled disk or busy learners from exhausting the leader's
  * memory. */
 #define WAITS_BYTES_MAX ((size_t)32 * 1024 * 1024)
 /* The space in a message between servers that is reserved for the header and
@@ -63,7 +64,9 @@ struct server_state {
      * none. */
     int64_t commits_due_ms;
     bool disk_low;
-    bool oracle; /* The oracle's last verdict, as passed to zab. */
+    /* True if the quorum oracle (oraclePath) last allowed this server to
+     * continue without the other voter. */
+    bool oracle;
 };
 
 struct replica {
@@ -110,7 +113,7 @@ struct replica {
     struct replica_fences fences;
     struct missed_events missed;
 
-    /* Waiting work. */
+    /* The scheduler, and the queues of work that is waiting to run. */
     struct scheduler scheduler;
     struct route route;
     struct delivery delivery;
@@ -179,7 +182,8 @@ static inline bool fair_queue_active(const struct replica *r)
     return r->now_ms < r->identities.fair_queue_until_ms;
 }
 
-/* Decodes a request into the arena of the step, and charges for the work. */
+/* Decodes a request into r->arena, and deducts the cost from the step's work
+ * budget. */
 static inline int request_decode(struct replica *r, struct slice frame,
                                  struct client_request *request)
 {
@@ -254,8 +258,8 @@ static inline bool read_allowed(const struct replica *r,
                            conn->auth.count);
 }
 
-/* Returns true if the subtree ACLs allow the client to read the path, and
- * counts a denial. */
+/* Returns true if the subtree ACLs allow the client to read the path. A denied
+ * read is recorded in the statistics. */
 static inline bool fence_authorize_read(struct replica *r, struct conn *conn,
                                         struct slice path)
 {

@@ -31,10 +31,13 @@ enum task {
 };
 
 struct scheduler {
-    enum task task; /* the task that has the turn */
-    bool turn_over; /* the task has exhausted the budget of a step */
-    /* True if a tick arrived during atomic work. TASK_CLEANUP must then run the
-     * deferred part of the tick, which proposes transactions. */
+    enum task task; /* the task that is currently being served */
+    /* True if the current task has exhausted a step's budget and must yield to
+     * the next task. */
+    bool turn_over;
+    /* True if a tick arrived while a transaction was being applied or a multi
+     * prepared. TASK_CLEANUP must then run the periodic cleanup later, because
+     * the cleanup proposes transactions. */
     bool cleanup_due;
 };
 

@@ -313,8 +313,9 @@ static void author_append_identity(struct author_text *author,
     author_append_escaped(author, auth_user(id));
 }
 
-/* Lists digest users last, because a client can choose those names freely and
- * could otherwise push verified names past the length limit. */
+/* Formats the identities as the author of a transaction. Digest users are
+ * listed last, because a client can choose those names freely and could
+ * otherwise push verified names past the length limit. */
 struct slice auth_format_author(const struct zk_auth *ids, size_t count,
                                 struct arena *arena)
 {

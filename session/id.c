@@ -6,9 +6,10 @@
 
 #define LOCAL_SESSION_BIT (UINT64_C(1) << 55)
 
-/* The zxid alone makes the ID unique. The server number is included only to
- * help people who read logs. Server 255 uses 0 instead, because an ephemeral
- * owner whose top byte is 0xff denotes a TTL znode. */
+/* Builds a session ID from a server number and a zxid. The zxid alone makes the
+ * ID unique, and the server number only helps people who read logs. Server 255
+ * is encoded as 0, because an ephemeral owner whose top byte is 0xff denotes a
+ * TTL znode. */
 uint64_t session_id_make(uint64_t server_id, zxid_t zxid)
 {
     CHECK(server_id <= SERVER_ID_MAX);
@@ -22,8 +23,8 @@ uint64_t session_id_make_local(uint64_t server_id, uint64_t number)
            (number & (LOCAL_SESSION_BIT - 1));
 }
 
-/* Also accepts IDs whose epoch bits are zero, which is how earlier releases
- * marked local sessions. */
+/* Returns true for the ID of a local session. This includes IDs whose epoch
+ * bits are zero, which is how earlier releases marked local sessions. */
 bool session_id_is_local(uint64_t id)
 {
     return (id & LOCAL_SESSION_BIT) != 0 || (id >> 32 & 0xffffff) == 0;

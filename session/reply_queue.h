@@ -22,8 +22,9 @@ enum reply_queue_type {
 
 struct reply_queue;
 
-/* Creates an empty queue. The queue keeps its size in bytes included in the
- * shared counter *total, which must outlive the queue. */
+/* Creates an empty queue. The queue adds its size in bytes to the shared
+ * counter *total and keeps the counter up to date, so the counter must outlive
+ * the queue. */
 struct reply_queue *reply_queue_create(size_t *total);
 /* Frees the queue and its contents. Accepts NULL. */
 void reply_queue_destroy(struct reply_queue *queue);

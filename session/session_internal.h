@@ -20,8 +20,10 @@ struct session {
     uint64_t conn_id;
     /* Identifies the owning connection on the owning server. */
     uint64_t attachment;
-    /* The zxid window in which the author was last recorded, combined with the
-     * number of identities plus 1. 0 if no author has been recorded. */
+    /* Tracks when a transaction of this session last included its author (see
+     * session_must_record_author()). The upper bits hold the window of zxids,
+     * and the lower bits hold the number of identities plus 1. The value is 0
+     * if no author has been recorded. */
     uint64_t author_recorded;
     int32_t timeout_ms; /* The replicated timeout from createSession. */
     /* The timeout that the attached client negotiated, which is used for

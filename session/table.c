@@ -204,8 +204,9 @@ void session_set_owner(struct session *session, uint64_t server_id,
 bool session_must_record_author(struct session *session, zxid_t zxid,
                                 size_t ids_count)
 {
-    /* Pack both values into one word. The window takes the upper 50 bits, and a
-     * connection has at most a few hundred identities. */
+    /* Pack the zxid window and the number of identities into one word. The
+     * window takes the upper 50 bits, and a connection has at most a few
+     * hundred identities. */
     uint64_t recorded =
         zxid >> TXN_WHO_WINDOW_BITS << TXN_WHO_WINDOW_BITS | (ids_count + 1);
     bool due = session->author_recorded != recorded;

@@ -12,8 +12,9 @@
 #define ENTRIES_MAX ((size_t)1000)
 /* Approximate size of a stored entry without its scheme and id. */
 #define ENTRY_OVERHEAD 8
-/* The number of bytes that can be compared for one unit of the budget, and the
- * fixed cost of each comparison expressed in bytes. */
+/* The cost model of a permission check: comparing COMPARED_BYTES_PER_UNIT bytes
+ * costs one unit of the work budget, and each comparison counts as
+ * COMPARISON_BYTES additional bytes. */
 #define COMPARED_BYTES_PER_UNIT 4096
 #define COMPARISON_BYTES 256
 
@@ -277,7 +278,8 @@ enum zk_code acl_fixup(const struct zk_acl *acl, size_t count,
         return ZK_INVALID_ACL;
     }
     if (count == 1 && acl_id_is_world(&acl[0].id)) {
-        /* This is the fast path: nearly every request has this one entry. */
+        /* Fast path: nearly every request has a single world:anyone entry,
+         * which needs no normalization. */
         *fixed = acl;
         *fixed_count = 1;
         return ZK_OK;

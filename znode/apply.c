@@ -8,8 +8,8 @@
 /* Costs in the units of base/budget.h, measured with a cold cache. */
 #define UNITS_PER_SLICE 4000
 #define COST_CHANGE 5 /* for changing one znode */
-/* The number of znodes that can be counted for a new quota at the cost of one
- * change. */
+/* A new quota requires counting the znodes of its subtree. Counting this many
+ * znodes costs as much as changing one. */
 #define COUNTED_PER_CHANGE 8
 #define ACCOUNTS_PER_UNIT 2
 #define FREED_PER_TXN 16
@@ -33,7 +33,8 @@ static void begin_apply(struct tree *tree, zxid_t zxid, const struct txn *txn,
     CHECK(tree->dirty.taken == 0);
     CHECK(!tree->loading);
     acl_table_flush(&tree->acls);
-    /* Free a few znodes of a replaced tree. Later calls free the rest. */
+    /* Free a few znodes of any old tree that a load has replaced. Later calls
+     * free the rest. */
     (void)tree_free_retired(tree, FREED_PER_TXN);
     *work = (struct apply_work){.txn = txn, .zxid = zxid};
     if (txn->op == ZK_OP_MULTI) {
@@ -161,9 +162,9 @@ static void apply_delete(struct apply_context *context, struct znode *node,
 
     CHECK((node->flags & ZNODE_BUILTIN) == 0);
     CHECK(node->children_count == 0);
-    /* Report the deletion of a znode that defines a subtree ACL with its
-     * parent's ACL, because the znode's own ACL describes access to the
-     * protected subtree and not to the znode itself. */
+    /* When a znode that defines a subtree ACL is deleted, its parent's ACL
+     * decides who receives the event. The znode's own ACL describes access to
+     * the protected subtree and not to the znode itself. */
     add_event(tree, ZK_EVENT_DELETED, path,
               (parent->flags & ZNODE_FENCES) != 0 ? parent->acl_id
                                                   : node->acl_id);

@@ -25,8 +25,9 @@ void child_lists_init(struct child_lists *child_lists, uint64_t hash_seed);
 /* Frees the tracker's contents but preserves long_bytes. May be called after
  * the znodes have been freed. */
 void child_lists_finish(struct child_lists *child_lists);
-/* Update the size of the parent's list. Call child_lists_add() after linking a
- * child, and child_lists_remove() before unlinking it. */
+/* These functions update the tracked size of the parent's list of children.
+ * Call child_lists_add() after linking a child, and child_lists_remove() before
+ * unlinking it. */
 void child_lists_add(struct child_lists *child_lists, struct znode *parent,
                      const struct znode *child);
 void child_lists_remove(struct child_lists *child_lists, struct znode *parent,

@@ -13,8 +13,9 @@
 struct znode;
 
 uint64_t digest_path(struct slice path);
-/* Return the two terms that a znode contributes to the tree's digest. path is
- * the result of digest_path() for the znode's path. */
+/* These functions return the hashes of a znode's data and of its other fields,
+ * both of which are added to the tree's digest. path is the result of
+ * digest_path() for the znode's path. */
 uint64_t digest_of_data(uint64_t path, const struct znode *node);
 uint64_t digest_of_stat(uint64_t path, const struct znode *node,
                         uint64_t acl_digest);

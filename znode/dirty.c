@@ -108,7 +108,8 @@ static size_t encode_znode_record(struct tree *tree, struct znode *node,
 }
 
 /* Appends the entry's checkpoint record to list and marks the entry as clean.
- * Returns the cost of the work, in the units of TAKE_BYTES_MAX. */
+ * Returns the cost of the work as an equivalent number of data bytes (see
+ * TAKE_BYTES_MAX). */
 static size_t encode_dirty_entry(struct tree *tree, struct dirty_entry *entry,
                                  struct buf *list)
 {

@@ -1,4 +1,5 @@
-/* Finds the fences above a path, and checks requests against them. */
+/* Finds the subtree ACLs (fences) that cover a path, and checks requests
+ * against them. */
 #include "znode/fence.h"
 
 #include "base/check.h"
@@ -50,8 +51,9 @@ void fences_finish(struct fences *fences)
     arena_destroy(fences->arena);
 }
 
-/* Returns the path whose fences control access to path. For a quota znode this
- * is the path that the quota limits, and otherwise it is path itself. */
+/* Returns the path whose subtree ACLs control access to `path`. For a quota
+ * znode, this is the path that the quota limits. For any other znode, it is
+ * `path` itself. */
 static struct slice governing_path(struct slice path)
 {
     return path_is_within(path, QUOTA_ROOT) ? slice_after(path, QUOTA_ROOT.len)
@@ -119,8 +121,8 @@ static struct fence *create_fence(struct tree *tree, struct slice key)
         fence->nests |= path_is_within(link->key.bytes, key);
         fence_from_link(link)->nests |= path_is_within(key, link->key.bytes);
     }
-    /* Treat a fence on the root as having nested fences, because paths in
-     * /zookeeper have separate rules. */
+    /* Mark a subtree ACL on the root as having nested ones, because paths in
+     * /zookeeper have separate access rules. */
     fence->nests |= key.len == 0;
     memcpy(fence->path, key.ptr, key.len);
     map_add_bytes(&fences->by_path, &fence->link,
@@ -133,8 +135,9 @@ static struct fence *create_fence(struct tree *tree, struct slice key)
     return fence;
 }
 
-/* Parses the name of a fence's znode into the index key and the kind. Returns
- * false if the name is invalid, which can happen only with a corrupt backup. */
+/* Parses the name of a znode that defines a subtree ACL into the protected path
+ * (*key) and the kind, which is enforced or dry-run. Returns false if the name
+ * is invalid, which can happen only with a corrupt backup. */
 static bool parse_fence_name(struct fences *fences, const struct znode *node,
                              struct slice *key, enum fence_kind *kind)
 {
@@ -232,8 +235,9 @@ bool fence_allows(const struct tree *tree, const struct fence *fence,
         return true;
     }
     (void)tree_acl(tree, node->acl_id, &count);
-    /* Allow only the superuser if the znode has data or an empty ACL. The data
-     * is reserved for rules of a later release, which might deny any client. */
+    /* Allow only the superuser if the znode that defines the subtree ACL has
+     * data or an empty ACL. The data is reserved for access rules of a later
+     * release, which might deny any client. */
     if (node->data_len > 0 || count == 0) {
         return acl_is_super(request->auth, request->auth_count);
     }

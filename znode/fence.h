@@ -22,7 +22,7 @@ struct fence {
     /* The znodes that define the enforced and the dry-run ACL. An element is
      * NULL if the path has no ACL of that kind. */
     const struct znode *nodes[FENCE_KINDS];
-    bool nests; /* True if other fences may exist below this fence. */
+    bool nests; /* True if other subtree ACLs may exist below this path. */
     uint8_t path[];
 };
 
@@ -81,7 +81,8 @@ struct fence_request {
 
 enum fence_verdict {
     FENCE_PASSES,
-    FENCE_WOULD_REFUSE, /* allowed, but a dry-run fence would deny it */
+    /* allowed, but a subtree ACL in dry-run mode would deny it */
+    FENCE_WOULD_REFUSE,
     FENCE_REFUSES,
 };
 enum fence_verdict fences_check(const struct tree *tree,
@@ -116,8 +117,9 @@ enum fence_verdict fences_check_read(const struct tree *tree,
 bool fence_pass_covers(const struct fences *fences, struct fence_pass pass,
                        struct slice path);
 
-/* Returns false if the znode is certain to be subject to the same fences as its
- * parent, in which case a tree walk can skip the fence check. */
+/* Returns true if the znode may have a subtree ACL of its own. If the result is
+ * false, the same subtree ACLs apply as to the parent, so a tree walk can skip
+ * checking them. */
 bool znode_may_be_fenced(const struct znode *node);
 
 #endif

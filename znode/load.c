@@ -116,7 +116,8 @@ static struct znode *find_parent(struct tree *tree, struct slice parent_path)
         return tree->load_parent;
     }
     if (plain.len == 2) {
-        /* The parent's path would end in a slash, which is invalid. */
+        /* Reject a parent path that would still end in a slash after the
+         * trailing one is removed. */
         return NULL;
     }
     plain.len -= plain.len > 1;

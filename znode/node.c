@@ -6,8 +6,9 @@
 #include "base/mem.h"
 
 #define DATA_INLINE_MAX ((size_t)1024)
-/* The inline data area must be able to hold an aligned pointer. This takes 4
- * bytes of padding, because the tail begins at an offset of 4 modulo 8. */
+/* The minimum size of the inline data area, which must be able to hold an
+ * aligned pointer to external data. Alignment takes 4 bytes of padding, because
+ * the znode's header ends at an offset of 4 modulo 8. */
 #define CAPACITY_MIN ((size_t)12)
 #define HEAP_POSITION_SIZE sizeof(uint32_t)
 

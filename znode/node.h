@@ -27,7 +27,8 @@ enum znode_flag {
     /* The encoded size of the list of children is tracked (see
      * child_list.h). */
     ZNODE_LIST_COUNTED = 128,
-    /* The parent of a quota's limits or stats znode (see quota.h). */
+    /* The parent of a quota's limits or stats znode, to which the quota's usage
+     * counters are attached (see quota.h). */
     ZNODE_ACCOUNT = 256,
     /* Set temporarily by quota_count_all() on the root of a subtree that has
      * already been counted. */

@@ -124,7 +124,8 @@ static bool all_children_deleted(const struct pending *pending,
         left += session_is_closing(pending, znode_owner(child)) ? 0 : 1;
     }
     if (left > entries) {
-        /* Each pending deletion has an entry, so some children must remain. */
+        /* At most one child per pending entry can be deleted, so some children
+         * must remain. */
         return false;
     }
     for (struct map_link *link = map_first(&pending->entries); link != NULL;
@@ -189,7 +190,8 @@ static void append_undo_record(struct pending *pending,
     pending->undo[pending->undo_count++] = undo;
 }
 
-/* Adds the entry's state to the undo log, at most once per savepoint. */
+/* Saves the entry's state in the undo log, unless it has already been saved for
+ * the transaction being prepared. */
 static void save_entry_for_undo(struct pending *pending,
                                 struct pending_entry *entry)
 {
@@ -206,8 +208,9 @@ static void save_entry_for_undo(struct pending *pending,
     }
 }
 
-/* Adds the ACL size of a changed znode to rewritten_acl_bytes, at most once per
- * savepoint. */
+/* Adds the ACL size of a changed znode to rewritten_acl_bytes, because the next
+ * checkpoint must write the ACL again. Each znode is counted at most once per
+ * transaction. */
 static void count_rewritten_acl(struct pending *pending,
                                 struct pending_entry *entry)
 {
@@ -448,10 +451,10 @@ void pending_close_session(struct pending *pending, uint64_t session_id)
     list_push_back(&pending->closing, &owner->closing);
 }
 
-/* Handles a new entry whose znode is owned by a closing session. The entry now
- * hides the znode in the tree, so the znode must be subtracted from its
- * parent's number of children. The adjustment belongs to the close: it lasts
- * until the close is committed, even if the current transaction is undone. */
+/* Handles a new pending entry for an ephemeral znode whose session is being
+ * closed. The entry marks the znode as deleted, so the znode must be subtracted
+ * from its parent's number of children. This adjustment lasts until the session
+ * close is committed, even if the current transaction is undone. */
 static void detach_closing_ephemeral(struct pending *pending,
                                      struct pending_entry *entry)
 {

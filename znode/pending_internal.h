@@ -16,7 +16,8 @@ struct pending_acl {
 struct pending_owner {
     struct map_link link; /* keyed by session ID */
     struct list entries;  /* the entries of the session's ephemeral znodes */
-    size_t changes; /* the number of queued deltas that refer to this session */
+    /* the number of elements of pending.changes that refer to this session */
+    size_t changes;
     /* The pending change in the session's number of ephemeral znodes, relative
      * to the tree. */
     int64_t count_change;
@@ -26,8 +27,9 @@ struct pending_owner {
     struct list closing;
     zxid_t zxid;
     uint64_t in_tree;
-    /* The parents of the ephemeral znodes whose entries were created after the
-     * close was proposed. The close subtracts one child from each parent. */
+    /* The parents of the session's ephemeral znodes that got a pending entry
+     * after the session close was proposed. Each parent's number of children is
+     * reduced by one until the close is committed. */
     struct pending_entry **parents;
     size_t parents_count, parents_capacity;
 };
@@ -48,8 +50,9 @@ struct pending_entry {
     uint64_t rewritten_in;
     int64_t children_change;
     bool exists;
-    /* True if a queued delta or a session close already subtracts the tree's
-     * znode at this path from its parent's number of children. */
+    /* True if the znode at this path in the committed tree has already been
+     * subtracted from its parent's number of children, by a pending deletion or
+     * session close. */
     bool detached;
     struct pending_view view;
     uint8_t path[];

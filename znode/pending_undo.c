@@ -3,8 +3,8 @@
 #include "base/mem.h"
 #include "znode/pending_internal.h"
 
-/* Arrays with a larger capacity than this, which result from a large multi, are
- * freed when they become empty. */
+/* The largest capacity that an empty array may keep. Larger arrays, which
+ * result from a large multi, are freed when they become empty. */
 #define CAPACITY_KEPT ((size_t)4096)
 
 void pending_init(struct pending *pending, const struct tree *tree,

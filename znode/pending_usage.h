@@ -41,8 +41,8 @@ struct usage_excess {
 };
 struct usage_excess pending_usage_excess(const struct pending_usage *usage);
 
-/* Finish the current request: pending_usage_keep() if it was proposed, and
- * pending_usage_undo() if it was rejected. */
+/* These functions finish the current request. Call pending_usage_keep() if it
+ * was proposed, and pending_usage_undo() if it was rejected. */
 void pending_usage_keep(struct pending_usage *usage, zxid_t zxid);
 void pending_usage_undo(struct pending_usage *usage);
 /* Discards the changes up to and including zxid, which have been applied to the

@@ -378,8 +378,8 @@ static enum zk_code prepare_set_data(struct prep_work *work,
         return code;
     }
     entry = pending_open_entry(pending, set->path);
-    /* Validate the path only now, because the path of an existing znode is
-     * always valid. */
+    /* Validate the path only if the lookup fails, because the path of an
+     * existing znode is always valid. */
     if (entry == NULL) {
         return path_is_valid(set->path) ? ZK_NO_NODE : ZK_BAD_ARGUMENTS;
     }
@@ -449,7 +449,8 @@ static enum zk_code prepare_check(struct prep_work *work,
                                   struct txn *txn)
 {
     const struct zk_check_stat_request *stat = &request->check_stat;
-    /* The records of both operations begin with the path. */
+    /* The check and checkStat requests both begin with the path, so
+     * request->path works for either. */
     struct slice path = request->path.path;
     struct pending_view node;
     int32_t next;

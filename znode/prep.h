@@ -52,7 +52,8 @@ struct prep_context {
     /* The remaining fields are outputs, which the caller uses for logging. A
      * path whose ptr is NULL is unset. */
     struct slice quota_path; /* the quota whose limit the request exceeds */
-    /* the parent that has reached a limit on children */
+    /* The path of the parent znode that has reached children_max or
+     * children_bytes_max. */
     struct slice full_path;
     const char *over_budget; /* why the request is too expensive, or NULL */
     /* The most restrictive result of the subtree ACL checks of all
@@ -121,8 +122,9 @@ void prep_cancel(struct prep *prep);
 bool prep_may_write(struct prep *prep, struct prep_context *context,
                     struct slice path);
 
-/* Prepare the transactions that create and close a session. Requests that are
- * prepared after a close no longer see the session's ephemeral znodes. */
+/* These functions prepare the transactions that create and close a session.
+ * Requests that are prepared after a close no longer see the session's
+ * ephemeral znodes. */
 void prep_create_session(struct prep *prep, struct prep_context *context,
                          int32_t timeout_ms, const uint8_t password[16],
                          struct txn *txn);

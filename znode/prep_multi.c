@@ -9,7 +9,8 @@
 
 /* Costs in the units of base/budget.h. */
 #define COST_PART 8
-/* The number of ACL bytes that a checkpoint can write for one unit. */
+/* The number of ACL bytes that a checkpoint can write for one unit of the work
+ * budget. */
 #define REWRITTEN_BYTES_PER_UNIT 64
 #define COUNTED_ZNODES_PER_UNIT 4
 
@@ -18,12 +19,13 @@
  * about a fifth of the allowance that its size adds. */
 #define ALLOWANCE_UNITS 20000
 #define TXN_BYTES_PER_UNIT 2
-/* The number of quota znodes that a multi may create free of charge. Further
- * quotas are charged, because every server must count the znodes below a new
- * quota, which may cover the whole tree. */
+/* The number of quota znodes that a multi may create without using its work
+ * allowance. Further quotas count toward the allowance, because every server
+ * must count the znodes below a new quota, which may cover the whole tree. */
 #define QUOTAS_FREE 8
-/* The number of ACL bytes that a multi may rewrite free of charge. A few single
- * requests can rewrite the same amount. */
+/* The total ACL size of the znodes that a multi may change without using its
+ * work allowance. A few single requests could make a checkpoint rewrite the
+ * same amount. */
 #define REWRITTEN_BYTES_FREE ((uint64_t)4 * 1024 * 1024)
 
 /* Returns an error message if the operations prepared so far are too expensive,

@@ -27,9 +27,10 @@ static bool passes_fences(struct prep_work *work, struct slice path,
 
 enum rules { RULES_QUOTAS = 1, RULES_FENCES = 2 };
 
-/* Returns the kind of rule that a change to this path affects, or 0. Creating
- * either znode of a quota counts as a quota change, because it makes every
- * server count the znodes in a subtree. */
+/* Returns a bit that tells whether a change to this path affects subtree ACLs
+ * or quotas, or 0 if it affects neither. Creating either znode of a quota
+ * counts as a quota change, because it makes every server count the znodes in a
+ * subtree. */
 static unsigned rule_kind_for_path(struct slice path, bool creates)
 {
     if (!slice_starts_with(path, SLICE_LITERAL("/zookeeper/"))) {
@@ -41,12 +42,14 @@ static unsigned rule_kind_for_path(struct slice path, bool creates)
     return path_is_within(path, FENCES) ? RULES_FENCES : 0;
 }
 
-/* Returns the kinds of rules that the request changes, as bits. */
+/* Returns a bitmask that tells whether the request changes subtree ACLs, quotas
+ * or both. */
 static unsigned rules_changed(const struct client_request *request)
 {
     unsigned rules = 0;
 
-    /* The records of all of these operations begin with the path. */
+    /* The requests of all of these operations begin with the path, so
+     * request->path works for each of them. */
     switch ((int)request->op) {
         case ZK_OP_MULTI:
             for (size_t i = 0; i < request->multi.count; i++) {
@@ -162,8 +165,8 @@ static enum zk_code validate_new_fence(struct prep_work *work,
                : ZK_QUOTA_EXCEEDED;
 }
 
-/* Accepts only the two kinds of znodes that replica/write/redactions.c
- * creates. */
+/* Validates a create at or below REDACTIONS_PATH. Accepts only the parent znode
+ * and the sequential children that replica/write/redactions.c creates. */
 static enum zk_code check_redaction(const struct client_request *request)
 {
     const struct zk_create_ttl_request *create = &request->create;

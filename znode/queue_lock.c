@@ -8,8 +8,8 @@
 #define LOCK_DATA_MAX 32 /* enough for the ID of the consumer */
 #define LOCK_ACL_ENTRIES_MAX 8
 #define LOCK_ACL_BYTES_MAX 1024
-/* Lock znodes may exceed a hard quota up to a ceiling, which is twice the hard
- * limit plus these amounts. */
+/* The znodes that lock queue items may exceed a hard quota, but only up to a
+ * ceiling of twice the hard limit plus these amounts. */
 #define CEILING_EXTRA_COUNT 1000
 #define CEILING_EXTRA_BYTES ((int64_t)1024 * 1024)
 #define TAKEN SLICE_LITERAL("/taken")
@@ -28,16 +28,17 @@ static bool has_small_acl(const struct zk_create_ttl_request *create)
     return bytes <= LOCK_ACL_BYTES_MAX;
 }
 
-/* Returns true if the usage has reached the ceiling. A negative limit means
- * that there is no limit. */
+/* Returns true if the usage has reached twice the hard limit plus `extra`,
+ * which is the ceiling for creating lock znodes. A negative limit means that
+ * there is no limit. */
 static bool usage_at_ceiling(int64_t used, int64_t limit, int64_t extra)
 {
     return limit >= 0 && used >= extra && (used - extra) / 2 >= limit;
 }
 
-/* Returns true if no quota that covers the lock znode has reached its ceiling.
- * Only committed usage is checked, so proposals in flight can exceed the
- * ceiling. */
+/* Returns true if every quota that covers the lock znode is below its ceiling
+ * (twice the hard limit plus a margin). Only committed usage is checked, so
+ * proposals in flight can exceed the ceiling. */
 static bool quotas_below_ceiling(const struct tree *tree,
                                  struct slice lock_path)
 {

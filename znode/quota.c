@@ -16,14 +16,16 @@
 #define TEXT_MAX 64
 
 struct quota_account {
-    /* The account of the nearest ancestor that has one. This is a cache, which
-     * is valid while known_at equals quotas.changes. */
+    /* The quota account of the nearest ancestor path that has one. This is a
+     * cached value, which is valid while known_at equals quotas.changes. */
     struct quota_account *above;
     uint64_t known_at; /* the value of quotas.changes when `above` was set */
     int64_t count, bytes;
     struct znode *usage_node, *limits_node, *anchor;
     struct quota_limits limits;
-    struct map_link link; /* keyed by the address of the anchor znode */
+    /* Keyed by the address of the quota's znode below /zookeeper/quota (the
+     * anchor). */
+    struct map_link link;
     size_t path_len;
     uint8_t path[];
 };
@@ -167,8 +169,9 @@ static struct slice account_path(const struct quota_account *account)
     return slice_make(account->path, account->path_len);
 }
 
-/* Starts counting the subtree of a new account. Does nothing during a load,
- * because quota_count_all() counts all accounts afterward. */
+/* Starts counting the znodes in the subtree of a new quota. Does nothing during
+ * a load, because quota_count_all() counts the usage of all quotas
+ * afterward. */
 static void start_counting(struct tree *tree, struct quota_account *account)
 {
     if (tree->loading) {
@@ -371,9 +374,10 @@ static int compare_longer_path_first(const void *left, const void *right)
                                              : 0;
 }
 
-/* Visits each znode only once, regardless of how many quotas cover it. The
- * accounts are processed in order of decreasing path length, and each account
- * adds its totals to the enclosing account. */
+/* Computes the usage of all quotas after a load. Each znode is visited only
+ * once, regardless of how many quotas cover it, because the quotas with the
+ * longest paths are counted first and add their totals to the enclosing
+ * quota. */
 void quota_count_all(struct tree *tree)
 {
     struct map *map = &tree->quotas.accounts;

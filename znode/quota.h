@@ -23,7 +23,8 @@ struct znode;
 struct quota_account;
 
 struct quotas {
-    /* keyed by the address of the account's anchor znode */
+    /* The quota accounts, keyed by the address of each quota's znode below
+     * /zookeeper/quota. */
     struct map accounts;
     /* Number of accounts created and deleted so far. */
     uint64_t changes;
@@ -40,10 +41,10 @@ void quotas_finish(struct quotas *quotas);
 uint16_t quota_flags(struct slice path);
 /* Returns true if path names a quota's zookeeper_limits znode. */
 bool quota_is_limits_path(struct slice path);
-/* Update the accounts when a znode with the flag ZNODE_LIMITS or ZNODE_USAGE is
- * added, changed or removed. quota_node_added() may start counting a subtree.
- * In that case, call quota_count_continue() until quota_is_counting() returns
- * false, before changing the tree again. */
+/* These functions update the quota accounts when a znode with the flag
+ * ZNODE_LIMITS or ZNODE_USAGE is added, changed or removed. quota_node_added()
+ * may start counting a subtree. In that case, call quota_count_continue() until
+ * quota_is_counting() returns false, before changing the tree again. */
 void quota_node_added(struct tree *tree, struct znode *node, struct slice path);
 void quota_node_changed(struct tree *tree, struct znode *node);
 void quota_node_removed(struct tree *tree, struct znode *node);

@@ -66,8 +66,9 @@ static void replay_create(const struct replay_context *context,
     struct znode *node = tree_find_mutable(tree, op->create.path);
     struct txn create = *op;
 
-    /* If the parent is ephemeral, it is a later incarnation of the znode that
-     * had this child, so skip the create. */
+    /* Skip the create if the parent is missing or ephemeral. An ephemeral znode
+     * cannot have children, so it must have replaced the original parent
+     * later. */
     if (parent == NULL || node_is_ephemeral(parent) ||
         path_is_builtin(op->create.path)) {
         return;

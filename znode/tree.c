@@ -229,8 +229,8 @@ void tree_prefetch_node(const struct tree *tree, struct slice path)
     }
 }
 
-/* Adds 1 to match ZooKeeper, whose table of paths contains the root twice, as
- * "" and as "/". */
+/* Returns the number of znodes plus 1. This matches ZooKeeper, whose table of
+ * paths contains the root twice, as "" and as "/". */
 size_t tree_count(const struct tree *tree)
 {
     return tree->nodes.count + 1;
@@ -355,8 +355,8 @@ void tree_advance_child_counters(struct tree *tree, struct znode *node,
 
     dirty_mark(tree, node, path.len);
     if (sequence <= node->sequence && pzxid <= node->pzxid) {
-        /* Another operation of the same transaction has already updated both
-         * fields. */
+        /* Another operation of the same transaction has already updated the
+         * sequence counter and pzxid. */
         return;
     }
     path_digest = digest_path(path);

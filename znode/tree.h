@@ -35,9 +35,9 @@ struct budget *tree_budget(const struct tree *tree);
  * next modified. */
 
 const struct znode *tree_find(const struct tree *tree, struct slice path);
-/* Prefetch memory for a lookup of path in two stages. tree_prefetch() loads the
- * hash bucket. Once the bucket is cached, tree_prefetch_node() loads the znode
- * that the lookup will probably find. */
+/* These functions prefetch memory for a lookup of path in two stages.
+ * tree_prefetch() loads the hash bucket. Once the bucket is cached,
+ * tree_prefetch_node() loads the znode that the lookup will probably find. */
 void tree_prefetch(const struct tree *tree, struct slice path);
 void tree_prefetch_node(const struct tree *tree, struct slice path);
 /* Returns the number of znodes as ZooKeeper reports it, which counts the root
@@ -89,7 +89,8 @@ const struct znode *znode_walk_next(const struct znode *root,
 const struct znode *znode_walk_skip_subtree(const struct znode *root,
                                             const struct znode *at);
 struct slice znode_path(const struct znode *node, struct arena *arena);
-/* Returns znode_path() and charges the work to the tree's budget. */
+/* Returns the znode's full path, like znode_path(), and deducts the work from
+ * the tree's budget. */
 struct slice tree_path(const struct tree *tree, const struct znode *node,
                        struct arena *arena);
 /* Fills in the checkpoint record of a znode. record->path points into the

@@ -62,8 +62,9 @@ size_t watch_count_data(const struct watch_table *table);
 size_t watch_count_paths_data(const struct watch_table *table);
 size_t watch_count_conns_data(const struct watch_table *table);
 size_t watch_conn_count(const struct watch_table *table, uint64_t conn_id);
-/* Return the approximate memory usage of the watches of all open connections,
- * and of one connection. A path with several watches is counted once. */
+/* These functions return the approximate memory usage of the watches of all
+ * open connections, and of one connection. A path with several watches is
+ * counted once. */
 size_t watch_bytes(const struct watch_table *table);
 size_t watch_conn_bytes(const struct watch_table *table, uint64_t conn_id);
 /* Marks a connection as closed, so that its watches no longer count toward
@@ -75,17 +76,17 @@ struct watch_view {
     struct slice path;
     uint64_t conn_id;
 };
-/* Iterate over the (path, connection) pairs of the data table, grouped by path
- * or by connection. Set *cursor to NULL before the first call. They return
- * false at the end. The iteration may be spread over several steps, provided
- * that the table does not change. */
+/* These functions iterate over the (path, connection) pairs that have a data
+ * watch or a persistent watch, grouped by path or by connection. Set *cursor to
+ * NULL before the first call. They return false at the end. The iteration may
+ * be spread over several steps, provided that the table does not change. */
 bool watch_next_by_path(const struct watch_table *table, const void **cursor,
                         struct watch_view *view);
 bool watch_next_by_conn(const struct watch_table *table, const void **cursor,
                         struct watch_view *view);
-/* Support iteration while watches are being added and removed. A watch of any
- * kind occupies a fixed slot, whose number is less than watch_slot_count().
- * watch_in_slot() returns false if the slot is free. */
+/* These functions allow iterating by slot number while watches are being added
+ * and removed. Every watch occupies a fixed slot, whose number is less than
+ * watch_slot_count(). watch_in_slot() returns false if the slot is free. */
 size_t watch_slot_count(const struct watch_table *table);
 bool watch_in_slot(const struct watch_table *table, size_t slot,
                    struct watch_view *view);

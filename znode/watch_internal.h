@@ -34,8 +34,8 @@ struct watch_conn {
     size_t data_pairs;
     /* The number of the last event that was sent to this connection. */
     uint64_t fired;
-    /* The memory used by the connection's watches and by the paths that are
-     * charged to it. */
+    /* The memory used by the connection's watches, plus that of each path for
+     * which one of those watches has owns_path set. */
     size_t bytes;
     /* True if the connection is closed and its watches are being removed. */
     bool closed;
@@ -49,7 +49,8 @@ struct watch {
     uint32_t conn_next, conn_prev;
     uint32_t chain;
     uint8_t kind;
-    /* True if the memory of the path is charged to this watch's connection. */
+    /* True if the memory of the shared path record is counted in the usage of
+     * this watch's connection. */
     bool owns_path;
 };
 

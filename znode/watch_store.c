@@ -6,8 +6,8 @@
 
 #define BUCKETS_MIN ((size_t)16)
 #define MOVED_PER_INSERT 4
-/* The memory charged for a watch and for a path, including a share of the hash
- * tables and of malloc's overhead. */
+/* The number of bytes that a watch and a path add to the memory usage,
+ * including a share of the hash tables and of malloc's overhead. */
 #define WATCH_COST (sizeof(struct watch) + 16)
 #define PATH_COST (sizeof(struct watch_path) + 32)
 
@@ -442,8 +442,8 @@ static void unlink_from_conn(struct watch_table *table, uint32_t number)
     }
 }
 
-/* Stops charging the path's memory to this watch's connection, and charges it
- * to another watch on the path if there is one. */
+/* Subtracts the path's memory from the usage of this watch's connection, and
+ * adds it to the connection of another watch on the path, if there is one. */
 static void transfer_path_charge(struct watch_table *table, struct watch *watch)
 {
     const struct watch_path *path = watch->path;

@@ -1,8 +1,8 @@
 /* Lists watches for wchs, wchp and wchc, and for reports. */
 #include "znode/watch_internal.h"
 
-/* Returns true if this watch represents its (path, connection) pair in a
- * listing. A pair with several kinds of watches must be listed only once. */
+/* Returns true if this is the one watch to list for its (path, connection)
+ * pair. A pair that has several kinds of watches must be listed only once. */
 static bool is_first_of_pair(const struct watch_table *table,
                              const struct watch *watch)
 {

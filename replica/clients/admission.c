@@ -7,7 +7,8 @@
  * until its inbox reaches this size, so that its pings are still answered. */
 #define INBOX_BYTES_MAX ((size_t)64 * 1024)
 
-/* The work limit for processing the remaining frames of a closed connection. */
+/* The maximum work, in budget units (base/budget.h), that is spent on the
+ * frames left in a connection's inbox after its client has disconnected. */
 #define LAST_FRAMES_UNITS ((uint64_t)8 * SLICE_UNITS)
 
 /* Returns true if the connection's local session is being upgraded to a global
@@ -18,8 +19,9 @@ static bool is_upgrading(const struct conn *conn)
            session_closing(conn->session);
 }
 
-/* Returns true if a request on an open session can be served now. A session
- * that was already open waits for a leader even in read-only mode. */
+/* Returns true if a request on an open session can be served now. A connection
+ * that opened its session before the leader was lost waits for a new leader,
+ * even if the server has entered read-only mode. */
 static bool can_serve_request(const struct replica *r, const struct conn *conn,
                               const struct client_frame *frame)
 {
@@ -217,9 +219,10 @@ static void serve_fair_queues(struct replica *r, enum queue_kind kind)
     }
 }
 
-/* Serves the connections that are waiting to write. Stops as soon as no more
- * writes can be proposed, because many connections may be waiting for little
- * capacity. A connection that has written moves to the back of the list. */
+/* Processes the inboxes of the connections that are waiting to write. Stops as
+ * soon as the leader can accept no more writes, so that a long list is not
+ * scanned in vain. A connection that has written moves to the back of the
+ * list. */
 static void serve_waiting_writers(struct replica *r)
 {
     while (!list_empty(&r->conns.writers) && !budget_exhausted(&r->budget) &&
@@ -273,8 +276,9 @@ void admit_inboxes(struct replica *r)
     }
 }
 
-/* Queued reads run outside the scheduler, so that they do not wait for a long
- * series of transactions or jobs. */
+/* Serves the reads that fair queuing has delayed. They run outside the
+ * scheduler, so that they do not wait for a long series of transactions or long
+ * reads. */
 void admit_queued_reads(struct replica *r)
 {
     uint64_t left = budget_left(&r->budget);

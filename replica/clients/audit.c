@@ -8,8 +8,9 @@
 #include "proto/text.h"
 #include "replica/replica_internal.h"
 
-/* A saved request consists of a length in LENGTH_SIZE bytes, the fields that
- * identify the client, and the request frame. */
+/* The size of the length prefix of a request saved by audit_save_request(). The
+ * prefix is followed by the fields that identify the client, and then by the
+ * request frame. */
 #define LENGTH_SIZE 4
 /* The total length at which digest user names are truncated. A client can
  * choose arbitrarily long names, and the names are repeated in the audit line

@@ -5,8 +5,8 @@
 #include "proto/jute.h"
 #include "replica/replica_internal.h"
 
-/* The token size limit is large because a Kerberos ticket may list many
- * groups. */
+/* The maximum size of a SASL token. The limit is large because a Kerberos
+ * ticket may list many groups. */
 #define TOKEN_SIZE_MAX ((size_t)128 * 1024)
 /* The maximum number of SASL tokens per connection. No real exchange needs this
  * many, but kazoo retries forever if the server returns no token. */

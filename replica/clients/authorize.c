@@ -22,8 +22,8 @@ enum zk_code read_lookup_checked(const struct replica *r,
 static bool is_admin_by_root_acl(const struct replica *r,
                                  const struct zk_auth *auth, size_t auth_count)
 {
-    /* An "ip" ACL entry matches these placeholder addresses only if it matches
-     * every address. */
+    /* Placeholder addresses that represent an arbitrary client. An "ip" ACL
+     * entry matches them only if the entry matches every address. */
     static const struct zk_auth anybody[] = {
         {.scheme = {(const uint8_t *)"ip", 2},
          .id = {(const uint8_t *)"0.0.0.0", 7}},
@@ -75,8 +75,9 @@ bool access_may_restore(const struct replica *r, const struct conn *conn)
                : access_may_backup(r, conn);
 }
 
-/* Redacting a whole subtree also requires read access under every subtree ACL,
- * because being an administrator does not grant that access. */
+/* Returns true if the client may redact the history as requested. Redacting a
+ * whole subtree requires read access under every subtree ACL, which being an
+ * administrator does not grant. */
 bool access_may_redact(const struct replica *r, const struct conn *conn,
                        const struct zk_history_request *request)
 {

@@ -62,9 +62,10 @@ void conn_resume(struct replica *r, struct conn *conn, enum conn_pause why)
     }
 }
 
-/* Paused connections resume together once the outstanding requests drop to half
- * of the limit. Resuming them one by one would cost a pause and a resume for
- * every reply. */
+/* Counts one of the connection's requests as answered. Connections that were
+ * paused by the server-wide limit on outstanding requests all resume when the
+ * total drops to half of that limit. Resuming them one by one would cost a
+ * pause and a resume for every reply. */
 void conn_dec_outstanding(struct replica *r, struct conn *conn)
 {
     CHECK(conn->outstanding > 0);
@@ -82,9 +83,9 @@ void conn_dec_outstanding(struct replica *r, struct conn *conn)
     }
 }
 
-/* Removes the watches of a closed connection. They no longer notify anyone, so
- * removal is deferred if there are many or if an inspection is iterating over
- * them. */
+/* Removes the watches of a closed connection. Removal is deferred if there are
+ * many watches or if an inspection (inspect.h) is iterating over them.
+ * Deferring is safe because these watches no longer notify anyone. */
 static void remove_conn_watches(struct replica *r, uint64_t id)
 {
     if (watch_conn_count(r->watches, id) == 0) {
@@ -147,9 +148,10 @@ void conn_close(struct replica *r, struct conn *conn, const char *why)
     list_push_back(&r->conns.gone, &conn->in_inboxes);
 }
 
-/* Extends the connection's session. A learner adds the session to the next
- * STATUS message to the leader, at most once per message. Nothing is recorded
- * while there is no leader, because RECLAIM will list all open connections. */
+/* Extends the timeout of the connection's session. A learner does so by listing
+ * the session, once, in its next STATUS message to the leader. A learner
+ * without a leader records nothing, because it will report all of its open
+ * connections to the next leader in a RECLAIM message. */
 void conn_touch_now(struct replica *r, struct conn *conn)
 {
     uint8_t *entry;
@@ -175,8 +177,9 @@ void conn_touch_now(struct replica *r, struct conn *conn)
     bytes_store64(entry + 8, conn->attachment);
 }
 
-/* A pause caused by the client's own unread output does not count, because the
- * server is not responsible for it. */
+/* Returns true if the server itself is keeping the client's pings from being
+ * read. A connection that is paused because the client is not reading its
+ * replies does not count as stalled. */
 bool conn_input_is_stalled(const struct replica *r, const struct conn *conn)
 {
     return conn->state == CONN_HANDSHAKE ||
@@ -205,10 +208,10 @@ void conn_defer_reads(struct replica *r, struct conn *conn)
     list_push_back(&r->conns.job_waiters, &conn->in_waiters);
 }
 
-/* Above the limit, every connection that sends a request is paused, as with
- * ZooKeeper's globalOutstandingLimit. While fair queuing is active, a
- * connection with only one outstanding request is exempt, so that other
- * clients' load does not penalize it. */
+/* Counts a new outstanding request. If the server's total exceeds
+ * globalOutstandingLimit, pauses the connection, as ZooKeeper does. While fair
+ * queuing is active, a connection with only one outstanding request is not
+ * paused, so that other clients' load does not penalize it. */
 void conn_inc_outstanding(struct replica *r, struct conn *conn)
 {
     conn->outstanding++;

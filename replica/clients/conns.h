@@ -71,8 +71,8 @@ enum frame_outcome {
 /* A copy of a frame that is waiting in a connection's inbox. */
 struct held_frame {
     struct list link;
-    /* The allocation to free with this frame, or NULL if a later frame shares
-     * it. */
+    /* The memory block to free together with this frame, or NULL if a later
+     * frame is stored in the same block and will free it. */
     void *block;
     /* The number of unused bytes after this frame in its allocation. */
     size_t spare_bytes;
@@ -92,9 +92,10 @@ struct conn_counts {
     int32_t last_cxid;
 };
 
-/* The number of queued long reads at which a connection's writes are delayed
- * until those reads are answered. The limit is needed because the whole server
- * waits while a client's earlier reads run before its write is applied. */
+/* Once a connection has this many long reads (reads that may take several
+ * steps) queued, its writes are delayed until those reads are answered. The
+ * limit is needed because a client's earlier reads must run before its write is
+ * applied, and the whole server waits for them. */
 #define LONG_READS_MAX 2
 /* If more than this many connections have queued long reads, the writes of each
  * such connection are delayed until its reads have been answered. */
@@ -104,15 +105,14 @@ struct conn_counts {
  * large number of idle connections. */
 struct conn {
     struct map_link by_id;
-    struct list
-        inbox; /* Frames waiting to be processed (struct decode_queued_read). */
+    struct list inbox; /* Frames waiting to be processed (struct held_frame). */
     /* While the inbox is not empty, links the connection into conns.inboxes,
      * conns.writers or one of its identity's fair queues. */
     struct list in_inboxes;
     /* Links the connection into conns.paused while PAUSE_OUTSTANDING is set. */
     struct list in_paused;
     /* Links the connection into conns.job_waiters, linear.waiters or
-     * questions.waiters while its next read is waiting. */
+     * admin_queries.waiters while its next read is waiting. */
     struct list in_waiters;
     struct reply_queue *replies; /* NULL until the first reply is queued. */
     /* The client's session, valid in state CONN_OPEN. If attachment is 0, it is
@@ -140,7 +140,8 @@ struct conn {
     /* The number of unanswered requests, which conns.outstanding includes. */
     uint32_t outstanding;
     int32_t read_only_ms; /* The timeout of a read-only session, or 0. */
-    /* The number of the last STATUS message that listed this connection. */
+    /* The sequence number of the last STATUS message that reported this
+     * connection to the leader as alive. */
     uint32_t status_last;
     /* Random bytes to use as the password of a new session. */
     uint8_t random[16];
@@ -222,11 +223,11 @@ struct forwarded_request {
     /* For WAIT_WRITE with auditing enabled, the result of audit_save_request().
      */
     struct blob *audit;
-    /* The identity whose in-flight limit this request counts toward, or
-     * NULL. */
+    /* The client identity whose limit on writes in flight (fair_queue.h) this
+     * request counts toward, or NULL. */
     struct client_identity *identity;
-    /* The low 32 bits of the send time, and the request's weight toward the
-     * in-flight limit. Valid only if identity is set. */
+    /* The low 32 bits of the send time, and the amount that this request adds
+     * to identity->in_flight. Both are valid only if identity is set. */
     uint32_t sent_ms, weight;
     int32_t xid;
     uint32_t bytes; /* The size of the request. */
@@ -245,10 +246,12 @@ struct forwarded_requests {
     int64_t rules_sent_ms, rules_next_ms;
 };
 
-/* The state of linearizable reads (linearizable.c). At most one round, which is
- * a barrier at the leader, is in flight at a time. */
+/* The state of linearizable reads (linearizable.c). Reads wait for a round, in
+ * which the leader confirms that this server is up to date. At most one round
+ * is in flight at a time. */
 struct linear {
-    struct list waiters; /* Connections whose next read waits for a round. */
+    /* Connections whose next read is waiting for the leader's confirmation. */
+    struct list waiters;
     uint64_t begun, done;
     bool out;
 };
@@ -258,7 +261,9 @@ struct admin_queries {
     /* Connections whose next request is an administrative query. */
     struct list waiters;
     bool turn; /* True if one administrative query may run now. */
-    /* The budget that remained at counted_ms. It is negative if overdrawn. */
+    /* The units of work that administrative queries could still use at the time
+     * counted_ms. The value is negative if they have used more than their
+     * share. */
     int64_t budget;
     int64_t counted_ms;
     /* The value of budget_spent() when the current query began. */
@@ -269,7 +274,7 @@ struct admin_queries {
 struct handshakes {
     int64_t ahead_logged_ms;
     /* The number of clients rejected since the last log line because they had
-     * seen a later zxid. */
+     * seen a zxid that the ensemble does not have. */
     uint64_t ahead_count;
 };
 
@@ -281,8 +286,10 @@ struct conns {
     /* Connections whose first inbox frame is waiting for the leader to accept
      * writes. */
     struct list writers;
-    struct list paused;      /* connections with PAUSE_OUTSTANDING */
-    struct list job_waiters; /* connections whose next read had to wait */
+    struct list paused; /* connections with PAUSE_OUTSTANDING */
+    /* Connections whose next read had to wait for other work, such as a long
+     * read or a transaction. */
+    struct list job_waiters;
     /* The connection from job_waiters whose reads are being resumed, or
      * NULL. */
     const struct conn *resumed;
@@ -309,9 +316,10 @@ uint8_t *packet_alloc(struct replica *r, size_t size);
 void packet_send(struct replica *r, struct conn *conn, struct slice packet);
 void packet_copy_send(struct replica *r, struct conn *conn,
                       struct slice packet);
-/* Encodes and sends a reply, raising its zxid to at least the highest one
- * already sent. A read reply larger than reply_size_max is replaced as
- * described for reply_reject_oversized(). */
+/* Encodes and sends a reply. The zxid in its header is raised if necessary, so
+ * that it is never lower than one already sent on this connection. A read reply
+ * larger than reply_size_max is replaced by an error (see
+ * reply_reject_oversized()). */
 void reply_send(struct replica *r, struct conn *conn,
                 struct client_reply *reply);
 /* Encodes a reply for queuing instead of sending it. The caller owns the
@@ -385,8 +393,9 @@ void conns_init(struct replica *r, uint64_t seed);
 void conns_finish(struct replica *r);
 struct conn *conn_next(const struct replica *r, const struct conn *conn);
 void conn_opened(struct replica *r, const struct replica_input *input);
-/* Closes a connection. `why` is the reason for the log, or NULL if the client
- * closed the connection and server/ therefore needs no notification. */
+/* Closes a connection. `why` is the reason to log. Pass NULL if the client
+ * closed the connection, in which case no effect is emitted to close the
+ * socket. */
 void conn_close(struct replica *r, struct conn *conn, const char *why);
 void conn_touch_now(struct replica *r, struct conn *conn);
 /* Returns true if the client's pings may be unread because the server has
@@ -402,8 +411,8 @@ static inline bool conn_reply_queue_is_empty(const struct conn *conn)
 {
     return conn->replies == NULL || reply_queue_empty(conn->replies);
 }
-/* Queues the connection in job_waiters, so that its reads resume when no job is
- * running. */
+/* Adds the connection to conns.job_waiters, so that its queued reads resume
+ * when no job (a long read or a checkpoint) is running. */
 void conn_defer_reads(struct replica *r, struct conn *conn);
 void conn_clear_long_reads(struct replica *r, struct conn *conn);
 void conn_inc_outstanding(struct replica *r, struct conn *conn);
@@ -447,13 +456,16 @@ void history_query_complete(struct replica *r, struct conn *conn,
                             struct slice packet);
 
 /* ---- redactions.c */
-/* The state of a ZK_HISTORY_FORGET request. history_query.c owns this
- * struct. */
+/* The state of a client's request to redact part of the history
+ * (ZK_HISTORY_FORGET). history_query.c owns this struct. */
 struct conn_redaction {
     zxid_t now;         /* The last applied zxid when the request arrived. */
     struct blob *reply; /* The history's reply, or NULL until it arrives. */
-    unsigned attempts;  /* The number of multis sent to the leader. */
-    int32_t code;       /* The result of the last multi. */
+    /* The number of times that the multi that replicates the redaction has been
+     * sent to the leader. */
+    unsigned attempts;
+    /* The result code of the last attempt to replicate the redaction. */
+    int32_t code;
 };
 /* Advances the replication of a redaction. *reply is the local history's reply
  * to the request. Returns true when *reply is ready to be sent. Otherwise, the
@@ -461,22 +473,25 @@ struct conn_redaction {
 bool redaction_replicate(struct replica *r, struct conn *conn,
                          const struct zk_history_request *request,
                          struct client_reply *reply);
-/* Appends the records of the current redaction znodes to list, and loads the
- * znodes into tree. */
+/* Copies the znodes that store redactions from the current tree into `tree`,
+ * and appends their checkpoint records to list. */
 void redactions_record(const struct replica *r, struct tree *tree,
                        struct buf *list);
 
 /* ---- linearizable.c (used with linearizableReads=all) */
-/* Returns the number of the round that a read arriving now must wait for, or 0
- * if the read need not wait. */
+/* Returns the number of the round of leader confirmation that a read arriving
+ * now must wait for in order to be linearizable, or 0 if the read need not
+ * wait. */
 uint64_t linear_required_round(const struct replica *r,
                                const struct conn *conn);
-/* Queues the connection until a round completes that confirms its next read. */
+/* Queues the connection until the leader has confirmed that this server is up
+ * to date for the connection's next read. */
 void linear_wait(struct replica *r, struct conn *conn);
 bool linear_round_due(const struct replica *r);
 void linear_begin_round(struct replica *r);
 void linear_end_round(struct replica *r, bool confirmed);
-/* Abandons the round in flight, because the leader will not reply to it. */
+/* Abandons the pending round of confirmation for linearizable reads, because
+ * the leader will not reply to it. */
 void linear_abandon_round(struct replica *r);
 
 /* ---- replies.c */
@@ -500,7 +515,8 @@ void replies_complete_sync(struct replica *r, uint64_t origin_request,
  * connection's reply queue. */
 void replies_run_or_queue_read(struct replica *r, struct conn *conn,
                                const struct client_frame *frame);
-/* Runs the current job until it finishes or the budget is exhausted. */
+/* Runs the current job (a long read or a checkpoint) until it finishes or the
+ * step's work budget is exhausted. */
 void replies_continue_job(struct replica *r);
 /* Sends the replies that are ready at the head of the connection's queue, and
  * runs the queued reads among them. */
@@ -568,9 +584,10 @@ enum frame_outcome sync_handle_request(struct replica *r, struct conn *conn,
                                        const struct client_frame *frame);
 
 /* ---- authenticate.c */
-/* Checks whether a frame of a guarded connection may be processed. Returns
- * false and sets *taken if the frame was rejected for lack of authentication or
- * must wait for a SASL result. */
+/* Returns true if a frame may be processed on a connection that needs
+ * authentication checks (conn->guarded). Returns false and sets *taken if the
+ * frame was rejected for lack of authentication or must wait for a SASL
+ * result. */
 bool auth_check_frame(struct replica *r, struct conn *conn,
                       const struct client_frame *frame,
                       enum frame_outcome *taken);
@@ -593,8 +610,8 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
                                             struct conn *conn,
                                             const struct client_frame *frame);
 /* Completes a handshake after its createSession or closeSession transaction has
- * been applied, or its barrier has completed. session_id is the ID of a newly
- * created session, or 0. */
+ * been applied, or after the leader has decided whether its session may be
+ * resumed. session_id is the ID of a newly created session, or 0. */
 void handshake_complete(struct replica *r, const struct forwarded_request *wait,
                         uint64_t session_id);
 /* Handles the leader's reply to a session resume on a learner, once all earlier
@@ -609,8 +626,9 @@ void admit_frame(struct replica *r, const struct replica_input *input);
 void admit_last_frames(struct replica *r, struct conn *conn);
 /* Processes waiting frames until the budget is exhausted. */
 void admit_inboxes(struct replica *r);
-/* Serves the fair queues of reads once per round. The work is not deducted from
- * the scheduler's budget for this step. */
+/* Runs the reads that fair queuing has delayed, up to each identity's limit for
+ * this round (fair_queue.h). The work is not deducted from the scheduler's
+ * budget for this step. */
 void admit_queued_reads(struct replica *r);
 
 #endif

@@ -20,8 +20,8 @@ void expire_by_request(struct replica *r, const struct origin *origin,
                     "session=0x%llx by=0x%llx", (unsigned long long)id,
                     (unsigned long long)origin->session_id);
         propose_close(r, session, origin);
-        /* Send the ZK_OK reply through a barrier, which completes once the
-         * session has been closed. */
+        /* Reply with ZK_OK through a barrier (leader.h), which delays the reply
+         * until the transaction that closes the session has committed. */
         propose_rejection(r, origin, ZK_OK);
     }
 }

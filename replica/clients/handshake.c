@@ -223,9 +223,10 @@ enum frame_outcome handshake_handle_connect(struct replica *r,
         conn_close(r, conn, "a leader that takes no clients");
         return FRAME_HANDLED;
     }
-    /* A client that has seen a later zxid gets a global session instead. By the
-     * time its createSession is applied, this server has caught up with that
-     * zxid. */
+    /* Open a local session only if this server has applied every zxid that the
+     * client has seen. Any other client gets a global session, because this
+     * server will have caught up by the time that the createSession transaction
+     * is applied. */
     if (connect.request.session_id == 0 && local_sessions_enabled(r) &&
         !client_is_ahead(r, connect.request.last_zxid_seen)) {
         open_local_session(r, conn, &connect, frame->received_ms);
@@ -298,7 +299,8 @@ close_session_of_ahead_client(struct replica *r, struct conn *conn,
     };
 
     if (!to_leader_can_send(r)) {
-        /* Close the connection so that the client retries. */
+        /* The session cannot be closed without the leader, so disconnect the
+         * client to make it retry. */
         conn_close(r, conn, "client has seen a later zxid");
         return;
     }
@@ -365,7 +367,8 @@ static void attach_resumed_session(struct replica *r, struct conn *conn,
     }
 }
 
-/* At this point, all requests from the session's old connection have been
+/* Completes a session resume on a learner when the leader's reply is due. At
+ * this point, all requests from the session's old connection have been
  * applied. */
 void handshake_on_reply(struct replica *r, const struct peer_msg *msg)
 {

@@ -25,9 +25,10 @@
          session = after)
 /* NOLINTEND(bugprone-macro-parentheses) */
 
-/* IDs start from the wall clock time, which makes them unique across restarts.
- * If the clock was set back, an upgraded session may still be using an ID, so
- * such IDs are skipped. */
+/* Returns an unused ID for a local session. IDs start from the wall clock time,
+ * which makes them unique across restarts. IDs that are in use are skipped,
+ * because a session that was upgraded to a global one may still have such an ID
+ * after the clock was set back. */
 uint64_t local_session_id(struct replica *r)
 {
     uint64_t id;

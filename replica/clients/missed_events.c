@@ -8,8 +8,9 @@
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 
-/* The memory limits for notes, per connection and in total. Once half of either
- * limit is used, only RECONNECT notes are added. */
+/* The maximum memory for deferred actions (struct note), per connection and in
+ * total. Once half of either limit is used, only notes with the action
+ * RECONNECT are added. */
 #define CONN_BYTES_MAX ((size_t)128 * 1024)
 #define TOTAL_BYTES_MAX ((size_t)32 * 1024 * 1024)
 #define CONNS_PER_TICK 256
@@ -28,14 +29,16 @@ struct note {
 
 struct backlog {
     struct map_link link; /* Keyed by connection ID. */
-    /* RECONNECT notes first, then other notes from oldest to newest. */
+    /* The deferred actions (struct note): those of type RECONNECT first, then
+     * the others from oldest to newest. */
     struct list notes;
     size_t bytes;
     /* True if the connection must be closed after its other notes are
      * processed. */
     bool reconnect;
-    /* The values at the last check. The connection can regain access only if a
-     * subtree ACL changes or the client adds credentials. */
+    /* The change counter of the subtree ACLs and the client's number of
+     * credentials when this backlog was last checked. The connection can regain
+     * access only if one of them changes. */
     uint64_t fence_changes;
     size_t auth_count;
 };
@@ -139,9 +142,9 @@ static bool note_fits_limits(const struct replica *r,
            r->missed.bytes + size <= TOTAL_BYTES_MAX / fraction;
 }
 
-/* Adds a note to the connection's backlog. If memory is short, stores a
- * RECONNECT note instead, because one such note covers all events in its
- * subtree. */
+/* Adds a deferred action (a note) to the connection's backlog. If memory is
+ * short, stores the action RECONNECT instead, because one reconnection makes up
+ * for all events missed in the subtree. */
 static void add_note(struct replica *r, const struct conn *conn,
                      struct note note, struct slice path)
 {
@@ -218,8 +221,9 @@ static bool may_read(const struct replica *r, const struct conn *conn,
     return verdicts->data[acl_id] == ALLOWED;
 }
 
-/* A missed event is sent before the setWatches reply. As with any watch, no
- * event is sent if the client lacks READ permission on the znode. */
+/* Sets a one-shot watch again for setWatches, or sends the event that the watch
+ * has missed, ahead of the setWatches reply. As with any watch, no event is
+ * sent if the client lacks READ permission on the znode. */
 void missed_events_restore_watch(struct replica *r, struct conn *conn,
                                  enum watch_list which, struct slice path,
                                  zxid_t zxid_seen, struct buf *verdicts)
@@ -227,9 +231,9 @@ void missed_events_restore_watch(struct replica *r, struct conn *conn,
     const struct znode *node;
     int event;
 
-    /* Do not set the watch while a subtree ACL denies access, just as getData
-     * would not. The disappearance of the watch would reveal that the znode has
-     * changed. */
+    /* Defer setting the watch while a subtree ACL denies access, because
+     * getData would not set it either. Otherwise, the client could detect a
+     * change to the znode by checking whether the watch still exists. */
     if (!fence_authorize_read(r, conn, path)) {
         add_note(r, conn,
                  (struct note){.action = RESTORE_WATCH,

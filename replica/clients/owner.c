@@ -103,8 +103,8 @@ static void close_attached_conn(struct replica *r, uint64_t id,
 }
 
 /* Tells a server that its connection no longer owns the session. A learner that
- * is not synchronized is skipped, because it will receive SESSION_MOVED in
- * response to its RECLAIM. */
+ * is not synchronized is skipped, because it will receive SESSION_MOVED when it
+ * reports its connections to the leader in a RECLAIM message. */
 static void send_session_moved(struct replica *r, uint64_t id,
                                uint64_t server_id, uint64_t attachment)
 {
@@ -194,10 +194,10 @@ static void reject_resume(struct replica *r, uint64_t server_id,
                              .session_id = msg->revalidate.session_id});
 }
 
-/* Decides immediately whether a session may be resumed, based on the applied
- * sessions and those being closed. The reply waits for a barrier, which
- * guarantees that all requests from the old connection have been applied and
- * that a deposed leader does not reply. */
+/* Handles a request to resume a session. The decision is made immediately, from
+ * the applied sessions and those being closed. The reply waits for a barrier
+ * (leader.h), which guarantees that all requests from the old connection have
+ * been applied and that a deposed leader does not reply. */
 void owner_on_revalidate(struct replica *r, uint64_t server_id,
                          const struct peer_msg *msg)
 {
@@ -312,8 +312,9 @@ void owner_touch_sessions(struct replica *r, uint64_t server_id,
     }
 }
 
-/* Only this server's connections are recorded here. Learners report theirs in
- * RECLAIM messages. */
+/* Resets the session owners on a new leader. Only this server's own connections
+ * are recorded as owners here, because learners report their connections later
+ * in RECLAIM messages. */
 void owner_reset_for_new_leader(struct replica *r)
 {
     struct session *session = NULL;
@@ -335,11 +336,12 @@ void owner_on_moved(struct replica *r, const struct peer_msg *msg)
                         "session moved to another server");
 }
 
-/* A SESSION_MOVED message can be lost when the leader fails, but the
- * transactions from the session's new server always arrive before this server
- * serves under the next leader. Any connection that is open here was resumed
- * after all earlier transactions, so the connection that sent this transaction
- * must be newer. */
+/* Closes a session's local connection if the applied transaction came from
+ * another server. This covers a SESSION_MOVED message that was lost when the
+ * leader failed, because the transactions from the session's new server always
+ * arrive before this server serves under the next leader. The other server's
+ * connection must be the newer one, because a connection opens here only after
+ * all earlier transactions have been applied. */
 void owner_on_txn_applied(struct replica *r, const struct txn *txn)
 {
     struct session *session;

@@ -5,8 +5,9 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
-/* The size of the prefix of a queued read, which holds the arrival time and the
- * required round (linearizable.c) in 8 bytes each. */
+/* The size of the header that is stored before the frame of a queued read. The
+ * header holds two 8-byte values: the arrival time, and the round of leader
+ * confirmation that the read must wait for (linearizable.c). */
 #define HELD_PREFIX ((size_t)16)
 
 static bool run_read(struct replica *r, struct conn *conn,
@@ -55,8 +56,9 @@ static struct client_frame decode_queued_read(const struct blob *held)
                         (int64_t)bytes_load64(bytes.ptr));
 }
 
-/* Returns true if the connection may begin a job. Unless the connection is
- * being resumed from job_waiters, it must not overtake other waiting work. */
+/* Returns true if the connection may begin a job for a long read. The job must
+ * not overtake other waiting work, unless the connection has already waited in
+ * job_waiters and is now being resumed. */
 static bool may_begin_job(const struct replica *r, const struct conn *conn)
 {
     return job_may_begin(r) &&
@@ -66,14 +68,16 @@ static bool may_begin_job(const struct replica *r, const struct conn *conn)
 }
 
 /* Runs the read at the head of the reply queue. Returns false if the read must
- * keep waiting or has become a job. */
+ * keep waiting, or is so long that it continues as a job over several steps. */
 static bool run_queued_read(struct replica *r, struct conn *conn,
                             struct blob *held)
 {
     struct client_frame frame = decode_queued_read(held);
 
     if (conn->output >= r->config.output_mark) {
-        return false; /* REPLICA_CLIENT_DRAINED will resume the read. */
+        /* The client has too much unread output. The read resumes on
+         * REPLICA_CLIENT_DRAINED. */
+        return false;
     }
     if (r->job.type != JOB_NONE && r->job.conn == conn) {
         return false; /* The queue resumes when this connection's job ends. */
@@ -158,8 +162,9 @@ void replies_resume_next_conn(struct replica *r)
     r->conns.resumed = NULL;
 }
 
-/* Saves the result of a redaction's multi for redactions.c instead of sending
- * it to the client. The multi is the connection's only request in flight. */
+/* Saves the result of the multi that replicates a redaction, so that
+ * redactions.c can handle the result instead of the client receiving it. The
+ * multi is the connection's only request in flight. */
 static void save_redaction_result(struct replica *r, struct conn *conn,
                                   const struct client_reply *reply)
 {
@@ -261,8 +266,9 @@ static void finish_queued_read(struct replica *r, struct conn *conn)
     replies_flush(r, conn);
 }
 
-/* Restarts the job's read from the beginning. The second attempt is exclusive,
- * so that writes cannot prevent the read from finishing. */
+/* Restarts the long read of the current job from the beginning. No transactions
+ * are applied during the second attempt, so that writes cannot prevent the read
+ * from finishing. */
 static void restart_job(struct replica *r, struct conn *conn)
 {
     struct reply_queue_head head;
@@ -312,8 +318,9 @@ void replies_on_output_drained(struct replica *r, struct conn *conn)
     }
 }
 
-/* The reads run even if the client has not consumed earlier replies. Running
- * them later would expose the write, and the write must not wait for a slow
+/* Runs the reads that the client sent before the write that is about to be
+ * applied, even if the client has not consumed earlier replies. If the reads
+ * ran later they would see the write, and the write must not wait for a slow
  * client. */
 bool replies_run_earlier_reads(struct replica *r, struct conn *conn)
 {

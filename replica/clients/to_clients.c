@@ -27,9 +27,9 @@ void packet_copy_send(struct replica *r, struct conn *conn, struct slice packet)
     packet_send(r, conn, arena_copy(r->out->bytes, packet));
 }
 
-/* Only reads are rejected. The reply to a write is always sent, because the
- * write has already been applied and the request bounds the size of the
- * reply. */
+/* Turns an oversized reply to a read into an error. Replies to writes are never
+ * rejected, because the write has already been applied and the size of the
+ * request bounds the size of the reply. */
 void reply_reject_oversized(struct replica *r, struct conn *conn, size_t size,
                             struct client_reply *reply)
 {

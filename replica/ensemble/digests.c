@@ -78,8 +78,9 @@ void digest_send_or_compare(struct replica *r)
     }
 }
 
-/* Only the leader's latest digest is kept, because a tree that has diverged
- * stays different. */
+/* Handles a digest from the leader. Only the latest one is kept, because a tree
+ * that has diverged stays different, so any later comparison detects the
+ * divergence. */
 void digest_on_message(struct replica *r, const struct peer_msg *msg)
 {
     if (msg->digest.turns) {

@@ -176,8 +176,9 @@ static void handle_sync_reply(struct replica *r, const struct peer_msg *msg)
                                                   .origin_request = request});
 }
 
-/* Due replies are handled before the next transaction is applied, so a reply
- * with an older zxid must have arrived late, which is a protocol violation. */
+/* Handles the oldest queued reply from the leader. Each reply is handled before
+ * the transaction that follows its zxid is applied, so a reply with an older
+ * zxid must have arrived late, which is a protocol violation. */
 void from_leader_process_reply(struct replica *r)
 {
     struct ordered_reply ordered =

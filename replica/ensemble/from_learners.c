@@ -7,9 +7,9 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
-/* The maximum queued bytes per learner. This is the limit that the learner
- * enforces itself, plus room for the one request that may exceed it and for
- * RECLAIM, which the learner does not count. */
+/* The maximum total size of one learner's queued requests. This is the limit
+ * that the learner enforces itself, plus room for one request that exceeds that
+ * limit and for a RECLAIM message, which the learner does not count. */
 #define REMOTE_BYTES_MAX (WAITS_BYTES_MAX + PEER_FRAME_SIZE_MAX)
 
 static bool is_request_message(enum peer_msg_type type)
@@ -45,7 +45,8 @@ static bool session_state_is_known(const struct replica *r,
                               ? msg->revalidate.session_id
                               : owner_origin_from_msg(0, msg).session_id;
 
-    /* RECLAIM names no single session, so it always waits for the backlog. */
+    /* A RECLAIM message names no single session, so it always waits until all
+     * committed transactions have been applied. */
     return r->zxid_delivered == r->route.zxid ||
            msg->type == PEER_OPEN_SESSION || is_from_local_session(msg) ||
            session_find(r->sessions, session_id) != NULL;

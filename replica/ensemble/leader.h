@@ -20,7 +20,8 @@ struct barrier {
     uint64_t number;
     enum barrier_kind kind;
     uint64_t origin_id, origin_request;
-    /* The learner whose link carries the reply (see learner_queue.paths). */
+    /* The ID of the learner to send the reply through, which is the requesting
+     * server or its observer master (see learner_queue.paths). */
     uint64_t via;
     enum zk_code code;
     /* For a rejected multi, the number of operations and the index of the one
@@ -92,9 +93,11 @@ struct service {
 struct replica_members {
     /* The last membership record that was applied. */
     struct store_members record;
-    bool joint; /* True if that record is a JOINT record. */
-    /* True if the last record is a FINAL record that does not list this
-     * server. */
+    /* True if the last record is a JOINT record, which means that a membership
+     * change is in progress. */
+    bool joint;
+    /* True if this server has been removed, which means that the last record
+     * completes a membership change (FINAL) and does not list this server. */
     bool removed;
     /* The protocol version of each learner, by member index, or 0 if it is not
      * connected. */
@@ -127,7 +130,8 @@ void operators_set_digest(struct replica *r, uint64_t server_id,
 /* The leader's state for proposing transactions and barriers (propose.c). */
 struct proposals {
     struct buf txn_bytes;
-    /* Incomplete barriers (struct barrier) of the leader's own clients. */
+    /* Pending barriers (struct barrier) for requests from the leader's own
+     * clients. */
     struct ring barriers;
     uint64_t barrier_last;
     /* When an exceeded soft quota (index 0) and hard quota (index 1) were last
@@ -144,7 +148,8 @@ struct large_multi {
     /* True while the multi is in progress. No other transaction may be
      * proposed. */
     bool active;
-    /* True once preparation has begun. No transaction may be applied either. */
+    /* True once preparation of the multi has begun. While this is set, no
+     * transaction may be applied. */
     bool preparing;
     bool abandoned; /* the peer link that carried the request was closed */
     /* The learner whose link carried the request, or 0 for a local client. */
@@ -260,16 +265,18 @@ void members_set_peer_version(struct replica *r, uint64_t server_id,
                               uint32_t version);
 /* Returns true if the member has an up-to-date copy of the data. */
 bool members_is_synced(const struct replica *r, uint64_t id);
-/* Returns true if every member that must read the record of this change is
- * synchronized and runs a release that supports membership records. */
+/* Returns true if every member that would have to read the membership record
+ * for `change` is synchronized and runs a release that supports such
+ * records. */
 bool members_all_support_change(const struct replica *r,
                                 const struct members *change);
 /* Returns true if a membership record may be written. This is the case if one
  * exists already, or if all members support such records and none has data from
  * an older release. */
 bool members_may_change(const struct replica *r, const struct members *change);
-/* Starts a membership change by proposing a JOINT record. Once that is
- * committed, a FINAL record follows, which also answers the request from
+/* Starts a membership change by proposing a JOINT record, which lists both the
+ * old and the new members. Once that record is committed, the leader proposes a
+ * FINAL record, which completes the change and answers the request from
  * origin. */
 void members_begin_change(struct replica *r, const struct origin *origin,
                           const struct members *members);
@@ -280,8 +287,9 @@ void members_on_record_applied(struct replica *r);
  * lost its vote when its disk was wiped has resynchronized and can get the vote
  * back. */
 void members_tick(struct replica *r);
-/* Returns true if the JOINT record is committed and the leader must now propose
- * the FINAL record. */
+/* Returns true if the first (JOINT) record of a membership change is committed,
+ * so that the leader must now propose the FINAL record to complete the
+ * change. */
 bool members_finalize_due(const struct replica *r);
 void members_finalize_change(struct replica *r);
 
@@ -306,10 +314,10 @@ void owner_on_revalidate(struct replica *r, uint64_t server_id,
                          const struct peer_msg *msg);
 void owner_on_reclaim(struct replica *r, uint64_t server_id,
                       const struct peer_msg *msg);
-/* Returns true if the request comes from the session's owner. A session without
- * an owner is assigned to origin. Otherwise, sends SESSION_MOVED to the
- * originating server, or closes the connection if it is local, and returns
- * false. */
+/* Returns true if the request comes from the connection that owns the session.
+ * A session without an owner is assigned to origin. If another connection owns
+ * the session, returns false after sending SESSION_MOVED to the requesting
+ * server, or after closing the requesting connection if it is local. */
 bool owner_check_request(struct replica *r, struct session *session,
                          const struct origin *origin);
 /* Extends the sessions named in a request that is about to be queued, because
@@ -359,8 +367,8 @@ void expire_by_request(struct replica *r, const struct origin *origin,
                        uint64_t id);
 void containers_init(struct replica *r);
 void containers_finish(struct replica *r);
-/* Discards the znodes that are waiting to be deleted, as is required when
- * leadership ends. */
+/* Discards the list of container and TTL znodes that the leader was about to
+ * delete. Call this when leadership ends. */
 void containers_clear_candidates(struct replica *r);
 void containers_tick(struct replica *r);
 void long_lists_init(struct replica *r);

@@ -24,7 +24,8 @@ struct status {
     struct buf touched; /* The live sessions to report in the next STATUS. */
     uint32_t number;    /* The number of the next STATUS, starting at 1. */
     uint32_t ticks;     /* Ticks since the last STATUS. */
-    /* Ticks since paused connections were last reported as alive. */
+    /* Ticks since the sessions of paused connections, whose pings are not being
+     * read, were last reported as alive. */
     uint32_t unread_ticks;
     uint32_t version; /* The protocol version of the link to the leader. */
     /* True if a STATUS must be sent even without live sessions, to tell the
@@ -37,7 +38,8 @@ struct status {
      * attached. */
     int64_t watched_ms;
     /* On the leader, a bitmap by member index of the learners that are low on
-     * disk space. They may report this before the leader starts its role. */
+     * disk space. Learners may report their disk space before the leader has
+     * started serving. */
     uint64_t disks_low;
 };
 
@@ -116,8 +118,9 @@ unsigned observer_master_synced_count(const struct replica *r);
 /* Resets the reporting state when the server's role changes. */
 void status_reset(struct replica *r);
 void status_tick(struct replica *r);
-/* Returns true if the last STATUS allowed delayed commits, but a client now has
- * a watch or an observer has attached. */
+/* Returns true if a new STATUS must be sent, because the last one allowed the
+ * leader to delay commits but a client has since set a watch or an observer has
+ * attached. */
 bool status_outdated(const struct replica *r);
 void status_send_now(struct replica *r);
 void status_on_message(struct replica *r, uint64_t server_id,

@@ -73,10 +73,10 @@ void members_set_peer_version(struct replica *r, uint64_t server_id,
     }
 }
 
-/* Returns true if the member must be able to read the record of this change. A
- * member that is down and is being removed or moved to another machine is
- * exempt, because the other servers reject it if it returns with an older
- * release. */
+/* Returns true if the member in this slot must support membership records
+ * before the change can be made. A member that is down and is being removed or
+ * moved to another machine is exempt, because the other servers reject it if it
+ * returns with an older release. */
 static bool must_read_record(const struct replica *r, size_t slot,
                              const struct members *change)
 {
@@ -90,8 +90,8 @@ static bool must_read_record(const struct replica *r, size_t slot,
            (r->members.versions[slot] != 0 || stays);
 }
 
-/* The member may be synchronized with this leader or with an observer
- * master. */
+/* Returns true if the member has an up-to-date copy of the data, either from
+ * this leader or from an observer master. */
 bool members_is_synced(const struct replica *r, uint64_t id)
 {
     size_t index = zab_member_index(r->zab, id);
@@ -233,9 +233,10 @@ void members_publish_config(struct replica *r)
 
 /* ---- JOINT and FINAL ---- */
 
-/* Makes the session's next write record its author again. Both membership
- * records name the author of the change, regardless of what the session
- * recorded before or between them. */
+/* Makes the session's next transaction include its author (the client's
+ * identities). This is needed because the JOINT and FINAL records always name
+ * the author of the membership change, regardless of what the session recorded
+ * before or between them. */
 static void reset_session_author(struct replica *r, uint64_t id)
 {
     struct session *session = session_find(r->sessions, id);
@@ -252,12 +253,13 @@ void members_begin_change(struct replica *r, const struct origin *origin,
     struct txn txn;
 
     propose_init_context(r, origin, &context);
+    /* An empty multi, which changes no znode. */
     txn = (struct txn){.session_id = context.session_id,
                        .origin_id = context.origin_id,
                        .origin_request = context.origin_request,
                        .cxid = context.cxid,
                        .time_ms = context.time_ms,
-                       .op = ZK_OP_MULTI, /* An empty multi. */
+                       .op = ZK_OP_MULTI,
                        .request_op = ZK_OP_MULTI};
     if (origin->session_id != 0) {
         txn.who = propose_encode_author(r, origin);
@@ -268,11 +270,11 @@ void members_begin_change(struct replica *r, const struct origin *origin,
     propose_members(r, members, &txn);
 }
 
-/* Returns true if a voter has resynchronized onto different data than its vote
- * is bound to, because its disk was wiped or its machine replaced. Rebinding
- * the vote needs a quorum without that member. Without such a quorum, the
- * change could not be committed, and an election would need both the old and
- * the new machine. */
+/* Returns true if a voter's data ID differs from the one that the membership
+ * record requires for its vote, because its disk was wiped or its machine
+ * replaced. The vote can be moved to the new data only if the other members
+ * form a quorum. Otherwise, the change could not be committed, and an election
+ * would need both the old and the new machine. */
 static bool has_replaced_data(const struct member *member,
                               const struct zab_learner_status *learner)
 {
@@ -280,9 +282,10 @@ static bool has_replaced_data(const struct member *member,
            learner->may_replace && learner->data != member->data;
 }
 
-/* Updates *member to what a membership record should contain for it, and
- * returns true if a new record is needed. The first record also admits the
- * servers that are waiting to join (joinEnsemble). */
+/* Updates *member to the state that the next membership record should list, and
+ * returns true if a new record is needed for this member. The ensemble's first
+ * membership record also admits the servers that are waiting to join
+ * (joinEnsemble). */
 static bool update_member_for_record(const struct replica *r,
                                      struct member *member)
 {
@@ -371,6 +374,7 @@ void members_finalize_change(struct replica *r)
     txn.request_op = ZK_OP_RECONFIG;
     txn.who = joint.who;
     reset_session_author(r, joint.session_id);
-    txn.set_data.version = -1; /* ZooKeeper uses the same version. */
+    /* ZooKeeper also sets the znode's version to -1 in a reconfig. */
+    txn.set_data.version = -1;
     propose_members(r, &members, &txn);
 }

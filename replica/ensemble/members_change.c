@@ -112,7 +112,8 @@ static enum zk_code parse_incremental_reconfig(
         uint64_t id = parse_server_id(part);
 
         if (part.len > 0 && id == 0) {
-            /* ZooKeeper throws a NumberFormatException here. */
+            /* Reject an invalid server ID, for which ZooKeeper throws a
+             * NumberFormatException. */
             return ZK_MARSHALLING_ERROR;
         }
         *next = members_copy_without(next, id, r->arena);
@@ -165,10 +166,10 @@ static bool any_server_number_too_high(struct slice joining)
     return false;
 }
 
-/* Returns the ID of the data directory to bind a member's vote to, or 0 if any
- * data may vote. The data of the currently synchronized machine is preferred,
- * so that a previous machine with the same server number cannot vote if it is
- * switched on again. */
+/* Returns the ID of the data directory that a member must have in order to
+ * vote, or 0 if it may vote with any data. The data of the currently
+ * synchronized machine is preferred, so that a previous machine with the same
+ * server number cannot vote if it is switched on again. */
 static uint64_t choose_voter_data_id(const struct replica *r, uint64_t id,
                                      const struct member *before)
 {
@@ -183,9 +184,9 @@ static uint64_t choose_voter_data_id(const struct replica *r, uint64_t id,
     return before != NULL && before->weight > 0 ? before->data : 0;
 }
 
-/* Binds the voters in the new member list to their data IDs, which a reconfig
- * request does not specify. Existing voters that have no data ID are left
- * unbound. */
+/* Assigns each voter in the new member list the ID of the data directory that
+ * it must have in order to vote, because a reconfig request does not specify
+ * these IDs. Existing voters that have no data ID do not get one. */
 static void bind_voters_to_data(const struct replica *r,
                                 const struct member_list *now,
                                 struct member_list *next)
@@ -406,8 +407,8 @@ static enum zk_code validate_successor(const struct replica *r,
     return members_is_synced(r, id) ? ZK_OK : ZK_NEW_CONFIG_NO_QUORUM;
 }
 
-/* Returns true if the member's current data will hold its vote after this
- * change. */
+/* Returns true if the member will be able to vote with its current data
+ * directory after this change. */
 static bool current_data_keeps_vote(const struct replica *r, uint64_t id,
                                     const struct members *change)
 {

@@ -32,9 +32,10 @@ void observer_master_finish(struct replica *r)
     mem_free(r->observer_master);
 }
 
-/* Returns true if this follower can serve observers now. It cannot during an
- * in-place epoch change, when it may have applied transactions of an epoch that
- * is not yet its current one. */
+/* Returns true if this follower can serve observers now. It cannot while the
+ * leader is moving to a new epoch without an election, because the follower may
+ * then have applied transactions of an epoch that is not yet its current
+ * one. */
 static bool can_serve_observers(const struct replica *r)
 {
     return r->service.serving && !r->role.leading && r->role.leader_id != 0 &&

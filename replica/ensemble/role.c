@@ -10,8 +10,9 @@
 #define HANDSHAKE_HELD_MS 1000
 #define REMOVED "this server is no member of the ensemble"
 
-/* The scheduler also waits until all queued transactions are applied before it
- * starts the role, because preparing requests needs the current tree. */
+/* Returns true if zab has a new role that this server can start. The scheduler
+ * additionally waits until all queued transactions are applied, because
+ * preparing requests needs the current tree. */
 bool role_due(const struct replica *r)
 {
     if (r->role.leader_id != 0 || r->load.active) {
@@ -168,8 +169,8 @@ static void close_conns_with_requests(struct replica *r)
     forwarded_drop_all(r);
 }
 
-/* Requests from the old epoch are dropped even if a new leader has already been
- * elected. */
+/* Ends the current role and stops serving. Requests from the old epoch are
+ * dropped even if a new leader has already been elected. */
 void role_end(struct replica *r)
 {
     bool led = r->role.leading;

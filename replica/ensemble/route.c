@@ -66,8 +66,9 @@ struct queued_effect route_pop_effect(struct replica *r)
     return queued;
 }
 
-/* Queues a role change after the transactions that precede it. When a role
- * ends, requests stop being sent to zab or to the leader immediately. */
+/* Queues a role change, so that it takes effect after the transactions that
+ * precede it. If a role is ending, the server immediately stops sending
+ * requests to zab or to the leader. */
 static void route_role(struct replica *r, const struct zab_effect *effect)
 {
     static const char *const names[] = {"looking", "following", "leading",

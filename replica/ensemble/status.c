@@ -23,7 +23,8 @@ void status_reset(struct replica *r)
 }
 
 /* Encodes the live sessions for a STATUS message. Protocol version 1 carries
- * only the session IDs, without attachments. */
+ * only the session IDs, without the values that identify their connections
+ * (attachments). */
 static struct blob *encode_status_payload(const struct replica *r,
                                           struct slice touched)
 {
@@ -217,8 +218,10 @@ void status_tick(struct replica *r)
     }
 }
 
-/* Extends a session if the report comes from its current owner. Protocol
- * version 1 identifies only the server, so by_attachment is false for it. */
+/* Extends a session that a learner has reported as alive, provided that the
+ * report comes from the session's current owner. by_attachment is false for
+ * protocol version 1, whose reports identify only the server and not the
+ * connection. */
 static void touch_reported_session(struct replica *r,
                                    const struct origin *origin,
                                    bool by_attachment)
@@ -274,9 +277,10 @@ void status_on_message(struct replica *r, uint64_t server_id,
     }
 }
 
-/* A write needs space on a quorum of servers and on this one, because the
- * leader applies only what it has stored. A server that is down is judged by
- * its last STATUS. */
+/* Returns true if disk space is too low to accept writes. A write needs space
+ * on a quorum of servers and on this one, because the leader applies only what
+ * it has stored. For a server that is down, its last reported disk state is
+ * used. */
 bool status_disk_low(const struct replica *r)
 {
     return r->server.disk_low || !zab_is_quorum(r->zab, ~r->status.disks_low);

@@ -16,15 +16,16 @@
 #define FOUND_MAX 500
 #define REPLY_MAX ((size_t)256 * 1024) /* The size limit of a reply. */
 #define FOUND_SIZE 100 /* The encoded size of a result, excluding its path. */
-/* One unit of search work is visiting a znode, which takes about 60 ns. Each of
- * the following amounts costs about one unit too. */
+/* The work of a find request is measured in search units. One unit is the cost
+ * of visiting a znode, about 60 ns. Each of the following amounts of work also
+ * costs about one unit. */
 #define SEARCHED_PER_UNIT 256 /* Bytes of data searched for a string. */
 #define COMPARED_PER_UNIT 128 /* Characters compared with a pattern. */
 #define PARENTS_PER_UNIT 8
-/* The units needed to encode and send one result. */
+/* The cost of encoding and sending one result, in search units. */
 #define FOUND_COST 4
-/* The number of search units in one unit of the step's budget (see
- * SLICE_UNITS). */
+/* The number of search units (znode visits) that equal one unit of the step's
+ * work budget (see SLICE_UNITS). */
 #define NODES_PER_BUDGET 4
 
 struct find_walk {
@@ -55,9 +56,10 @@ struct find_context {
     struct zk_found *found;
     size_t count, bytes;
     int64_t visited, unreadable;
-    /* When the request asks for totals, `group` is the znode under which the
-     * current znodes are totaled, and `sum` is its entry in the reply, or NULL
-     * before the first match. */
+    /* Used when the request asks for totals instead of individual znodes.
+     * `group` is the znode whose total the current matches are added to, and
+     * `sum` is that total's entry in the reply, or NULL before the first
+     * match. */
     const struct znode *group;
     struct zk_found *sum;
     /* The cached result of the last ACL check, because neighboring znodes often

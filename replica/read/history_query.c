@@ -84,7 +84,8 @@ enum frame_outcome history_query_start(struct replica *r, struct conn *conn,
         replies_send_error(r, conn, frame, reply.code);
         return FRAME_HANDLED;
     }
-    /* The ID stays zero if the server has none. */
+    /* The query's cluster ID stays zero if this server does not have one
+     * yet. */
     (void)zab_cluster_id(r->zab, question.cluster_id);
     copy = ARENA_NEW(r->out->bytes, struct history_client_query, 1);
     *copy = history_client_query_copy(&question, r->out->bytes);

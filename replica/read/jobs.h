@@ -65,7 +65,8 @@ struct job_page {
     size_t after_count;
     bool full; /* True once a name has been evicted from the heap. */
 };
-/* Identifies the state that a list of children was read from. */
+/* Identifies the version of a znode's list of children, so that a long read can
+ * detect that the list has changed. */
 struct list_version {
     zxid_t czxid, pzxid;
     int32_t aversion;
@@ -79,8 +80,8 @@ struct job {
     int64_t received_ms;
     /* Decoded from frame, and allocated in arena. */
     struct client_request request;
-    /* The pointers to znodes in a job are valid only while job_is_current()
-     * returns true, which is checked before each slice. */
+    /* These pointers into the tree are valid only while job_is_current()
+     * returns true, which is checked each time before the job continues. */
     const struct znode *root, *at;
     zxid_t zxid; /* the last applied zxid when the job began */
     /* The version of root's children, for JOB_NAMES and JOB_PAGE. */
@@ -104,8 +105,8 @@ struct load {
     uint64_t count; /* The number of loads that have started. */
     struct marker_record marker;
     bool marker_seen;
-    /* The czxid of /zookeeper/config in the previous tree, which changes when a
-     * backup is restored. */
+    /* The czxid of /zookeeper/config in the previous tree. A different czxid in
+     * the new tree shows that a backup was restored. */
     zxid_t restored;
 };
 
@@ -121,8 +122,9 @@ struct route {
     /* The zxid of the last transaction that zab has delivered, which may not be
      * applied yet. */
     zxid_t zxid;
-    /* The number of queued role changes that end a role. While it is nonzero,
-     * zab has left a role that the replica still has. */
+    /* The number of queued ZAB_ROLE effects that end a role. While it is
+     * nonzero, zab has already stopped leading or following, but the replica
+     * has not yet processed that change. */
     unsigned ends_queued;
 };
 
@@ -229,8 +231,8 @@ void read_job_begin(struct replica *r, struct conn *conn,
                     const struct client_frame *frame, struct blob *held);
 /* Runs the job for one step. Returns true if it has finished. */
 bool job_continue(struct replica *r);
-/* Returns true if transactions may be applied, which is the case when there is
- * no job or the job is not exclusive. */
+/* Returns true if committed transactions may be applied, which is the case
+ * unless the current job needs the tree to stay unchanged (job.exclusive). */
 bool job_allows_delivery(const struct replica *r);
 /* Returns false if a transaction has modified data that the job has already
  * read. The caller must then cancel the job. */

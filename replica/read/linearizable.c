@@ -26,8 +26,9 @@ bool linear_round_due(const struct replica *r)
 }
 
 /* Returns the first waiting connection that is open, or NULL. Connections whose
- * session has closed are released without a round, because their closeSession
- * followed their reads and has already been applied. */
+ * session has closed stop waiting and need no confirmation from the leader,
+ * because their closeSession followed their reads and has already been
+ * applied. */
 static const struct conn *first_open_waiter(struct replica *r)
 {
     while (!list_empty(&r->linear.waiters)) {
@@ -59,9 +60,10 @@ void linear_begin_round(struct replica *r)
     to_leader_sync(r, &origin);
 }
 
-/* The leader rejects a round if the session that sent the sync has moved or
- * ended. That connection is about to be closed, so it moves to the back and
- * another connection sends the next sync. */
+/* Ends a round, and resumes the waiting reads if the leader confirmed it. The
+ * leader rejects a round if the session that sent its sync has moved or ended.
+ * That session's connection is about to be closed, so it moves to the back of
+ * the queue and another connection sends the next sync. */
 void linear_end_round(struct replica *r, bool confirmed)
 {
     r->linear.out = false;

@@ -203,8 +203,8 @@ enum read_status read_multi(struct replica *r, struct conn *conn,
         }
     }
     parts = ARENA_NEW(r->arena, struct client_reply, count + 1);
-    /* Allow about one step's budget for the operations and another for the
-     * child names, plus a margin. */
+    /* Limit an immediate multiRead to three steps' worth of work: one for the
+     * operations, one for the child names, and one as a margin. */
     end = budget_spent(&r->budget) + (uint64_t)3 * r->config.slice_units;
     for (size_t i = 0; i < count; i++) {
         bytes += run_multi_read_op(r, conn, &request->multi.ops[i], &parts[i]);

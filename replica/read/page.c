@@ -195,7 +195,8 @@ static void write_name(struct replica *r, struct job *job)
 bool read_page_continue(struct replica *r, struct job *job)
 {
     struct job_page *page = &job->page;
-    /* Work not yet charged, measured in scanned children. */
+    /* The work that has not been deducted from the budget yet, measured in
+     * scanned children. */
     size_t uncharged = 0;
 
     do {

@@ -157,8 +157,9 @@ static enum read_status dispatch_read(struct replica *r, struct conn *conn,
     return READ_ANSWER;
 }
 
-/* A connection can queue dozens of reads, so a list of children also counts as
- * long if this many lists of the same size would not fit into one step. */
+/* A getChildren request is treated as potentially long if this many lists of
+ * the same size could not be read in one step, because a connection can queue
+ * dozens of such reads. */
 #define SHORT_LISTS_AT_ONCE 16
 
 bool read_may_be_long(struct replica *r, const struct client_frame *frame)

@@ -8,8 +8,8 @@
 
 #define PAGE_BYTES_MAX ((size_t)64 * 1024)
 
-/* The first row that matches a request applies. The last row of each opcode
- * matches every query. */
+/* The available reports. The first entry that matches a request's opcode and
+ * query is used. The last entry for each opcode matches every query. */
 static const struct report {
     enum zk_op op;
     /* The exact query, or its prefix if takes_argument is true. */

@@ -3,8 +3,8 @@
 #include "base/check.h"
 #include "replica/replica_internal.h"
 
-/* For every this many bytes of credentials, a permission check costs as much as
- * setting one watch. */
+/* Scales the cost of a permission check with the client's credentials: checking
+ * this many bytes of credentials costs as much as setting one watch. */
 #define AUTH_BYTES_PER_WATCH 2048
 
 static const struct slice *

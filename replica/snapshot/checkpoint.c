@@ -17,8 +17,9 @@
 #define DIRTY_BYTES_MAX ((size_t)32 * 1024 * 1024)
 /* The approximate size of a record, excluding its path and data. */
 #define RECORD_BYTES 64
-/* A part is sent when its size reaches this constant times the budget of a
- * step. With the default budget, a part is about 1 MB. */
+/* Determines the size at which a part of a checkpoint is sent to the disk
+ * thread, which is this value times config.slice_units. With the default
+ * setting, a part is about 1 MB. */
 #define PART_BYTES_PER_UNIT 256
 /* Collection pauses while this many parts are waiting for the disk thread. */
 #define PARTS_UNWRITTEN_MAX 16
@@ -51,8 +52,9 @@ bool checkpoint_due(const struct replica *r)
            log_is_long(r);
 }
 
-/* Throttles writers to the speed of the disk. Otherwise, each checkpoint would
- * be larger than the previous one. */
+/* Returns true if transactions must wait for the current checkpoint to be
+ * written. This throttles writers to the speed of the disk. Otherwise, each
+ * checkpoint would be larger than the previous one. */
 bool checkpoint_needs_backpressure(const struct replica *r)
 {
     return r->checkpoint.seq != 0 &&
@@ -90,10 +92,11 @@ void disk_submit_op(struct replica *r, struct store_op *op)
 static void put_marker(struct replica *r, struct buf *list)
 {
     struct marker_record marker = {
+        /* tree_count() counts the root twice. */
         .zxid = r->zxid_delivered,
         .tree_digest = tree_digest(r->tree),
         .session_digest = session_digest(r->sessions),
-        .znode_count = tree_count(r->tree) - 1, /* The root is counted twice. */
+        .znode_count = tree_count(r->tree) - 1,
         .session_count = session_count(r->sessions),
     };
 
@@ -173,8 +176,8 @@ void checkpoint_on_store_result(struct replica *r,
     r->checkpoint.wall_ms = r->wall_ms;
     count_checkpoint(r, r->now_ms - r->checkpoint.started_ms);
     if (r->load.tree_outdated) {
-        /* Do not purge, because the log now belongs to the received
-         * snapshot. */
+        /* Do not purge the log, because it now continues a snapshot received
+         * from the leader and not this checkpoint. */
         return;
     }
     report_to_zab(r,

@@ -70,7 +70,8 @@ static int load_entry(struct replica *r, const struct record_entry *entry)
         case 'm':
             r->load.marker_seen = true;
             err = record_get_marker(entry, &r->load.marker);
-            /* The marker precedes the znodes, so the tree can be presized. */
+            /* Preallocate the tree from the znode count in the checkpoint's
+             * marker record, which precedes the znodes. */
             if (err == 0) {
                 tree_load_reserve(r->tree, r->load.marker.znode_count);
             }
@@ -92,7 +93,8 @@ void load_chunk(struct replica *r, struct blob *payload)
 
     CHECK(r->load.active);
     for (int i = 0; i < EXPECTED_AHEAD; i++) {
-        /* Failure at the end of the list is harmless. */
+        /* Advance the prefetch position. Reaching the end of the list is
+         * harmless. */
         (void)record_next(&ahead, &later);
     }
     while ((err = record_next(&list, &entry)) == 0) {

@@ -18,7 +18,8 @@
 #define RECORD_MAX ((size_t)80 * 1024 * 1024)
 #define RECORD_HEADER ((size_t)8)
 #define CRC_SIZE ((size_t)4)
-/* The number of batches of a discarded tree that are freed per tick. */
+/* The number of batches of znodes that each tick frees from the tree of a
+ * finished or aborted restore. */
 #define SLICES_PER_TICK 16
 #define CONFIG_PATH SLICE_LITERAL("/zookeeper/config")
 
@@ -204,7 +205,7 @@ static void add_config_znode(struct replica *r, zxid_t zxid, struct buf *list)
 
     record.acl = tree_acl(r->tree, znode_acl_id(node), &record.acl_count);
     record_put_znode(list, &record);
-    /* Replaces the built-in znode. */
+    /* This record replaces the built-in /zookeeper/config of the new tree. */
     (void)tree_load(r->restore->tree, &record);
 }
 
@@ -250,7 +251,7 @@ static enum frame_outcome commit_restore(struct replica *r, struct conn *conn,
     marker = (struct marker_record){
         .zxid = zxid,
         .tree_digest = tree_digest(restore->tree),
-        /* The root is counted twice. */
+        /* tree_count() counts the root twice. */
         .znode_count = tree_count(restore->tree) - 1,
     };
     record_put_marker(&list, &marker);
@@ -267,7 +268,8 @@ static enum frame_outcome commit_restore(struct replica *r, struct conn *conn,
     audit_restore(r, conn, frame, &reply);
     replies_send_in_order(r, conn, &reply, frame->received_ms);
     restore->conn_id = 0;
-    /* restore_tick() frees the discarded znodes. */
+    /* Empty the temporary tree. restore_tick() frees its znodes
+     * incrementally. */
     tree_load_begin(restore->tree);
     replica_step_zab(r, &(struct zab_input){.type = ZAB_IN_REPLACE});
     return FRAME_HANDLED;

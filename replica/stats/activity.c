@@ -203,7 +203,8 @@ static struct slice peek_request_path(const struct client_frame *frame)
 {
     bool nested = frame->header.type == ZK_OP_MULTI ||
                   frame->header.type == ZK_OP_MULTI_READ;
-    size_t at = nested ? 8 + 9 : 8; /* Skip the headers. */
+    /* Skip the request header, and the first operation's header in a multi. */
+    size_t at = nested ? 8 + 9 : 8;
     size_t len;
 
     if (!frame->has_header || frame->op == NULL ||
@@ -268,8 +269,8 @@ static void store_sample(struct replica *r, const struct conn *conn,
     }
 }
 
-/* The interval to the next sample is random, so that a repeating pattern of
- * requests cannot bias the samples. */
+/* Records a sampled request and chooses the next one to sample. The interval is
+ * random, so that a repeating pattern of requests cannot bias the samples. */
 void activity_sample(struct replica *r, const struct conn *conn,
                      const struct client_frame *frame, uint64_t sent)
 {

@@ -11,8 +11,8 @@
 /* The number of minutes of slow requests to report, unless the query is
  * "history". */
 #define SLOW_MINUTES 5
-/* A query prefix that omits every path that a subtree ACL hides from any
- * client. */
+/* If a query starts with this prefix, the report shows only the paths that the
+ * subtree ACLs allow every client to read. */
 #define PUBLIC SLICE_LITERAL("public:")
 
 static void put_latency(struct json *json, const struct activity_latency *times)

@@ -13,7 +13,9 @@
 /* Measures how long this server takes to find a leader and to synchronize with
  * it, and how long it is unavailable. */
 struct inspect_times {
-    bool looking, serving; /* The state after the previous step. */
+    /* Whether the server was looking for a leader, and whether it was serving,
+     * after the previous step. */
+    bool looking, serving;
     int64_t looking_since_ms, found_ms, unserving_since_ms;
     struct inspect_summary election, sync, unavailable;
 };

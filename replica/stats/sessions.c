@@ -76,9 +76,9 @@ static struct slice format_cursor(const struct replica *r,
     return slice_make(text, len);
 }
 
-/* Records the current session as the latest entry of the cursor. It normally
- * overwrites the previous entry, and a new entry is started at the given
- * interval. */
+/* Records the current session as the latest entry of the page's cursor.
+ * Normally this overwrites the previous entry, but once per `every` sessions a
+ * new entry is started, so that the cursor holds IDs from across the page. */
 static void record_cursor_entry(struct session_scan *scan, size_t every)
 {
     if (scan->cursor_ids_count == 0 ||
@@ -96,7 +96,7 @@ static void put_connection(const struct replica *r, const struct conn *conn,
     struct slice address = {0};
     size_t remaining = IDS_BYTES_MAX;
 
-    /* The wall clock may have been set back. */
+    /* Clamp to 0, because the wall clock may have been set back. */
     connected_ms = connected_ms < 0 ? 0 : connected_ms;
     json_open(json, "ids", '[');
     for (size_t i = 0; i < conn->auth.count; i++) {

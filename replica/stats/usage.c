@@ -19,9 +19,11 @@
 #define LINE_BYTES 48
 #define PATH_BYTES_PER_UNIT 64
 
-/* One session's use of one child of PATH. */
+/* An entry of the usage report: how one session uses one child of the queried
+ * path. */
 struct usage_entry {
-    struct slice name; /* The name of the child, or absent for PATH itself. */
+    /* The name of the child, or absent for the queried path itself. */
+    struct slice name;
     uint64_t session_id;
     struct slice identity, address; /* Set only for sampled requests. */
     uint64_t reads, writes, watches;
@@ -148,8 +150,8 @@ static struct slice add_watches(struct usage_page *page, uint64_t at)
     return format_cursor(page->r, 'f', 0);
 }
 
-/* Writes a line for a subtree ACL if it is on PATH, on an ancestor of PATH or
- * on one of its children. */
+/* Writes a line for a subtree ACL if it is attached to the queried path, to an
+ * ancestor of that path, or to one of its children. */
 static void put_fence(struct usage_page *page, const struct fence *fence,
                       struct buf *out)
 {

@@ -6,8 +6,8 @@
 
 /* Administrative queries may use 1/SHARE of the server's time. */
 #define SHARE 10
-/* Each query is also charged 1/COST_PART of a step's budget, for the wake-ups
- * that its request and reply cause. */
+/* Each query counts as an additional 1/COST_PART of a step's work budget, to
+ * cover the event loop iterations that its request and reply cause. */
 #define COST_PART 50
 
 bool is_admin_query(const struct client_frame *frame)

@@ -75,7 +75,8 @@ enum frame_outcome fair_queue_process_frame(struct replica *r,
     return outcome;
 }
 
-/* Queued writes qualify only if no deliveries are pending and the leader can
+/* Returns true if a fair queue can be served. Queued writes can be served only
+ * if no committed transactions are waiting to be applied and the leader can
  * accept requests. */
 bool fair_queue_has_work(const struct replica *r)
 {
@@ -108,9 +109,10 @@ static bool can_serve_queue(const struct replica *r,
            (kind == QUEUE_READS || to_leader_can_send(r));
 }
 
-/* A queue moves to the back of the list when its turn starts. If the first
- * queue has used up its budget for this round, every other queue has therefore
- * either had its turn or only just been added, and the search can stop. */
+/* Starts serving the first queue of this kind. Only the first queue needs to be
+ * checked, because a queue moves to the back of the list when it is served. If
+ * the first queue has used up its budget for this round, every other queue has
+ * either been served too or only just been added. */
 bool fair_queue_begin_turn(struct replica *r, enum queue_kind kind)
 {
     struct list *queues = &r->fair_queue.queues[kind];

@@ -25,7 +25,8 @@
  * writes wait for the leader. A sync counts as a write. */
 enum queue_kind { QUEUE_READS, QUEUE_WRITES, QUEUE_KINDS };
 
-/* The work done in the most recent round that had any, in budget units. */
+/* The work that an identity has caused in the latest round of fair queuing in
+ * which it was active, in budget units. */
 struct round_usage {
     uint64_t round;
     uint64_t conn_id; /* The connection that sent the latest request. */
@@ -36,11 +37,13 @@ struct round_usage {
  * kind (read or write). */
 struct identity_queue {
     struct list conns; /* The connections, linked by conn.in_inboxes. */
-    /* Links the queue into turns.lanes or turns.full while it has
-     * connections. */
+    /* While the queue has connections, links it into fair_queue.queues or
+     * fair_queue.full. */
     struct list link;
     struct round_usage usage;
-    bool full; /* True while the queue is in turns.full. */
+    /* True while the queue is in fair_queue.full, because its identity has too
+     * many writes in flight. */
+    bool full;
 };
 
 struct client_identity {
@@ -50,7 +53,8 @@ struct client_identity {
     struct identity_queue queues[QUEUE_KINDS];
     /* The work spent on replying to this identity's writes. */
     struct round_usage answers;
-    /* The total weight of this identity's writes in flight. */
+    /* The total weight of this identity's writes in flight. A write weighs at
+     * least 1, and more if it is large. */
     uint32_t in_flight;
     /* References held by connections, pending requests and the current turn. */
     uint32_t refs;
@@ -116,7 +120,8 @@ void identity_unref(struct replica *r, struct client_identity *identity);
  * limit. */
 bool round_usage_below_limit(const struct replica *r,
                              const struct round_usage *spent);
-/* Charges the fixed cost of a request plus the given number of units. */
+/* Adds a request to an identity's usage for this round. The amount is the fixed
+ * cost of a read or write plus `units`. */
 void round_usage_add(const struct replica *r, struct round_usage *spent,
                      uint64_t conn_id, enum queue_kind kind, size_t units);
 bool identity_may_write(const struct replica *r,

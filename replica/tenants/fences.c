@@ -21,7 +21,8 @@
 struct refusals {
     struct map_link link; /* Keyed by the address of the subtree ACL's znode. */
     zxid_t czxid;
-    /* The mark bit for sweeping out the statistics of removed subtree ACLs. */
+    /* Set during pruning if the subtree ACL still exists. Entries without this
+     * mark are then freed. */
     bool wanted;
     uint64_t count;
     struct heavy_hitters clients;

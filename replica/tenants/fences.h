@@ -18,9 +18,9 @@ void fence_stats_init(struct replica *r, uint64_t hash_seed);
 void fence_stats_finish(struct replica *r);
 void fences_tick(struct replica *r);
 
-/* Returns true if the subtree ACLs allow a requested read or a watch event, and
- * counts a denial. Call fence_authorize_read() instead, which can usually skip
- * the lookup. */
+/* Returns true if the subtree ACLs allow a requested read or a watch event. A
+ * denial is recorded in the statistics. Prefer fence_authorize_read(), which
+ * can usually skip the lookup. */
 bool fence_check_read(struct replica *r, struct conn *conn, struct slice path);
 /* Counts and logs a request that a subtree ACL has denied, or would deny in
  * dry-run mode. */

@@ -24,10 +24,11 @@
  * networks need more writes in flight for the same throughput. */
 #define FLIGHT_WRITES 128U
 #define FLIGHT_MS 2
-/* A write's weight increases by one for each FLIGHT_BYTES of its size. */
+/* A write counts as one more write toward the in-flight limit for every
+ * FLIGHT_BYTES of its size. */
 #define FLIGHT_BYTES 1024
-/* The extra weight of a write on a connection that has no other requests
- * outstanding. */
+/* A write on a connection with no other outstanding requests counts as this
+ * many additional writes toward the in-flight limit. */
 #define FLIGHT_SOCKET 3U
 #define FASTEST_PERIOD_MS 100
 
@@ -47,7 +48,8 @@ void identities_tick(struct replica *r)
 {
     struct identities *all = &r->identities;
 
-    /* Make the identity's next request record that it is still active. */
+    /* Clear the fair queuing bypass, so that the identity's next request
+     * records that it is still active. */
     all->sole_identity = NULL;
     if (r->now_ms - all->period_ms >= FASTEST_PERIOD_MS &&
         all->period_fastest_ms != UINT32_MAX) {
@@ -224,9 +226,9 @@ static void record_write_latency(struct identities *all, uint32_t took_ms)
     }
 }
 
-/* Writes are committed in batches, so the step ends once an identity has used
- * its share for replies. Other clients' reads can then run in the middle of a
- * batch. */
+/* Removes a completed write from its identity's writes in flight. Ends the step
+ * if replying to this identity has used up its share of the round, so that
+ * other clients' reads can run in the middle of a batch of committed writes. */
 void identity_write_ended(struct replica *r,
                           const struct forwarded_request *wait)
 {

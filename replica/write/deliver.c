@@ -150,7 +150,9 @@ static bool send_watch_events(struct replica *r)
             d->fired = true;
             budget_charge(&r->budget, COST_EVENT);
             budget_charge_path(&r->budget, event->path.len);
-            if (d->more) { /* Charge extra for a full batch of watches. */
+            /* Deduct extra work from the budget, because a full batch of
+             * watches has fired. */
+            if (d->more) {
                 budget_charge(&r->budget, r->config.slice_units / 4);
             }
         }
@@ -192,9 +194,10 @@ static bool audit_deleted_ephemerals(struct replica *r)
     return true;
 }
 
-/* Returns true if a transaction for request_op answers a request with the
- * opcode `asked`. The final transaction of a membership change answers both
- * reconfig and members requests. */
+/* Returns true if a transaction that was created for request_op is the answer
+ * to a request with the opcode `asked`. The transaction that completes a
+ * membership change answers both ZooKeeper's reconfig request and Corral's
+ * members request. */
 static bool txn_answers_op(enum zk_op asked, enum zk_op request_op)
 {
     return asked == request_op ||

@@ -15,8 +15,9 @@ void forwarded_init(struct replica *r, uint64_t first)
     r->waits.first = first;
 }
 
-/* The entries form a queue, because replies arrive almost in request order. An
- * entry's position determines its request ID. */
+/* Registers a pending request and returns its ID. The requests are kept in a
+ * queue, because replies arrive almost in request order, and the ID follows
+ * from the position in that queue. */
 uint64_t forwarded_add(struct replica *r, const struct forwarded_request *wait)
 {
     *(struct forwarded_request *)ring_push(&r->waits.entries) = *wait;

@@ -81,8 +81,9 @@ void multi_continue(struct replica *r)
                    &multi->txn);
     } else if (!zab_can_propose(r->zab) ||
                multi->context.zxid != zab_next_zxid(r->zab)) {
-        /* The leader is moving to a new epoch. Restart the preparation
-         * afterward. */
+        /* The leader is moving to a new epoch, which invalidates the multi's
+         * zxid. Cancel the preparation, and restart it after the epoch
+         * change. */
         prep_cancel(r->prep);
         multi->preparing = false;
     } else if (prep_continue(r->prep, budget_left(&r->budget), &result)) {

@@ -19,9 +19,10 @@ bool propose_possible(const struct replica *r)
            zab_can_propose(r->zab);
 }
 
-/* Refuses requests while a membership change is waiting to complete. The change
- * completes only when every committed transaction has been applied, which might
- * never happen if new requests were accepted. */
+/* Returns true if the leader can accept a client request. Requests are not
+ * accepted while a membership change is waiting to complete, because the change
+ * needs every committed transaction to be applied, which might never happen
+ * under continuous writes. */
 bool propose_accepts_requests(const struct replica *r)
 {
     return propose_possible(r) && prep_is_ready(r->prep) &&
@@ -273,10 +274,10 @@ void propose_prepared(struct replica *r, const struct origin *origin,
     propose_txn(r, txn);
 }
 
-/* Returns true if the request marks a queue item and is therefore exempt from
- * hard quotas and the check for a full disk. There is no exemption if a subtree
- * ACL hides the item from the client, because the error code would then reveal
- * whether the item exists. */
+/* Returns true if the request only locks a queue item (znode/queue_lock.h) and
+ * is therefore exempt from hard quotas and the check for a full disk. There is
+ * no exemption if a subtree ACL hides the item from the client, because the
+ * error code would then reveal whether the item exists. */
 static bool is_exempt_from_limits(struct replica *r,
                                   const struct origin *origin,
                                   const struct client_request *request)

@@ -166,7 +166,7 @@ static void send_multi(struct replica *r, struct conn *conn,
     origin.auth = auth;
     if (!conn_is_local(conn) && r->role.leading &&
         !owner_check_request(r, conn->session, &origin)) {
-        return; /* The connection has been closed. */
+        return; /* The session has moved, so its connection has been closed. */
     }
     client_request_encode(&multi, &frame);
     origin.request = forwarded_add(

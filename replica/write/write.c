@@ -93,8 +93,9 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
         reply_malformed_request(r, conn, frame);
         return FRAME_HANDLED;
     }
-    /* Do not count a change that the leader will reject toward the rate limit.
-     * Otherwise, any client could delay the changes of administrators. */
+    /* Apply the rate limit for changes to subtree ACLs and quotas only if the
+     * client is authorized to make the change. Otherwise, any client could use
+     * up the limit and delay administrators. */
     changes_rules =
         prep_may_change_rules(r->tree, &request, r->config.administrators,
                               conn->auth.items, conn->auth.count);
@@ -119,7 +120,8 @@ enum frame_outcome write_handle_request(struct replica *r, struct conn *conn,
         }
     } else if (r->role.leading &&
                !owner_check_request(r, conn->session, &origin)) {
-        return FRAME_HANDLED; /* The connection has been closed. */
+        /* The session has moved, so its connection has been closed. */
+        return FRAME_HANDLED;
     }
     register_pending_request(r, conn, frame, WAIT_WRITE, &origin);
     if (changes_rules) {
