@@ -85,7 +85,8 @@ void arena_reset(struct arena *arena)
     size_t kept = 0;
 
     free_adopted_blocks(arena);
-    /* Keep chunks up to KEPT_MAX, and free the others. */
+    /* Keep the leading chunks for reuse, up to a total of KEPT_MAX bytes, and
+     * free the remaining chunks. */
     while (last->next != NULL && kept + last->next->size <= KEPT_MAX) {
         last = last->next;
         kept += last->size;

@@ -20,9 +20,10 @@
  * than other data, because a path can have one ancestor for every two bytes. */
 #define BUDGET_PATH_BYTES_PER_UNIT 32
 
-/* A zeroed budget is valid and exhausted. */
+/* Tracks the work done in event loop steps. A zeroed budget is valid and has no
+ * units left to spend. */
 struct budget {
-    uint64_t spent; /* units charged since the budget was created */
+    uint64_t spent; /* Total units of work done since the budget was created. */
     uint64_t limit; /* the value of spent at which the current step ends */
 };
 
@@ -32,7 +33,8 @@ static inline void budget_grant(struct budget *budget, uint64_t units)
     budget->limit = budget->spent + units;
 }
 
-/* Ends the current step without charging for any work. */
+/* Uses up the current step's allowance, so that loops stop, without adding to
+ * the total of spent units. */
 static inline void budget_yield(struct budget *budget)
 {
     budget->limit = budget->spent;

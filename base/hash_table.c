@@ -14,11 +14,11 @@
  * of that, so that alternating insertions and removals do not move any
  * elements. */
 #define FULL(buckets) ((buckets) - (buckets) / 4)
-/* Maximum number of buckets dropped per removed element. This lets memory usage
- * fall as quickly as the number of elements. */
+/* Maximum number of buckets by which the table shrinks when one element is
+ * removed. This lets memory usage fall as quickly as the number of elements. */
 #define DROPPED_PER_REMOVE 4
-/* Each bucket split prefetches the bucket that will be split this many splits
- * later. */
+/* The prefetch distance in buckets. Splitting a bucket prefetches data for the
+ * split that will happen this many splits later. */
 #define PREFETCH_AHEAD 4
 
 /* Ensures that at least buckets_count buckets are allocated. New buckets are
@@ -214,7 +214,8 @@ void hash_table_remove(struct hash_table *table, struct hash_link *link)
     }
 }
 
-/* Frees each segment as soon as it is empty, because freeing all segments of a
+/* Hands out the elements in batches for the caller to free. Each segment of
+ * buckets is freed as soon as it is empty, because freeing all segments of a
  * large table at once would take too long. */
 size_t hash_table_drain(struct hash_table *table, size_t *at,
                         struct hash_link **links, size_t max)

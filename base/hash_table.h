@@ -25,8 +25,8 @@ struct hash_link {
  * the cache miss of reading an element. */
 struct hash_bucket {
     struct hash_link *first;
-    /* Each element sets one of these bits, selected by the high bits of its
-     * hash. */
+    /* The bucket's Bloom filter. Each element sets one bit, which is selected
+     * by the high bits of the element's hash. */
     uint64_t bits;
 };
 
@@ -37,7 +37,8 @@ struct hash_bucket {
 struct hash_table {
     struct hash_bucket **segments;
     size_t buckets_count;
-    /* The smallest value 2^n - 1 that is at least the highest bucket index. */
+    /* The mask that reduces a hash to a bucket index: the smallest value 2^n -
+     * 1 that is at least the highest bucket index. */
     size_t mask;
     size_t count;
     size_t buckets_allocated; /* Number of allocated buckets. */

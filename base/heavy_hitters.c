@@ -46,9 +46,9 @@ void heavy_hitters_add(struct heavy_hitters *hitters, struct slice key,
         if (hitters->count < HEAVY_HITTERS_MAX) {
             item = &hitters->items[hitters->count++];
         } else {
-            /* Replace the lightest item and inherit its weight, which is an
-             * upper bound for the weight that this key had if it was evicted
-             * earlier. */
+            /* The table is full, so replace the item with the lowest weight.
+             * The new key inherits that weight, because the key may have been
+             * evicted earlier with at most that much. */
             item = find_lightest(hitters);
             weight = item->weight;
         }

@@ -11,11 +11,11 @@
 #define HEAVY_HITTER_KEY_MAX 88 /* Longer keys are truncated. */
 
 struct heavy_hitter {
-    /* An upper bound on the key's true weight, used for ranking. Each request
-     * and each kilobyte adds 1. */
+    /* An upper bound on the key's true weight, used for ranking. The weight
+     * grows by 1 for each request and by 1 for each kilobyte. */
     uint64_t weight;
-    /* Totals since the key was last inserted, and thus lower bounds on its true
-     * totals. */
+    /* The requests and bytes counted since the key was last inserted. The true
+     * totals may be higher if the key was evicted before. */
     uint64_t requests, bytes;
     uint32_t hash, len;
     uint8_t key[HEAVY_HITTER_KEY_MAX];

@@ -21,11 +21,11 @@ struct rate_limiter {
     /* The event and reason, or an empty string if the entry is unused. */
     char name[NAME_SIZE];
     enum log_level level;
-    /* Time at which the full burst allowance is available again. Each line
-     * written advances it by interval_ms. */
+    /* Time at which the event may again log a full burst of lines. Each line
+     * written moves this time forward by interval_ms. */
     int64_t refilled_at_ms;
-    /* Interval between lines once the burst is used up. It doubles while lines
-     * are being suppressed. */
+    /* Minimum interval between lines after the initial burst of lines has been
+     * written. The interval doubles while lines are being suppressed. */
     int64_t interval_ms;
     int64_t suppressed_at_ms; /* Time at which a line was last suppressed. */
     uint64_t suppressed;
@@ -236,8 +236,8 @@ static void get_rate_limit_key(struct log_line *line, char name[NAME_SIZE])
         reason_len = 8 + field_value_length(reason + 8);
     }
     if (len + reason_len >= NAME_SIZE) {
-        /* Omit the reason, because truncating it would leave an unclosed
-         * quote. */
+        /* The key would be too long, so omit the reason. Truncating the reason
+         * would leave an unclosed quote. */
         reason_len = 0;
     }
     (void)snprintf(name, NAME_SIZE, "%.*s%.*s", (int)len, event,

@@ -47,8 +47,8 @@ void mem_free(void *ptr)
     free(ptr);
 }
 
-/* Advises each 2 MB range separately. The kernel leaves a range unchanged if it
- * is not completely mapped. */
+/* Requests huge pages for each 2 MB range of the block separately. The kernel
+ * leaves a range unchanged if the range is not completely mapped. */
 void mem_use_huge_pages(void *block, size_t size)
 {
     uintptr_t end = (uintptr_t)block + size;

@@ -22,10 +22,11 @@
 #define STEP ((size_t)8)
 /* Number of size classes. Larger blocks are allocated with malloc(). */
 #define CLASSES 192
-/* A region is large enough that malloc() maps it separately (see the threshold
- * in server/main.c). The remainder of its last page is unused. A region starts
- * in one aligned address window of this size, and ends in the same window or
- * the next. */
+/* The size of a region, from which blocks of one size class are allocated. A
+ * region is large enough that malloc() maps it separately (see the threshold in
+ * server/main.c), and the remainder of its last page is unused. Regions are not
+ * aligned to this size, so a region may span two aligned ranges of this
+ * size. */
 #define REGION_SIZE ((size_t)1 << REGION_SHIFT)
 #define REGION_SHIFT 20
 /* Once a size class has this many regions, new regions will probably be filled

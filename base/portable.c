@@ -16,8 +16,8 @@
 #include <execinfo.h>
 #endif
 
-/* Old headers lack these numbers, which are the same on all architectures
- * except Alpha, IA-64 and MIPS. */
+/* Define the system call numbers that old kernel headers lack. The numbers are
+ * the same on all architectures except Alpha, IA-64 and MIPS. */
 #if !defined(__alpha__) && !defined(__ia64__) && !defined(__mips__)
 #ifndef SYS_pidfd_open
 #define SYS_pidfd_open 434
@@ -68,8 +68,9 @@ int portable_pidfd_open(pid_t process)
     return (int)syscall(SYS_pidfd_open, process, 0);
 }
 
-/* Before glibc 2.29, duplicating a descriptor onto itself did not clear
- * FD_CLOEXEC, so the action duplicates a copy instead. */
+/* Makes the child inherit fd by means of a dup2() file action. The action
+ * duplicates a copy of fd, because before glibc 2.29, duplicating a descriptor
+ * onto itself did not clear FD_CLOEXEC. */
 int portable_spawn_inherit(posix_spawn_file_actions_t *actions, int fd,
                            int *copy)
 {
@@ -139,8 +140,8 @@ static int64_t now_ns(clockid_t clock)
     return now.tv_sec * NS_PER_SECOND + now.tv_nsec;
 }
 
-/* Repeats the wait if the system time was set forward, because that ends
- * sem_timedwait() early. */
+/* Emulates a monotonic deadline with sem_timedwait(). Repeats the wait if the
+ * system time was set forward, because that ends sem_timedwait() early. */
 int portable_sem_wait_until(sem_t *semaphore, const struct timespec *deadline)
 {
     int64_t deadline_ns = deadline->tv_sec * NS_PER_SECOND + deadline->tv_nsec;
@@ -159,8 +160,9 @@ int portable_sem_wait_until(sem_t *semaphore, const struct timespec *deadline)
 }
 #endif
 
-/* Uses a pipe because backtrace_symbols_fd() needs a descriptor but no heap,
- * which may be corrupt. The whole backtrace fits into the pipe's buffer. */
+/* Captures the output of backtrace_symbols_fd() through a pipe. That function
+ * is used because it does not need the heap, which may be corrupt. The whole
+ * backtrace fits into the pipe's buffer. */
 size_t portable_backtrace(char *text, size_t size)
 {
 #ifdef HAVE_BACKTRACE

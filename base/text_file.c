@@ -60,8 +60,9 @@ static struct slice strip_utf8_bom(struct slice bytes)
                : bytes;
 }
 
-/* Reserves all space at once, including a byte for a terminating NUL, because
- * growing the buffer could leave copies of a secret in freed memory. */
+/* Converts the bytes to UTF-8. Reserves all output space at once, including a
+ * byte for a terminating NUL, because growing the buffer could leave copies of
+ * a secret in freed memory. */
 int text_decode(struct slice bytes, struct buf *text, const char **why)
 {
     bool big = slice_starts_with(bytes, SLICE_LITERAL("\xfe\xff"));

@@ -12,8 +12,9 @@
 struct wait_limit {
     /* If not 0, all waits end at this value of clock_monotonic_ms(). */
     int64_t deadline_ms;
-    int timeout_ms; /* without a deadline, limits each wait; -1 is unlimited */
-    int stop_fd;    /* cancels the operation when it is readable; may be -1 */
+    /* The limit for each wait if there is no deadline, or -1 for no limit. */
+    int timeout_ms;
+    int stop_fd; /* cancels the operation when it is readable; may be -1 */
 };
 
 /* Opens a plaintext connection, with the options of io/socket.h. The caller

@@ -161,8 +161,9 @@ static int wait_for_lookups(struct lookup *const asked[FAMILIES],
             has = has || found != NULL;
         }
         if (waiting == 0) {
-            /* Prefer reporting a failed lookup to reporting that a family has
-             * no address. */
+            /* If no address was found, report the IPv4 error, unless it only
+             * means "not found". The IPv6 error may then be more
+             * informative. */
             return has ? 0
                        : errors[lookup_error_is_not_found(errors[IPV4]) ? IPV6
                                                                         : IPV4];

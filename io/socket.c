@@ -8,7 +8,8 @@
 
 #include "base/check.h"
 
-/* Ignores errors, because the socket also works without the option. */
+/* Sets an integer socket option. Ignores errors, because the socket also works
+ * without the option. */
 static void set_option(int fd, int level, int name, int value)
 {
     (void)setsockopt(fd, level, name, &value, sizeof(value));

@@ -30,20 +30,22 @@ static inline ssize_t stream_send(struct stream *stream, const void *bytes,
                                : send(stream->fd, bytes, size, MSG_NOSIGNAL);
 }
 
-/* Returns true if TLS holds received bytes, which poll() does not report. */
+/* Returns true if the TLS layer has buffered input, which poll() does not
+ * report. */
 static inline bool stream_has_input(const struct stream *stream)
 {
     return stream->tls != NULL && tls_has_input(stream->tls);
 }
 
-/* Returns true if TLS holds bytes that the socket has not accepted yet. Call
- * stream_flush() when the socket becomes writable. */
+/* Returns true if the TLS layer has buffered output that the socket has not
+ * accepted yet. Call stream_flush() when the socket becomes writable. */
 static inline bool stream_has_output(const struct stream *stream)
 {
     return stream->tls != NULL && tls_has_output(stream->tls);
 }
 
-/* Sends the bytes that TLS holds. Returns 0, or -1 with errno set. */
+/* Sends the output that the TLS layer has buffered. Returns 0, or -1 with errno
+ * set. */
 static inline int stream_flush(struct stream *stream)
 {
     return stream->tls != NULL ? tls_flush(stream->tls) : 0;

@@ -464,10 +464,11 @@ static void write_multi_results(struct jute_writer *writer,
     write_multi_terminator(writer);
 }
 
-/* Returns true if a multi was rejected as a whole. Its reply repeats the error
- * as the result of the first operation, because zoo_multi() in Apache's C
- * client ignores the header. That function aborts the process if the reply has
- * no body, and reports success if no result contains an error. */
+/* Returns true if a multi was rejected as a whole. The reply to such a multi
+ * must repeat the error as the result of the first operation, because
+ * zoo_multi() in Apache's C client ignores the error in the reply header.
+ * zoo_multi() aborts the process if the reply has no body, and reports success
+ * if no result contains an error. */
 static bool is_rejected_multi(const struct client_reply *reply)
 {
     return reply->code != ZK_OK && reply->op == ZK_OP_MULTI;

@@ -49,8 +49,8 @@ struct zk_auth {
  * decoding a reply could take 50 times the frame's size in memory. */
 #define ZK_MULTI_REPLY_PARTS_MAX 131072
 
-/* A request, or one operation of a multi. Only the union member for the record
- * that client_ops.def lists for op is valid.
+/* A request, or one operation of a multi. Only one union member is valid,
+ * namely the request record that client_ops.def lists for `op`.
  *
  * create.ttl is 0 except for CREATE_TTL. The lists of persistent and recursive
  * watches in set_watches are empty except for SET_WATCHES2. The watch flags of

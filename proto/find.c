@@ -92,9 +92,9 @@ static bool element_matches(struct slice *pattern, uint32_t character)
     return consume_escaped_char(pattern) == character;
 }
 
-/* After a mismatch, it is enough to backtrack to the last "*" and let it match
- * one more character, because each earlier "*" has matched as little as
- * possible. */
+/* Matches a name against a glob pattern. After a mismatch, it is enough to
+ * backtrack to the last "*" and let it match one more character, because each
+ * earlier "*" has matched as little as possible. */
 bool find_glob_matches(struct slice pattern, struct slice name)
 {
     /* The positions in the pattern and in the name just after the last "*". */

@@ -16,9 +16,10 @@ enum zk_find_kind {
     ZK_FIND_SEQUENTIAL = 16, /* the name ends with a sequence number */
 };
 enum { ZK_FIND_STORED = 15, ZK_FIND_ALL = 31 };
-/* In a request for sums, this bit of the kinds field also requests the lengths
- * of the names. In the reply, the entries that contain those lengths have this
- * kind. Release 0.3.0 rejects requests with this bit. */
+/* An additional bit for the `kinds` field of a find request that asks for size
+ * totals. The bit also requests the lengths of the znode names. In the reply,
+ * the entries that contain those lengths have this value as their kind. Release
+ * 0.3.0 rejects requests with this bit. */
 enum { ZK_FIND_NAME_BYTES = 32 };
 
 /* The maximum length of a name that can match a pattern. This bounds the cost,
@@ -27,8 +28,8 @@ enum { ZK_FIND_NAME_BYTES = 32 };
 #define FIND_NAME_MAX ((size_t)1024)
 #define FIND_PATTERN_MAX ((size_t)256)
 
-/* The value of `walk` in a reply when the search cannot start yet because other
- * searches are in progress. */
+/* The value of the `walk` field in a find reply when the search cannot start
+ * yet because other searches are in progress. */
 #define FIND_WALK_WAITS (-1)
 
 /* Initializes a request that matches every znode in the subtree of path. */

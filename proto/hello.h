@@ -22,7 +22,8 @@
 #define HELLO_OPERATOR_SIZE 34 /* "super:" and a SHA-1 hash in base64 */
 #define HELLO_NONCE_SIZE 32
 #define HELLO_PROOF_SIZE 32
-/* A hello contains one proof for each of the sender's shared secrets. */
+/* The maximum number of authentication proofs in a hello, which contains one
+ * proof for each of the sender's shared secrets. */
 #define HELLO_PROOFS_MAX 4
 
 /* The range of protocol versions that are supported for the frames after the
@@ -48,8 +49,8 @@ struct hello {
     /* A challenge of HELLO_NONCE_SIZE random bytes. ptr is NULL if there is
      * none. */
     struct slice nonce;
-    /* The concatenated proofs of the sender's shared secrets. ptr is NULL if
-     * there are none. */
+    /* The concatenated authentication proofs, which show that the sender knows
+     * the shared secrets. ptr is NULL if there are none. */
     struct slice proofs;
     /* The sender's address as host:port:port. ptr is NULL if it is not
      * included. */
@@ -58,9 +59,9 @@ struct hello {
      * it is not included. The encoder omits it if the address leaves too little
      * space. */
     struct slice called;
-    /* The digest ID of the operator credentials on the sender's machine. ptr is
-     * NULL if it is not included. The encoder omits it if the previous two
-     * fields leave too little space. */
+    /* The digest ACL ID of the operator credentials on the sender's machine.
+     * ptr is NULL if it is not included. The encoder omits this field if
+     * `address` and `called` leave too little space in the frame. */
     struct slice operator_digest;
 };
 

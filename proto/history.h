@@ -84,8 +84,9 @@ enum zk_history_note {
     /* The server has set the requested watch. If this bit is missing, the
      * client must poll. */
     ZK_HISTORY_WATCHING = 2,
-    /* For FORGET: the values are hidden but still exist on disk, usually in the
-     * server's own log or checkpoint. */
+    /* In a reply to ZK_HISTORY_FORGET: the redacted values are hidden from
+     * queries but still exist on disk, usually in the server's own log or
+     * checkpoint. */
     ZK_HISTORY_STILL_ON_DISK = 4,
     /* For FORGET: the server has an archiveDir, whose files are not
      * redacted. */
@@ -114,9 +115,9 @@ enum zk_history_kind {
     /* In CHANGES: the client has lost permission to read the znode and its
      * descendants. */
     ZK_HISTORY_GONE,
-    /* In LOG: the changes between the next (older) entry, or the beginning, and
-     * this zxid are unknown. The entry's time is when this server started
-     * recording changes. */
+    /* In a LOG reply: marks a gap in the history. The changes before this zxid
+     * are unknown, back to the next older entry or to the beginning. The
+     * entry's time is when this server started recording changes. */
     ZK_HISTORY_GAP,
 };
 
@@ -129,15 +130,17 @@ enum zk_history_flag {
     /* In CHANGES: this is the last entry of its transaction. */
     ZK_HISTORY_ENDS_TXN = 16,
     ZK_HISTORY_BY_SERVER = 32, /* the leader deleted a container or TTL node */
-    /* Set together with DATA_LOST if the servers compute the znode's data
-     * without transactions, so that the history never contained the data. */
+    /* Set together with DATA_LOST if the history never contained the znode's
+     * data, because the servers compute that data instead of writing it in
+     * transactions. */
     ZK_HISTORY_NOT_RECORDED = 64,
 };
 
 /* The reasons for starting a chapter, which is a segment of the history that
  * consists of a base snapshot and the log that follows it. */
 enum zk_history_cause {
-    /* There was no previous chapter, or there is a gap after it. */
+    /* The history starts here: there is no previous chapter, or a gap follows
+     * the previous chapter. */
     ZK_HISTORY_BEGAN = 1,
     ZK_HISTORY_CONTINUED, /* the previous chapter had grown long enough */
     /* The tree was replaced by a snapshot from the leader or by a restore. */

@@ -26,8 +26,9 @@ struct member {
     uint64_t id;     /* the server ID; see proto/server_id.h */
     uint32_t weight; /* the voting weight, which is 0 for an observer */
     uint32_t group;  /* the voting group (group.N), or 0 for none */
-    /* The random ID of the data directory contents that hold this vote, or 0 to
-     * accept any. */
+    /* The data ID, a random number that identifies the contents of a data
+     * directory. The server may vote only with this data ID, or with any if the
+     * field is 0. */
     uint64_t data;
     /* The text after "server.N=" in zoo.cfg. May be empty. */
     struct slice address;
@@ -43,9 +44,9 @@ struct members {
     struct member_list now;
 };
 
-/* Returns true if the data ID was created by a release that supports membership
- * records. Such releases create odd IDs, so an odd ID proves that no older
- * release has used the data. */
+/* Returns true if a data ID (the random ID of a data directory's contents) was
+ * created by a release that supports membership records. Such releases create
+ * odd IDs, so an odd ID proves that no older release has used the data. */
 static inline bool members_data_id_is_new(uint64_t data)
 {
     return (data & 1) != 0;

@@ -12,7 +12,7 @@ enum zk_node_kind zk_owner_kind(uint64_t ephemeral_owner)
         return ZK_NODE_CONTAINER;
     }
     /* A top byte of 0xff marks a TTL znode. No session ID begins with 0xff,
-     * because no server uses that ID. */
+     * because server 255 puts 0 in the top byte of its session IDs. */
     return ephemeral_owner >> 56 == 0xff ? ZK_NODE_TTL : ZK_NODE_EPHEMERAL;
 }
 

@@ -168,8 +168,8 @@ static void fill_payload_sizes(const struct peer_msg *msg, uint32_t *sizes)
     }
 }
 
-/* Fills in the three fields that precede the head: the frame length, the CRC
- * and the head length. */
+/* Fills in the three fields that precede the frame's protobuf header (the
+ * head): the frame length, the CRC and the length of the head. */
 static void write_frame_prefix(const struct peer_msg *msg, uint8_t *frame,
                                size_t head_len)
 {

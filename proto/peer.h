@@ -31,7 +31,7 @@ enum peer_link {
  * for a request or a log record at the highest jute.maxbuffer setting, 64
  * MiB. */
 #define PEER_FRAME_SIZE_MAX (80U << 20)
-/* The limit for protocol versions before PEER_VERSION_LONG. */
+/* The maximum frame size in protocol versions before PEER_VERSION_LONG. */
 #define PEER_FRAME_SIZE_OLD (4U << 20)
 #define PEER_CLUSTER_ID_SIZE 16
 /* The maximum number of epochs in an ACK_EPOCH. Only the most recent epochs are
@@ -45,7 +45,8 @@ enum peer_link {
 #define PEER_RECLAIM_MAX 4096 /* the maximum number of RECLAIM entries */
 #define PEER_STATUS_MAX 8192  /* the maximum number of STATUS entries */
 #define PEER_STATUS_SIZE 8    /* the size of an entry in a STATUS payload */
-/* The size of a STATUS entry that includes the session's attachment. */
+/* The size of a STATUS entry that includes the session's attachment (the ID of
+ * its current client connection). */
 #define PEER_STATUS_OWNED_SIZE 16
 
 /* The protocol versions. The version of a link is negotiated in its hello.
@@ -145,8 +146,8 @@ struct peer_msg {
             /* The zxid of the last membership record in the log, or 0 if there
              * is none. */
             zxid_t members;
-            /* The random ID of the sender's data, or 0 if it is not
-             * included. */
+            /* The random ID of the sender's data directory contents, or 0 if it
+             * is not included. */
             uint64_t data;
         } vote;
         /* FOLLOWER_INFO. epoch and zxid are the sender's accepted epoch and
@@ -154,7 +155,8 @@ struct peer_msg {
         struct {
             bool voting; /* the sender is a voter and is not recovering */
             uint32_t epoch_current;
-            /* The random ID of the sender's data, or 0 if it has none. */
+            /* The random ID of the sender's data directory contents, or 0 if it
+             * has none. */
             uint64_t data;
             /* True if the sender has no membership record yet and is waiting
              * for a record that adds it to the ensemble. */
@@ -194,8 +196,9 @@ struct peer_msg {
          * prefix. */
         struct {
             uint64_t session_id;
-            /* The session's attachment, or 0 if the session is local to the
-             * sender. SYNC_REQUEST uses the same convention. */
+            /* The ID of the session's current client connection, or 0 if the
+             * session is local to the sender. SYNC_REQUEST uses the same
+             * convention. */
             uint64_t attachment;
             uint64_t origin_request;
             /* The auth IDs of the client's connection, including the "ip" ID
@@ -204,7 +207,9 @@ struct peer_msg {
             uint32_t auth_count;
         } request;
         struct {
-            /* Identifies this request, and becomes the session's attachment. */
+            /* Identifies this request. The value then also serves as the
+             * session's attachment (the ID of its current client
+             * connection). */
             uint64_t origin_request;
             int32_t timeout_ms;
             uint8_t password[16];
@@ -215,8 +220,8 @@ struct peer_msg {
         struct {
             uint64_t session_id, attachment, origin_request;
         } sync_request;
-        /* REFUSED. The reply to the client is ordered after the message's
-         * zxid. */
+        /* The body of REFUSED, which rejects a request. The receiver replies to
+         * its client only after applying the message's zxid. */
         struct {
             uint64_t origin_request;
             int32_t code;
@@ -224,20 +229,20 @@ struct peer_msg {
              * the operation that failed. */
             uint32_t parts_count, part_failed;
         } refused;
-        /* SYNC_REPLY. The reply to the client is ordered after the message's
-         * zxid. */
+        /* The body of SYNC_REPLY. The receiver replies to its client only after
+         * applying the message's zxid. */
         struct {
             uint64_t origin_request;
         } sync_reply;
         struct {
-            /* As in OPEN_SESSION, origin_request becomes the session's
-             * attachment. */
+            /* As in OPEN_SESSION, origin_request identifies the request and
+             * becomes the ID of the session's current client connection. */
             uint64_t session_id, origin_request;
             int32_t timeout_ms;
             uint8_t password[16];
         } revalidate;
-        /* REVALIDATE_REPLY. The reply to the client is ordered after the
-         * message's zxid. */
+        /* The body of REVALIDATE_REPLY. The receiver replies to its client only
+         * after applying the message's zxid. */
         struct {
             uint64_t session_id, origin_request;
             int32_t timeout_ms;
@@ -255,8 +260,8 @@ struct peer_msg {
          * sessions, and may be empty. */
         struct {
             bool disk_low;
-            /* True if each session ID is followed by its 8-byte attachment
-             * (since version 2). */
+            /* True if each session ID in the payload is followed by the 8-byte
+             * ID of the session's client connection (since version 2). */
             bool owned;
             /* True if the leader may briefly delay a COMMIT that none of the
              * sender's clients is waiting for. Older releases never set

@@ -72,8 +72,9 @@ static int check_snap(const struct peer_msg *msg)
     return msg->snap.number != 0 ? 0 : ERR_MALFORMED;
 }
 
-/* Applies the same limit to the number of operations as for a client's multi,
- * because the reply will contain one result per operation. */
+/* Validates a REFUSED message. Its number of multi operations has the same
+ * limit as a client's multi, because the reply to the client will contain one
+ * result per operation. */
 static int check_refused(const struct peer_msg *msg)
 {
     uint32_t count = msg->refused.parts_count,

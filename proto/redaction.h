@@ -19,7 +19,8 @@
 #define REDACTIONS_KEPT 1000
 enum { REDACTION_PARENT_ACL_COUNT = 2, REDACTION_ACL_COUNT = 3 };
 
-/* Covers the values that were written to path up to and including zxid. */
+/* A request to erase from the history all values that were written to path up
+ * to and including zxid. */
 struct redaction {
     struct slice path;
     bool subtree;
@@ -31,7 +32,9 @@ struct redaction_list {
     const struct redaction *items;
     size_t count;
     uint64_t first, next; /* The items are numbered from first to next - 1. */
-    zxid_t first_czxid;   /* Deleted redactions are older than this zxid. */
+    /* Redactions that have been removed from the list are older than this
+     * zxid. */
+    zxid_t first_czxid;
 };
 
 /* The ACL of REDACTIONS_PATH. No release allows a client to set the second

@@ -134,9 +134,10 @@ static void parse_line(const char *line, struct session_file *file)
     }
 }
 
-/* Ignores the text after "end", which may be left over from a longer previous
- * version of the file. Does not accept a final line without a newline, because
- * that line may be only partially written. */
+/* Parses a session file up to its "end" line. Any text after that line is
+ * ignored, because it may be left over from a longer previous version of the
+ * file. A final line without a newline is not accepted, because it may be only
+ * partially written. */
 int session_file_parse(struct slice text, struct session_file *file)
 {
     const struct slice utf8_bom = SLICE_LITERAL("\xef\xbb\xbf");

@@ -22,8 +22,8 @@ struct saved_session {
     uint64_t id;
     uint8_t password[SESSION_PASSWORD_SIZE];
     int32_t timeout_ms;
-    /* The 1-based index of the server on which the relay last tried to resume
-     * this session. It is not stored in the file. */
+    /* The 1-based index of the server on which the proxy of `corral guard` last
+     * tried to resume this session. The index is not stored in the file. */
     uint32_t server;
 };
 
@@ -45,7 +45,8 @@ struct session_file {
     char boot[SESSION_FILE_BOOT_SIZE];
     char command[SESSION_FILE_COMMAND_MAX + 1];
     struct saved_process processes[SESSION_FILE_PROCESSES];
-    uint16_t port; /* the port on which the relay listens, or 0 */
+    /* The port on which the proxy of `corral guard` listens, or 0. */
+    uint16_t port;
     struct saved_session *sessions;
     size_t count, capacity;
     /* The number of the first session line that could not be parsed, or 0 if

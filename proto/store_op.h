@@ -31,14 +31,17 @@ enum store_op_type {
     /* Write the changed znodes and sessions as of zxid. The payload is a list
      * of records (see proto/record.h) that includes the marker record. */
     STORE_CHECKPOINT,
-    /* Start receiving a snapshot into a new generation of the store's files. */
+    /* Start receiving a snapshot into a new set of store files, which is called
+     * a generation. */
     STORE_SNAP_BEGIN,
     STORE_SNAP_CHUNK,
-    STORE_SNAP_END, /* replace the current generation with the new one */
+    /* Replace the store's current files with the received snapshot. */
+    STORE_SNAP_END,
     STORE_READ_LOG, /* read up to size_max bytes of records after zxid */
     /* Read the next chunk of the checkpoint, up to size_max bytes. */
     STORE_READ_SNAP,
-    STORE_READ_CLOSE, /* release the snapshot of a reader that stopped */
+    /* Release the checkpoint that an abandoned snapshot read is holding. */
+    STORE_READ_CLOSE,
 };
 
 /* Returns true if the operation belongs to the log queue. */
@@ -133,7 +136,7 @@ struct durable_state {
     size_t epoch_ends_count;
     uint8_t cluster_id[16]; /* all zeros if no ID has been assigned yet */
     /* True if the server must not vote until it has durably stored a complete
-     * copy of the data. */
+     * copy of the ensemble's data. */
     bool recovering;
     /* True if the data has only ever been used by a standalone server. */
     bool alone;

@@ -13,9 +13,10 @@
 #include "base/buf.h"
 #include "proto/client.h"
 
-/* A transaction may omit its author (txn.who) if an earlier transaction of the
- * session recorded it in the same window. A window consists of the zxids that
- * differ only in this many low bits. */
+/* To save space, a transaction may omit its author (txn.who) if an earlier
+ * transaction of the same session and the same zxid window recorded the author.
+ * Two zxids are in the same window if they differ only in this many low
+ * bits. */
 #define TXN_WHO_WINDOW_BITS 14
 #define TXN_WHO_SIZE_MAX 256
 

@@ -36,8 +36,9 @@ struct archive_job {
     bool corrupt;
 };
 
-/* Finds the oldest waiting segment and stores its path and generation in the
- * job. Returns 1 if there is such a segment, 0 if there is none, or ERR_IO. */
+/* Finds the oldest log segment that is waiting to be archived, and stores its
+ * path and generation in the job. Returns 1 if there is such a segment, 0 if
+ * there is none, or ERR_IO. */
 static int find_oldest_segment(struct archive *archive, struct archive_job *job)
 {
     DIR *dir = opendir(archive->log_dir);
@@ -74,7 +75,7 @@ static int find_oldest_segment(struct archive *archive, struct archive_job *job)
     return archive->waiting > 0;
 }
 
-/* Checks whether the walk stopped at the real end of the segment, and sets
+/* Checks whether reading stopped at the real end of the segment, and sets
  * job->damaged if it did not. The store has already verified the file, but the
  * disk may have corrupted the file since then. Returns 0 or ERR_IO. */
 static int check_segment_end(struct archive_job *job, enum log_item item)
@@ -218,8 +219,8 @@ int archive_next_segment(struct archive *archive)
     }
     job->fs.sync = true;
     err = state_load(&job->fs, &job->state, &found);
-    /* Include the salt in the temporary name, because other servers may share
-     * the archive directory. */
+    /* Include the store's random salt to make the temporary name unique,
+     * because other servers may share the archive directory. */
     (void)snprintf(job->part, sizeof(job->part), "%.4000s/%016" PRIx64 ".part",
                    archive->dir, job->state.salt);
     if (err == 0) {
@@ -233,7 +234,8 @@ int archive_next_segment(struct archive *archive)
             if (err == 0) {
                 err = file_sync_all(&job->fs, job->fd, job->part);
             }
-            /* The file is synced or has already failed. */
+            /* Ignore errors, because the file has been synced or an error has
+             * already been recorded. */
             (void)close(job->fd);
         }
         log_walk_close(&job->walk);

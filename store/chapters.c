@@ -218,10 +218,10 @@ static bool history_is_ahead_of_log(const struct chapters *chapters,
             last_retained_segment(chapters, log) > log->segments[0].first);
 }
 
-/* Returns true if the last chapter appears to continue into the active log.
- * There may be a gap because an older release deletes segments without
- * retaining them. If any segments were retained, the history thread reads them
- * immediately and detects such a gap itself. */
+/* Returns true if the history's last chapter appears to lead up to the active
+ * log without a gap. A gap can exist because an older release deletes segments
+ * without keeping them for the history. If any segments were kept, the history
+ * thread reads them immediately and detects such a gap itself. */
 static bool history_continues_into_log(const struct chapters *chapters,
                                        const struct chapter_head *last,
                                        const struct log *log)
@@ -251,8 +251,9 @@ void chapters_open(struct chapters *chapters, const struct state *state,
     if (chapters_list(chapters->data_dir, &heads, &count) == 0 && count > 0) {
         last = &heads[count - 1];
     }
-    /* Accept a matching data ID as well as a matching salt, because a
-     * quarantine changes the salt but preserves the data ID. */
+    /* Check that the history belongs to this data. Either the log's salt or the
+     * data ID must match, because quarantining corrupt data changes the salt
+     * but preserves the data ID. */
     if (last != NULL &&
         (last->salt == state->salt || last->data_id == state->data_id) &&
         !history_is_ahead_of_log(chapters, last, log)) {
@@ -264,8 +265,8 @@ void chapters_open(struct chapters *chapters, const struct state *state,
                             "later state of this data");
         last = NULL;
     }
-    /* Leave enough space to recreate a released reserve file, which requires
-     * 2.5 times its size. */
+    /* Keep enough disk space free to recreate the store's reserve file after it
+     * has been deleted, which requires 2.5 times the file's size. */
     chapters->data_free_min = 3 * data_reserve;
     chapters->log_free_min = 3 * log_reserve + 2 * log->segment_size;
     chapters->segment_size = log->segment_size;
@@ -276,9 +277,9 @@ void chapters_open(struct chapters *chapters, const struct state *state,
     mem_free(heads);
 }
 
-/* Uses an estimate for the size of the tree. The total size of the checkpoint
- * files is unsuitable, because deltas and a running merge can make the files
- * several times larger than the tree. */
+/* Publishes the size of the tree and the space needed for a merge to the
+ * history thread. The tree's size is an estimate, because deltas and a running
+ * merge can make the checkpoint files several times larger than the tree. */
 void chapters_update_sizes(struct chapters *chapters,
                            const struct checkpoint *checkpoint)
 {
@@ -293,7 +294,8 @@ void chapters_update_sizes(struct chapters *chapters,
         tree_bytes = live->runs[0]->size;
     }
     atomic_store(&chapters->tree_bytes, tree_bytes);
-    /* A running merge has already allocated its space. */
+    /* Report how much space the next checkpoint merge needs. A running merge
+     * needs no more, because it has already allocated its space. */
     atomic_store(&chapters->merge_bytes,
                  checkpoint->merge.count > 0 ? 0 : files_bytes);
     /* Request a new chapter here, because the history thread reacts too slowly

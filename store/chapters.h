@@ -56,11 +56,12 @@ struct chapter_head {
 
 /* The state that the store's threads share with the history's thread. */
 struct chapters {
-    /* The history thread writes these fields. The disk thread also writes the
-     * field `wanted`. */
+    /* The history thread writes the fields from here to removals_seen. The disk
+     * thread also writes `wanted`. */
     atomic_bool on;
-    /* A request for a new chapter: the lowest acceptable base zxid plus 1, or 0
-     * if no chapter is requested. */
+    /* Requests a new chapter of the history. The value is 1 plus the lowest
+     * checkpoint zxid at which the chapter may begin, or 0 if no chapter is
+     * requested. */
     atomic_uint_fast64_t wanted;
     /* The store begins a new chapter after this many bytes of log. 0 disables
      * the limit. */
@@ -70,13 +71,14 @@ struct chapters {
     /* The value of `removals` up to which the history thread has closed the
      * deleted files. */
     atomic_uint_fast64_t removals_seen;
-    /* The store writes these fields. */
+    /* The store writes the fields from here to merge_bytes. */
     atomic_uint_fast64_t additions; /* Counts new chapters and segments. */
     /* Incremented before and after the store deletes a chapter. */
     atomic_uint_fast64_t removals;
     atomic_uint_fast64_t removals_awaited;
-    /* The store's current generation. It is set before the first chapter of
-     * that generation is created. */
+    /* The store's current generation, which changes when a snapshot replaces
+     * the data. It is set before the first chapter of that generation is
+     * created. */
     atomic_uint generation;
     /* A static string that says why no chapter could begin, or NULL. */
     const char *_Atomic failure;
@@ -92,9 +94,9 @@ struct chapters {
     uint64_t last_number;
     zxid_t last_base;
     uint64_t appended; /* Bytes of log since the last chapter began. */
-    /* These fields are constant after the store is opened. The first two are
-     * the minimum free space on the data and log disks, below which no files
-     * are retained. */
+    /* The remaining fields are constant after the store is opened.
+     * data_free_min and log_free_min are the free space on the data and log
+     * disks below which no files are kept for the history. */
     uint64_t data_free_min, log_free_min;
     uint64_t segment_size;
     char data_dir[STORE_PATH_SIZE], log_dir[STORE_PATH_SIZE];
@@ -112,9 +114,9 @@ void chapters_init(struct chapters *chapters, const char *data_dir,
 void chapters_open(struct chapters *chapters, const struct state *state,
                    const struct log *log, uint64_t data_reserve,
                    uint64_t log_reserve);
-/* Publishes the checkpoint's size, and requests a new chapter if the current
- * chapter has reached target_chapter_size. Must not be called while a
- * checkpoint operation is running. */
+/* Publishes the checkpoint's size to the history thread, and requests a new
+ * chapter if the current chapter's log has reached chapter_bytes. Must not be
+ * called while a checkpoint operation is running. */
 void chapters_update_sizes(struct chapters *chapters,
                            const struct checkpoint *checkpoint);
 /* Returns true if a new chapter has been requested and a checkpoint at the zxid
@@ -154,14 +156,14 @@ void chapters_remove_all(const struct chapters *chapters, const char *reason);
 /* Deletes the oldest chapter and the segments that only it needs. Returns false
  * if there was nothing to delete. */
 bool chapters_drop_oldest(struct chapters *chapters);
-/* Implements volume.reclaim_space. Either deletes the oldest chapter, or waits
- * for the history thread to close the files of a chapter that was deleted
- * earlier. */
+/* Frees disk space for the store, as its reclaim_space callback. Either deletes
+ * the oldest chapter, or waits for the history thread to close the files of a
+ * chapter that was deleted earlier. */
 bool chapters_reclaim_space(void *arg);
 /* Deletes the files and the directory of a chapter. */
 void chapter_remove(const char *dir);
-/* Deletes a directory that has no valid head, but only if everything in the
- * directory belongs to a chapter. */
+/* Deletes a chapter directory that has no valid head file, but only if
+ * everything in the directory belongs to a chapter. */
 void chapter_remove_leftovers(const char *dir);
 /* Deletes a LevelDB database directory. */
 void chapter_remove_database(const char *dir);

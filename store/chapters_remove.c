@@ -14,7 +14,8 @@
 #include "store/log.h"
 #include "store/run_format.h"
 
-/* How long a write waits for the history to close deleted files. */
+/* How long a write on a full disk waits for the history thread to close deleted
+ * files and thereby free their space. */
 enum { CLOSE_WAIT_MS = 1000 };
 
 static bool has_file_type(const char *path, mode_t type)
@@ -130,9 +131,9 @@ void chapter_remove_leftovers(const char *dir)
     }
 }
 
-/* Recognizes a segment by either the magic number or the generation in its
- * first batch header, so that one corrupted byte does not prevent the
- * deletion. */
+/* Deletes the file if it is a log segment. A segment is recognized by either
+ * the magic number or the generation in its first batch header, so that one
+ * corrupted byte does not prevent the deletion. */
 bool chapters_remove_segment(const char *path, uint32_t generation)
 {
     uint8_t header[LOG_HEADER_SIZE];

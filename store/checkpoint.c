@@ -12,8 +12,9 @@
 #define DELTA_SHARE 64
 #define DELTA_BYTES_MIN ((uint64_t)1 << 20)
 #define DELTA_BYTES_MAX ((uint64_t)32 << 20)
-/* The size at which incoming records are spilled to disk. It exceeds the size
- * of a checkpoint under the heaviest ordinary load. */
+/* The size at which the buffered records of an incoming checkpoint are moved to
+ * a temporary file. Even under the heaviest ordinary load, a checkpoint is
+ * smaller than this. */
 #define SPILL_BYTES ((size_t)40 << 20)
 /* A restart replays the log at about one microsecond per transaction. To bound
  * the replay time even if few znodes change, a delta is written after TXNS_MIN
@@ -58,7 +59,8 @@ void checkpoint_close(struct checkpoint *checkpoint)
     *checkpoint = (struct checkpoint){0};
 }
 
-/* Verifies the records, and fills in the marker if it is among them. */
+/* Verifies the checkpoint records. If they include the marker record, which
+ * summarizes the checkpoint, decodes it into *marker. */
 static int verify_records(struct slice records, struct marker_record *marker)
 {
     struct slice list = records;
@@ -197,8 +199,9 @@ int checkpoint_write_part(struct checkpoint *checkpoint, struct slice records)
     if (incoming->changes.list.len < checkpoint->spill_bytes) {
         return 0;
     }
-    /* Flush first, because the spilled records are written to a separate run,
-     * which must be newer than the records of all earlier checkpoints. */
+    /* Flush the records of earlier checkpoints first. The records that are
+     * about to be spilled to disk end up in a separate checkpoint file, which
+     * must be newer. */
     err = checkpoint_flush(checkpoint);
     return err != 0 ? err : checkpoint_spill(checkpoint);
 }

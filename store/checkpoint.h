@@ -36,7 +36,8 @@ struct checkpoint_files {
     /* The base, followed by the deltas. An empty checkpoint has no runs. */
     struct run **runs;
     size_t count, capacity;
-    /* The newest marker record in the runs. Its zxid is 0 if there is none. */
+    /* The newest marker record (the checkpoint's zxid, digests and counts) in
+     * these files. Its zxid is 0 if there is none. */
     struct marker_record marker;
 };
 
@@ -86,8 +87,9 @@ struct checkpoint {
     size_t spill_bytes;
     /* The records that have not yet been written to a run. */
     struct changes changes;
-    /* The newest marker record, including the buffered changes. Its zxid is 0
-     * if no checkpoint has been taken. */
+    /* The newest marker record (the checkpoint's zxid, digests and counts),
+     * which may still be in the buffered changes. Its zxid is 0 if no
+     * checkpoint has been taken. */
     struct marker_record marker;
     /* True if the log or the history needs the buffered changes to be
      * flushed. */
@@ -96,7 +98,8 @@ struct checkpoint {
     uint64_t tree_bytes;
     /* The disk space that an incremental merge may use, in bytes. */
     uint64_t merge_space;
-    /* The disk space available to a merge that finishes in one call. */
+    /* The disk space that a merge may use briefly if it finishes in one call,
+     * in bytes. */
     uint64_t merge_space_transient;
     /* The value of tree_bytes when the last merge ran out of space, or 0. */
     uint64_t merge_failed;

@@ -118,7 +118,9 @@ int checkpoint_merge(struct checkpoint *checkpoint, uint64_t bytes)
         err = run_write_entry(&merge->to, entry->raw);
         err = err != 0 ? err : run_merge_next(&merge->from);
         if (err == 0 && merge->to.at > merge->size_max) {
-            err = ERR_BUSY; /* The size estimate was too low. */
+            /* The output has exceeded its size limit, so treat the disk as
+             * full. */
+            err = ERR_BUSY;
         }
     }
     if (err == 0 && run_merge_entry(&merge->from) == NULL) {

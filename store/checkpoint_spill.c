@@ -32,7 +32,8 @@ void checkpoint_discard_incoming(struct checkpoint *checkpoint)
     *incoming = (struct checkpoint_incoming){0};
 }
 
-/* Begins a run and writes the newest entry of each key in the spill files. */
+/* Starts writing the checkpoint file (run) with the given number, and copies
+ * into it the newest entry for each key in the spill files. */
 static int merge_spills(struct checkpoint *checkpoint, uint64_t number,
                         struct run_writer *writer)
 {

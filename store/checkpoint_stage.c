@@ -51,8 +51,9 @@ static void generation_dir_path(const struct store_fs *fs, uint32_t generation,
     store_fs_join_path(dir, fs->data_dir, name);
 }
 
-/* Falls back to the directory without a number, which holds a server's first
- * generation. */
+/* Writes the path of a generation's checkpoint directory to dir. Falls back to
+ * the directory whose name has no generation number, which holds a server's
+ * first generation. */
 void checkpoint_dir_path(const struct store_fs *fs, uint32_t generation,
                          char *dir)
 {
@@ -136,8 +137,9 @@ static int stage_entry(struct checkpoint *checkpoint,
     bool next = !slice_is_absent(entry->value) &&
                 slice_compare(entry->key, buf_bytes(&stage->last)) > 0;
 
-    /* Make an exception for the one-byte keys of the marker and membership
-     * records, because there are so few of them. */
+    /* After an out-of-order key, buffer all later entries too. The one-byte
+     * keys of the marker and membership records do not trigger this, because
+     * there are so few of them. */
     stage->disordered = stage->disordered || (!next && entry->key.len > 1);
     if (!next || stage->disordered) {
         changes_add(&stage->changes, raw);
@@ -158,8 +160,9 @@ static int write_staged_delta(struct checkpoint *checkpoint)
     return err;
 }
 
-/* Writes most records directly to the base, because other servers send all but
- * the first few records in key order. */
+/* Adds a chunk of the incoming snapshot. Most records are written directly to
+ * the base file, because other servers send all but the first few records in
+ * key order. */
 int checkpoint_stage_records(struct checkpoint *checkpoint,
                              struct slice records)
 {

@@ -37,8 +37,8 @@ static int read_snapshot(struct store *store, const struct store_op *op,
     return err;
 }
 
-/* Leaves the handling of ERR_BUSY (a full disk) to
- * store_finish_checkpoint(). */
+/* Executes a checkpoint operation. If the disk is full (ERR_BUSY),
+ * store_finish_checkpoint() handles the error later. */
 void store_run_checkpoint(struct store *store, const struct store_op *op,
                           struct store_result *result)
 {
@@ -112,8 +112,8 @@ static void retry_after_disk_full(struct store *store,
     }
 }
 
-/* Records the corruption on disk, so that the next start does not load the same
- * data again. */
+/* If err is ERR_CORRUPT, marks the data as corrupt on disk, so that the next
+ * start does not load the same data again. */
 int store_handle_corruption(struct store *store, int err)
 {
     if (err != ERR_CORRUPT) {
@@ -133,8 +133,9 @@ void store_update_merge_space(struct store *store, uint64_t free_bytes)
         reserve_transient_bytes(reserve, free_bytes);
 }
 
-/* Begins no chapter while the server is recovering, because its empty tree was
- * never a state of the ensemble. */
+/* Begins a new chapter of the history if one is due. Does nothing while the
+ * server is recovering lost data, because its empty tree was never a state of
+ * the ensemble. */
 void store_begin_chapter_if_due(struct store *store)
 {
     chapters_update_sizes(&store->chapters, &store->checkpoint);

@@ -215,8 +215,8 @@ int store_verify_files(struct store *store)
     int next;
 
     if (err == ERR_INVALID || (err != 0 && store->state.generation == 0)) {
-        /* The data belongs to another server or release, or cannot be checked
-         * without a valid state file. */
+        /* Skip the remaining checks, because the data belongs to another server
+         * or release, or there is no valid state file to check it against. */
         return err;
     }
     checkpoint_dir_path(&store->fs, store->state.generation,
@@ -239,7 +239,8 @@ int store_open_checkpoint(struct store *store)
     int err = 0;
 
     if (!store->fs.read_only) {
-        /* Delete any copy left by an interrupted start. */
+        /* Delete any temporary copy of the checkpoint that an interrupted start
+         * left behind. */
         file_remove_dir(store->copy_dir);
     }
     if (store->leveldb.exists) {

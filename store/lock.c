@@ -115,8 +115,8 @@ int lock_acquire(struct lock *lock, struct store_fs *fs, const char *dir)
     if (fs->read_only) {
         lock->fd = open(path, O_RDONLY | O_CLOEXEC);
         if (lock->fd < 0) {
-            /* No server has used the directory, or the lock file is not
-             * readable. */
+            /* Continue without a lock. Either no server has used the directory,
+             * or the lock file is not readable. */
             return 0;
         }
     } else {
@@ -132,7 +132,9 @@ int lock_acquire(struct lock *lock, struct store_fs *fs, const char *dir)
         err = write_pid(fs, lock->fd, path);
     }
     if (err != 0) {
-        (void)close(lock->fd); /* An error has already been recorded. */
+        /* Ignore errors from close(), because an error has already been
+         * recorded. */
+        (void)close(lock->fd);
         lock->fd = -1;
     }
     return err;

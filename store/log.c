@@ -23,7 +23,8 @@ enum {
     SEGMENT_SMALL = 64 << 10, /* The size of a segment on a nearly full disk. */
     PAGE = 4096,
     PAGES_AHEAD = 64,
-    /* The space kept free at the end of a segment for empty batches. */
+    /* The space kept free at the end of a segment for empty batches, which mark
+     * the preceding records as durable. */
     EMPTY_BATCH_SPACE = 4 * LOG_HEADER_SIZE,
 };
 
@@ -35,7 +36,9 @@ static struct segment *last_segment(const struct log *log)
 static void close_last_segment(struct log *log)
 {
     if (log->fd >= 0) {
-        (void)close(log->fd); /* The file is synced or has already failed. */
+        /* Ignore errors, because the file has been synced or an error has
+         * already been recorded. */
+        (void)close(log->fd);
         log->fd = -1;
     }
 }
@@ -251,8 +254,8 @@ static void begin_batch(struct log *log)
 {
     struct log_header header = {
         .number = log->number + 1,
-        /* Limit the commit point to durable records, because this batch could
-         * be lost in a torn write. */
+        /* Do not record a committed zxid beyond the last durable record,
+         * because this batch could be lost in a torn write. */
         .committed = log->committed < log->last ? log->committed : log->last,
         .checkpoint = log->checkpoint,
         .before = log->last,

@@ -37,8 +37,8 @@ struct log_cursor {
 enum { LOG_CURSORS = 8 };
 
 struct segment {
-    /* The zxid in the file name. It is greater than `before`, and not greater
-     * than the zxid of the segment's first record. */
+    /* The zxid in the segment's file name. It is a lower bound for the zxids of
+     * the segment's records, and is greater than `before`. */
     zxid_t first;
     zxid_t before;   /* The zxid of the last record before this segment. */
     uint64_t size;   /* The size of the file. */
@@ -51,7 +51,8 @@ struct segment {
 
 struct log {
     struct store_fs *fs;
-    /* The history, which retains segments before the log deletes them. */
+    /* The history of past changes, which keeps hard links to segments that the
+     * log deletes. */
     struct chapters *chapters;
     uint64_t salt, segment_size;
     /* The segments, oldest first. Records are appended to the last one. */
@@ -83,8 +84,8 @@ struct log {
     uint32_t chain; /* The CRC of the last record or batch header. */
     int fd;         /* The last segment, open for writing, or -1. */
     int next_fd;    /* The preallocated next segment, or -1. */
-    /* True if the last batch contains records, so that an empty batch should
-     * follow. */
+    /* True if the last batch contains records. An empty batch should then be
+     * appended to mark those records as durable. */
     bool batch_open;
     bool disk_full; /* True if the last allocation failed on a full disk. */
     /* True if segments of old generations may still need to be deleted. */

@@ -6,9 +6,9 @@
 #include "proto/record.h"
 #include "store/log.h"
 
-/* Moves the walk to the position where an earlier read stopped at zxid, if that
- * position was saved. Otherwise each read within a long batch would have to
- * start again at the preceding index entry. */
+/* Moves the segment iterator to the position where an earlier read stopped at
+ * zxid, if that position was saved. Otherwise each read within a long batch
+ * would have to start again at the preceding index entry. */
 static void resume_at_cursor(const struct log *log,
                              const struct segment *segment, zxid_t zxid,
                              struct log_walk *walk)

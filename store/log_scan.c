@@ -107,11 +107,11 @@ static void handle_record(struct log *log, zxid_t zxid, struct slice payload)
     log->epoch_ends_count++;
 }
 
-/* Classifies the point at which the valid items stop as the normal end of the
- * segment, a torn tail or corruption. Returns ERR_NOT_FOUND if the segment ends
- * here. After corruption, returns ERR_CORRUPT, unless all corruption is to be
- * reported (volume->found is set). In that mode, a result of 0 means that the
- * walk has moved to the next valid batch. */
+/* Decides whether the valid data of a segment stops at its normal end, at a
+ * torn write or at corruption. Returns ERR_NOT_FOUND if the segment ends here,
+ * and ERR_CORRUPT after corruption. If all corruption is to be reported
+ * (fs->found is set), may instead move the iterator to the next valid batch and
+ * return 0. */
 static int classify_segment_end(struct log *log, size_t index,
                                 struct log_walk *walk, enum log_item item,
                                 uint64_t end)
@@ -339,8 +339,9 @@ int log_open(struct log *log, uint64_t segment_size)
         if (err != 0) {
             return err;
         }
-        /* Evict the file from the page cache, where the scan left it in large
-         * folios. See prewrite_zeros() in log.c for why they are harmful. */
+        /* Evict the file from the page cache. The scan cached it in large
+         * folios (groups of pages), which inflate the write accounting of small
+         * appends; see prewrite_zeros() in log.c. */
         (void)posix_fadvise(log->fd, 0, 0, POSIX_FADV_DONTNEED);
     }
     return file_sync_dir(log->fs, log->fs->log_dir);

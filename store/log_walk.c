@@ -196,9 +196,9 @@ enum log_item log_walk_next(struct log_walk *walk)
     return parse_record(walk, len);
 }
 
-/* Searches at multiples of 8, where batch headers are aligned. A client cannot
- * forge a header in a znode's data, because the header's CRC is seeded with the
- * log's secret salt. */
+/* Searches for the next valid batch header at offsets that are multiples of 8,
+ * because headers are aligned. A client cannot forge a header in a znode's
+ * data, because the header's CRC is seeded with the log's secret salt. */
 int log_walk_skip_to_next_batch(struct log_walk *walk, bool *dirty)
 {
     uint64_t at = walk->item;

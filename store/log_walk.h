@@ -37,7 +37,8 @@ struct log_walk {
     uint64_t offset; /* The file offset of the next item. */
     uint64_t salt;
     uint32_t generation;
-    /* True if the next batch header must match `chain`, `number` and `last`. */
+    /* True if the next batch header must continue from the preceding data, as
+     * recorded in `chain`, `number` and `last`. */
     bool linked;
     uint32_t chain;  /* The CRC of the last item. */
     uint64_t number; /* The sequence number of the last batch. */

@@ -8,9 +8,10 @@
 #include "base/err.h"
 #include "store/store_internal.h"
 
-/* Returns the first N for which left.N exists in neither directory, and writes
- * the two paths to data and log. Intact data is not moved to damaged.N, because
- * operators treat that name as a sign of corruption. */
+/* Chooses the subdirectories to move the data into, and writes their paths to
+ * data and log. They are named "left.N", with the first N that is unused in
+ * both the data and the log directory. Returns N. The name "damaged.N" is
+ * avoided because operators treat it as a sign of corruption. */
 static uint64_t choose_target_dirs(const struct store_fs *fs, char *data,
                                    char *log)
 {

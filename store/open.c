@@ -145,8 +145,9 @@ static int prepare_for_writing(struct store *store)
     if (err == 0 && store->dirs_count == 2) {
         err = reserve_open(&store->reserves[1], fs, fs->log_dir, reserve_size);
     }
-    /* Delete any runs that an interrupted downgrade left behind, because they
-     * would become valid again once the format is upgraded. */
+    /* Delete any checkpoint files in the current format (runs) that an
+     * interrupted downgrade left next to the LevelDB files. They would become
+     * valid again once the format is upgraded. */
     if (err == 0 && store->leveldb.exists) {
         err = checkpoint_remove_runs(fs, store->checkpoint_dir);
     }

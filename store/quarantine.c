@@ -223,8 +223,8 @@ static int begin_empty_generation(struct store *store)
     memcpy(next.cluster_id, state->cluster_id, sizeof(next.cluster_id));
     /* Keep the data ID, because the server's epoch promises are preserved. */
     next.data_id = state->data_id;
-    /* Start a new generation, so that any old files that reappear after a crash
-     * are ignored. */
+    /* Start a new generation of files, so that any log or checkpoint files of
+     * the old generation that reappear after a crash are ignored. */
     next.generation = state->generation + 1;
     next.flags = STATE_RECOVERING;
     err = state_write(fs, &next);
@@ -303,8 +303,9 @@ int store_quarantine(struct store *store)
     return err;
 }
 
-/* Saves a copy of the state files before setting the quarantine flag. The next
- * start moves the log and the checkpoint to the same directory. */
+/* Marks the data as corrupt by setting the quarantine flag, after copying the
+ * state files to the quarantine directory. The next start moves the log and the
+ * checkpoint to that directory. */
 int store_mark_corrupt(struct store *store)
 {
     const struct store_fs *fs = &store->fs;

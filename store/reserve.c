@@ -14,8 +14,9 @@
 #include "base/prng.h"
 
 /* The free space needed for the log's next writes, with a margin. A server that
- * starts with less free space releases the reserve. After the disk has been
- * full, it is treated as low on space until this much more has become free. */
+ * starts with less free space deletes its reserve file. A disk that has been
+ * full is treated as low on space until this many additional bytes have become
+ * free. */
 #define HEADROOM (UINT64_C(16) << 20)
 #define SHARE 8 /* The reserve is at most 1/8 of the disk. */
 /* The bytes written per call, to avoid blocking the disk thread for long. */
@@ -230,8 +231,8 @@ uint64_t reserve_transient_bytes(const struct reserve *reserve,
                : free_bytes - reserve->size;
 }
 
-/* Treats a disk that has been full as low on space until the reserve file has
- * been recreated. */
+/* Returns true if the free space is less than the size of the reserve file, or
+ * if the disk has been full and has not recovered enough space since. */
 bool reserve_disk_is_low(const struct reserve *reserve, uint64_t free_bytes)
 {
     return reserve->released || free_bytes < reserve->size;

@@ -17,7 +17,8 @@ struct reserve {
     bool held;
     /* True if the disk became full and is still treated as low on space. */
     bool released;
-    /* The free space at which `released` can be cleared again. */
+    /* The free space at which a disk that became full may stop being treated as
+     * low on space. */
     uint64_t free_until;
 };
 
@@ -48,10 +49,10 @@ uint64_t reserve_disk_free_bytes(const struct reserve *reserve);
  * the disk low on space. */
 uint64_t reserve_spare_bytes(const struct reserve *reserve,
                              uint64_t free_bytes);
-/* Returns the number of bytes that can be used briefly, even if the disk is low
- * on space. Using them does not make a healthy disk low on space. The log can
- * still fall back on the reserve file or, if there is none, on the other half
- * of the free space. */
+/* Returns the number of bytes that a short operation may use temporarily, even
+ * if the disk is low on space. Using them does not make a healthy disk low on
+ * space. Meanwhile, the log can still use the space of the reserve file or, if
+ * there is no such file, half of the free space. */
 uint64_t reserve_transient_bytes(const struct reserve *reserve,
                                  uint64_t free_bytes);
 /* Returns true if the disk is low on space. */

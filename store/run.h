@@ -23,8 +23,8 @@ struct run {
     uint64_t number;  /* The sequence number in the file name. */
     uint64_t size;    /* The total size of the blocks, excluding the footer. */
     uint64_t records; /* The number of records, including deletions. */
-    /* The replica's estimate of the tree size (store_op.tree_bytes) if this
-     * process created the run by merging. Otherwise equal to `size`. */
+    /* If this process created the run by merging, the estimated size of the
+     * tree at that time (store_op.tree_bytes). Otherwise equal to `size`. */
     uint64_t estimate;
     char *path;
 };
@@ -51,7 +51,7 @@ struct run *run_ref(struct run *run);
  * NULL. */
 void run_unref(struct run *run);
 /* Verifies the checksum of every block. Stops at the first corruption unless
- * volume->found is set. */
+ * the callback fs->found is set. */
 int run_verify(struct store_fs *fs, const struct run *run);
 
 /* An iterator over the entries of a run. */

@@ -155,7 +155,9 @@ int state_write(struct store_fs *fs, struct state *state)
         if (err == 0) {
             err = file_sync_all(fs, fd, path);
         }
-        (void)close(fd); /* The file is synced or has already failed. */
+        /* Ignore errors, because the file has been synced or an error has
+         * already been recorded. */
+        (void)close(fd);
         if (err != 0) {
             return err;
         }
@@ -194,8 +196,8 @@ int state_init_new(struct store_fs *fs, struct state *state)
     if (err == 0) {
         err = read_random_u64(fs, &state->data_id);
     }
-    /* An odd ID shows that no older release has used the data. See
-     * proto/members.h. */
+    /* Make the data ID odd, which shows that no older release has used the
+     * data. See proto/members.h. */
     state->data_id |= 1;
     return err;
 }

@@ -15,7 +15,8 @@ enum { STATE_SIZE = 128, STATE_SLOTS = 2 };
  * converts such a checkpoint to runs, and old/downgrade.c converts it back. */
 enum { STATE_FORMAT_FIRST = 1, STATE_FORMAT_MEMBERS = 2, STATE_FORMAT = 3 };
 
-/* Set by a quarantine, and cleared when the server has a current epoch
+/* The server has lost its data and must resynchronize. The flag is set when
+ * corrupt data is quarantined, and cleared when the server has a current epoch
  * again. */
 #define STATE_RECOVERING 1u
 /* The log or the checkpoint is corrupt, and must be quarantined. */
@@ -27,7 +28,8 @@ struct state {
     uint64_t sequence; /* Incremented by each write. */
     uint32_t epoch_accepted, epoch_current;
     uint8_t cluster_id[16];
-    /* The current generation of the log and the checkpoint. */
+    /* The generation number of the current log and checkpoint files. It
+     * increases whenever the data is replaced. */
     uint32_t generation;
     uint32_t flags;
     /* The random seed for the CRCs of the log's batch headers. */

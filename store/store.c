@@ -10,8 +10,8 @@
 #include "store/store_internal.h"
 
 enum { MEASURE_EVERY = 8 };
-/* The free space is measured again after 1/OLD_PART of the reserve's size has
- * been written. */
+/* The free space is measured again after the store has written 1/RECHECK_SHARE
+ * of the reserve file's size. */
 enum { RECHECK_SHARE = 8 };
 
 /* Flushes the checkpoint, appends a final empty batch, and records that batch
@@ -160,9 +160,9 @@ static int truncate_log(struct store *store, const struct store_op *op)
     if (op->zxid >= store->log.last || op->zxid < store->log.floor) {
         return err != 0 ? err : log_truncate(&store->log, op->zxid);
     }
-    /* Update the state files first, so that they never refer to a batch that
-     * has been removed. If the log becomes empty, they are the only record of
-     * the zxid at which it continues. */
+    /* Update the state files first, so that they never refer to a log batch
+     * that has been removed. If the log becomes empty, only the state files
+     * record the zxid at which the log continues. */
     next.batch = 0;
     if (op->zxid == store->log.floor) {
         next.base = op->zxid;
@@ -362,8 +362,9 @@ int store_do_maintenance(struct store *store)
     return err == 0 ? 0 : ERR_IO;
 }
 
-/* Flushes the buffered checkpoint records if the history needs a new chapter.
- * On an idle server, no further checkpoint would trigger the flush. */
+/* Flushes the buffered checkpoint records if the history is waiting for a
+ * checkpoint on disk to begin a new chapter. On an idle server, no further
+ * checkpoint would trigger the flush. */
 static int flush_for_history(struct store *store)
 {
     struct checkpoint *checkpoint = &store->checkpoint;

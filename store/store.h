@@ -20,7 +20,7 @@ struct store_options {
     const char *data_dir; /* Created if it does not exist. */
     /* Created if it does not exist. May be the same as data_dir. */
     const char *log_dir;
-    /* The following two sizes are reduced on a small disk. */
+    /* segment_size and reserve_size are reduced on a small disk. */
     /* The size of a log segment in bytes, normally 64 MB. */
     uint64_t segment_size;
     /* The size of the reserve file in each directory, or 0 for none. */
@@ -57,9 +57,10 @@ int store_open(const struct store_options *options, struct store **store,
  * files, and unlocks the directories. Accepts NULL. */
 void store_close(struct store *store);
 
-/* Moves all data of a stopped server to DIR/left.NUMBER in both directories, so
- * that the server next starts empty. Stores NUMBER in *number, or deletes the
- * data if number is NULL. Reports errors in the same way as store_open(). */
+/* Moves all data of a stopped server into a new subdirectory named
+ * "left.NUMBER" of the data and log directories, so that the server next starts
+ * empty. Stores NUMBER in *number, or deletes the data if number is NULL.
+ * Reports errors in the same way as store_open(). */
 int store_move_data_aside(const struct store_options *options, uint64_t *number,
                           char *error, size_t error_size);
 

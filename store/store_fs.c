@@ -221,8 +221,8 @@ int file_sync_all(struct store_fs *fs, int fd, const char *path)
     return sync_and_measure(fs, fd, path, fsync);
 }
 
-/* Treats a writeback error as fatal, because a later sync might not report the
- * error again. */
+/* Starts writeback of a range of the file. A writeback error is fatal, because
+ * a later sync might not report the error again. */
 int file_start_writeback(struct store_fs *fs, int fd, const char *path,
                          uint64_t begin, uint64_t end)
 {
@@ -341,8 +341,8 @@ int file_allocate(struct store_fs *fs, int fd, const char *path, uint64_t size)
         }
     } while (reclaim_space_if_full(fs));
     if (errno == EOPNOTSUPP && ftruncate(fd, (off_t)size) == 0) {
-        /* The file system does not support preallocation, which only makes
-         * syncs slower. */
+        /* The file system does not support preallocation. Continue without it,
+         * although syncs will be slower. */
         return 0;
     }
     if (errno == ENOSPC || errno == EDQUOT) {
@@ -351,8 +351,8 @@ int file_allocate(struct store_fs *fs, int fd, const char *path, uint64_t size)
     return store_fs_report_errno(fs, "fallocate", path);
 }
 
-/* Treats the free space as unknown on network file systems that report a size
- * of zero blocks. */
+/* Returns the free space in bytes, or UINT64_MAX if it is unknown, as on
+ * network file systems that report a size of zero blocks. */
 uint64_t file_free_bytes(const char *dir)
 {
     struct statvfs st;

@@ -40,8 +40,8 @@ struct store {
     bool failed;
     bool space_checked; /* True once store_space() has been called. */
     bool low; /* True if store_space() last reported low disk space. */
-    /* The total of bytes written at which the result of store_space() becomes
-     * stale. */
+    /* When the store's total of bytes written reaches this value, the result of
+     * store_space() becomes stale. */
     uint64_t space_stale_at;
     /* The number of store_run_idle_tasks() calls since the last operation. */
     unsigned idle_rounds;

@@ -9,19 +9,20 @@
 /* The way in which leadership was confirmed for a barrier. */
 enum proof { PROOF_NONE, PROOF_ALONE, PROOF_ACK, PROOF_PONG };
 
-/* Returns the capacity of the barrier queue. A barrier is positioned at an
- * in-flight zxid or at the zxid just before them. Each position needs at most
- * two entries, one for the current PING round and one for the next. */
+/* Returns the capacity of the barrier queue. A barrier is queued at the zxid of
+ * an undelivered proposal, or at the zxid just before those proposals. Each
+ * such zxid needs at most two entries, one for the current PING round and one
+ * for the next. */
 static size_t barrier_queue_capacity(const struct zab *zab)
 {
     return 2 * ((size_t)zab->config.proposals_inflight_max + 1);
 }
 
 /* Shrinks the barrier queue, which fills up when a slow disk prevents delivery
- * while PING rounds keep completing. Merges two barriers at the same zxid if
- * the later barrier's round has completed or if ACKs of later proposals will
- * confirm it. This leaves one barrier per in-flight zxid, plus two that are
- * waiting for rounds. */
+ * while PING rounds keep completing. Two barriers at the same zxid are merged
+ * if the later barrier needs no further PING round, because its round has
+ * completed or ACKs of later proposals will confirm it. This leaves one barrier
+ * per undelivered zxid, plus two that are waiting for rounds. */
 static void merge_barriers(struct zab *zab)
 {
     size_t count = zab->barriers.count;
@@ -131,8 +132,9 @@ void leader_complete_barriers(struct zab *zab, zxid_t zxid,
         ring_pop(&zab->barriers);
     }
     if (number != 0) {
-        /* Send delayed COMMITs first, because a learner cannot use the reply
-         * that replica/ is about to send until it has them. */
+        /* Send delayed COMMITs first. Completing the barrier makes the replica
+         * layer reply to the learners, which cannot use those replies without
+         * the COMMITs. */
         sync_flush_delayed_commits(zab, learners, effects);
         zab_emit(effects, ZAB_BARRIER_DONE)->barrier = number;
     }
@@ -188,8 +190,9 @@ static bool ping_round_is_complete(const struct zab *zab)
     return quorum_reached(&zab->quorum, answered);
 }
 
-/* Runs at most one PING round at a time. No round is started for a barrier that
- * the ACKs of later proposals will confirm. */
+/* Drives the PING rounds that confirm our leadership for pending barriers. At
+ * most one round runs at a time, and no round is started for a barrier that the
+ * ACKs of later proposals will confirm. */
 void barrier_run_ping_rounds(struct zab *zab, struct zab_effects *effects)
 {
     const struct zab_barrier *last = NULL;

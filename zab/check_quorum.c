@@ -107,8 +107,8 @@ const char *leader_step_down_reason(struct zab *zab)
     if (leads || waits_only_for_own_disk(zab)) {
         return NULL;
     }
-    /* Use the shorter timeout during an in-place epoch change, because clients
-     * are waiting. */
+    /* Use the shorter timeout if the leader is changing its epoch without an
+     * election, because clients are waiting. */
     if (since > (zab->role == ZAB_LEADING ? zab->config.ticks_leader_timeout
                                           : zab->config.ticks_init_max)) {
         return "no quorum makes the epoch current";

@@ -237,8 +237,9 @@ void zab_deliver(struct zab *zab, zxid_t zxid, struct blob *payload,
     CHECK(zxid <= zab_deliverable_zxid(zab));
     CHECK(zxid_directly_follows(zab->delivered, zxid));
     if (barrier != NULL && barrier->zxid <= zab->delivered) {
-        /* Announce earlier commits first, because they must reach the learners
-         * before the replies that replica/ sends on ZAB_BARRIER_DONE. */
+        /* Send the COMMITs of earlier transactions before completing barriers.
+         * The COMMITs must reach the learners before the replies that the
+         * replica layer sends on ZAB_BARRIER_DONE. */
         leader_announce_committed(zab, zab->delivered, effects);
         leader_complete_barriers(zab, zab->delivered, effects);
     }
@@ -282,8 +283,9 @@ void zab_deliver_committed(struct zab *zab, struct zab_effects *effects)
         }
     }
     if (zab->role == ZAB_LEADING) {
-        /* While barriers are pending, announce only delivered transactions, so
-         * that no COMMIT overtakes a barrier. */
+        /* While barriers are pending, send COMMITs only for delivered
+         * transactions. A learner must not receive the COMMIT of a later
+         * transaction before the reply to an earlier barrier. */
         leader_announce_committed(
             zab, zab->barriers.count > 0 ? zab->delivered : zab->committed,
             effects);
@@ -308,9 +310,9 @@ void zab_return_to_election(struct zab *zab, const char *why,
 void zab_copy_log_metadata(struct zab *zab, const struct zab *from, zxid_t last)
 {
     zab->log.checkpoint = from->log.checkpoint;
-    /* Limit the base to `last`. After a restart, a log that begins with the
-     * first record of an epoch uses that record as its base, and the record may
-     * not be delivered yet. */
+    /* Limit log.base, the zxid at which the log starts, to `last`. After a
+     * restart, a log that begins with the first record of an epoch uses that
+     * record as its base, and the record may not be delivered yet. */
     zab->log.base = from->log.base < last ? from->log.base : last;
     zab->log.latest_checkpoint_zxid = from->log.latest_checkpoint_zxid;
     zab->log.latest_checkpoint_records = from->log.latest_checkpoint_records;

@@ -77,9 +77,11 @@ static void send_new_epoch(struct zab *zab, uint64_t peers,
            sizeof(msg->new_epoch.cluster_id));
 }
 
-/* Once the membership has changed, the promises of non-voters matter too (rule
- * LaterPromises in docs/zab.md). A former voter may have promised an epoch
- * while it had a vote, and cannot follow us unless our epoch is higher. */
+/* Returns true if our new epoch must exceed the epoch that this learner has
+ * promised. Once the membership has changed, this also applies to non-voters
+ * (rule LaterPromises in docs/zab.md): a former voter may have promised an
+ * epoch while it had a vote, and cannot follow us unless our epoch is
+ * higher. */
 bool discovery_must_exceed_promise(const struct zab *zab,
                                    const struct zab_peer *learner)
 {
@@ -134,10 +136,10 @@ static void choose_epoch(struct zab *zab, struct zab_effects *effects)
     for (size_t i = 0; i < zab->peers_count; i++) {
         zab->peers[i].sync.voting = (voting & zab_bit(i)) != 0;
     }
-    /* The only voter of a new ensemble makes its epoch current immediately.
-     * After a restart, an accepted epoch without a current epoch then always
-     * means that the server was synchronizing from another leader (rule
-     * Founders in docs/zab.md). */
+    /* Persist the new epoch. The only voter of a new ensemble also stores it as
+     * the current epoch at once. An accepted epoch without a current epoch,
+     * found after a restart, then always means that the server was
+     * synchronizing from another leader (rule Founders in docs/zab.md). */
     zab_store_epochs(zab, zab->epoch,
                      members_has_single_voter(zab) && zab->logged == 0
                          ? zab->epoch
@@ -277,8 +279,8 @@ static void answer_follower_info(struct zab *zab, size_t peer,
             leader_advance(zab, effects);
         }
     } else {
-        /* Accept the learner even while draining, because its vote may be
-         * needed to commit the outstanding proposals. */
+        /* Accept the learner even if we have stopped taking new proposals,
+         * because its vote may be needed to commit the outstanding ones. */
         send_new_epoch(zab, zab_bit(peer), effects);
     }
 }
@@ -526,8 +528,9 @@ void replace_tree_begin(struct zab *zab, struct zab_effects *effects)
     leader_advance(zab, effects);
 }
 
-/* The restored tree can take the next zxid, because all proposals have been
- * delivered and no server has a record with that zxid. */
+/* Installs the restored tree as the checkpoint. The tree can take the next
+ * zxid, because all proposals have been delivered and no server has a record
+ * with that zxid. */
 void replace_tree_install(struct zab *zab, struct zab_effects *effects)
 {
     struct store_op *op;
@@ -575,8 +578,9 @@ void replace_tree_on_installed(struct zab *zab, struct zab_effects *effects)
     ask_learners_to_reconnect(zab, effects);
 }
 
-/* Lets the learners close their links after RESIGN and reconnect. If the leader
- * closed a link first, a TCP reset could discard the RESIGN. */
+/* Starts discovery once the learners have closed their links in response to
+ * RESIGN, or after a timeout. The leader does not close the links first,
+ * because a TCP reset could discard the RESIGN. */
 void replace_tree_advance(struct zab *zab, struct zab_effects *effects)
 {
     bool waited = zab->ticks - zab->leader.resigned_at >= RESIGN_TICKS;

@@ -13,10 +13,11 @@
 #define ROUND_TICKS 50U
 /* Highest valid round number. Only a faulty peer sends a higher one. */
 #define ROUND_MAX (UINT64_MAX - 1)
-/* Minimum time for which the candidate of an undecided round is avoided. */
+/* Minimum time for which we do not vote for the candidate of a round that timed
+ * out. */
 #define CANDIDATE_BACKOFF_TICKS 25U
-/* Initial time for which a failed leader is avoided. It doubles with each
- * consecutive failure. */
+/* Initial time for which we neither follow nor vote for a failed leader. The
+ * time doubles with each consecutive failure. */
 #define FAILED_LEADER_BACKOFF_TICKS 2U
 #define FAILURES_MAX 5U
 
@@ -36,9 +37,9 @@ static bool any_membership_record_known(const struct zab *zab)
  * data can be lost. Returns false on a server that had data and lost it. */
 static bool is_first_election(const struct zab *zab)
 {
-    /* A membership record proves that the ensemble already exists. A record
-     * reported by a peer counts too, because the local files may be out of date
-     * (rule Founders in docs/zab.md). */
+    /* Check whether the ensemble can still be new. A membership record proves
+     * that it already exists. A record reported by a peer counts too, because
+     * the local files may be out of date (rule Founders in docs/zab.md). */
     bool founders =
         !any_membership_record_known(zab) && !zab->config.members_of_record;
 
@@ -69,8 +70,9 @@ static bool is_first_election(const struct zab *zab)
 
 bool zab_may_vote(const struct zab *zab)
 {
-    /* Once membership records exist, even a non-voter votes, because a record
-     * that it lacks may make it a voter (rule WhoIsAsked in docs/zab.md). */
+    /* Only voters vote as long as no membership record exists. Afterwards, a
+     * non-voter votes too, because a record that it has not received may make
+     * it a voter (rule WhoIsAsked in docs/zab.md). */
     if ((!zab->peers[zab->self].voter && !any_membership_record_known(zab)) ||
         zab->snap.state == SNAP_ENDING) {
         return false;
@@ -110,8 +112,9 @@ static bool leader_has_quorum(const struct zab *zab, size_t leader)
 
     if (members_peer_record_differs(zab, leader) &&
         zab->election.vote.candidate == zab->peers[leader].id) {
-        /* The leader uses a different membership record, under which our vote
-         * was enough to elect it. */
+        /* We voted for this leader, but cannot count its quorum because it uses
+         * a different membership record. Trust that our vote was enough to
+         * elect it. */
         return true;
     }
     for (size_t i = 0; i < zab->peers_count; i++) {
@@ -190,10 +193,10 @@ static size_t pick_observer_master(struct zab *zab)
     return best;
 }
 
-/* Advances to the highest round of any voter that is taking part in the
- * election. A server that is not a voter according to its own membership record
- * votes only because others need it, so it also moves back to their round if
- * that is lower. */
+/* Joins the highest election round of any voter that is taking part in the
+ * election. If this server is not a voter according to its own membership
+ * record, it joins that round even if its own round is higher, because it votes
+ * only when other servers need its vote. */
 static void join_latest_round(struct zab *zab)
 {
     bool asked = !zab->peers[zab->self].voter &&
@@ -299,9 +302,10 @@ static bool can_decide_without_peer(const struct zab *zab, size_t peer)
                                            candidate_is_in_backoff(zab, peer)));
 }
 
-/* Returns true if the decision must be unanimous, which is the case when a
- * recovering server votes for a recovering candidate. A voter that disagrees
- * may be about to lead servers that have since lost their disks. */
+/* Returns true if the election must be unanimous, which is the case when a
+ * server without valid data votes for a candidate without valid data. A voter
+ * that disagrees may be about to lead servers that have since lost their
+ * disks. */
 static bool requires_unanimous_vote(const struct zab *zab)
 {
     uint64_t id = zab->election.vote.candidate;
@@ -422,14 +426,15 @@ void election_begin(struct zab *zab, struct zab_effects *effects)
     evaluate_votes(zab, effects);
 }
 
-/* Avoids a server as leader for a random time between `ticks` and twice
- * that. */
+/* Prevents this server from following or voting for the server `id` for a
+ * random time between `ticks` and twice that. */
 static void start_candidate_backoff(struct zab *zab, uint64_t id,
                                     uint64_t ticks)
 {
     size_t peer = zab_member_index(zab, id);
 
-    /* A non-member loses its slot when it disconnects. */
+    /* The server may have no slot in the member table, because a non-member
+     * loses its slot when it disconnects. */
     if (peer != SIZE_MAX) {
         zab->peers[peer].backoff_until =
             zab->ticks + ticks + prng_below(&zab->prng, ticks + 1);
@@ -445,9 +450,9 @@ void election_note_leader_failure(struct zab *zab)
         return;
     }
     leader = &zab->peers[peer];
-    /* Avoid a leader that timed out for long enough that the peers can elect
-     * another one. A frozen leader still accepts connections, and the peers
-     * still report it as their leader. */
+    /* If the leader timed out, avoid it for long enough that the peers can
+     * elect another one. Otherwise we might rejoin a frozen leader, which still
+     * accepts connections and is still reported as leader by the peers. */
     if (zab_is_learner(zab) &&
         zab->ticks - zab->link.received_tick > zab->link.timeout) {
         start_candidate_backoff(zab, zab->leader_id,
@@ -482,8 +487,8 @@ void election_on_link(struct zab *zab, size_t peer, bool up,
 {
     zab->peers[peer].known = false;
     zab->peers[peer].has_vote = !up;
-    /* Clear the data ID, because the next connection may come from a different
-     * machine. */
+    /* Forget the ID of the peer's data directory, because the next connection
+     * may come from a different machine with the same server ID. */
     members_set_vote_data_id(zab, peer, 0, effects);
     if (zab->phase == ZAB_PHASE_ELECTION) {
         evaluate_votes(zab, effects);

@@ -107,8 +107,9 @@ const char *follower_on_propose(struct zab *zab, const struct peer_msg *msg,
     return NULL;
 }
 
-/* ACKs are also sent during synchronization. Until the epoch is current, they
- * only advance the leader's send window. */
+/* Acknowledges the proposals that have become durable. ACKs are also sent
+ * during synchronization, but until the epoch is current, they only let the
+ * leader send more data. */
 void follower_send_ack(struct zab *zab, struct zab_effects *effects)
 {
     zxid_t zxid = zab->stored;

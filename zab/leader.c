@@ -114,8 +114,8 @@ static uint64_t choose_successor(const struct zab *zab)
             continue;
         }
         if (learner->id == zab->successor) {
-            /* The successor may lag, because it receives RESIGN only after all
-             * proposals. */
+            /* Choose the requested successor even if it lags, because it will
+             * receive all proposals before the RESIGN. */
             return learner->id;
         }
         if (best == NULL || learner->sync.acked > best->sync.acked) {
@@ -178,8 +178,8 @@ void leader_advance(struct zab *zab, struct zab_effects *effects)
     }
 }
 
-/* Establishing the epoch commits the leader's entire log, which is the epoch's
- * initial history. */
+/* Starts leading once a quorum has made the new epoch current. This commits the
+ * leader's entire log, which is the epoch's initial history. */
 void leader_establish(struct zab *zab, struct zab_effects *effects)
 {
     uint64_t acked = 0;
@@ -514,14 +514,14 @@ void leader_on_link_down(struct zab *zab, struct zab_effects *effects)
     }
 }
 
-/* Returns the bitmask of learners whose COMMIT for the range (before,
+/* Returns the bitmask of learners whose COMMIT for the zxids in (before,
  * announced] can be delayed. Such a learner allows delays and has no client
  * waiting for a proposal in the range.
  *
  * A COMMIT is not delayed for a learner that is missing earlier commits for
- * another reason. It is also not delayed if the range includes proposals that
- * predate the learner's link, because those proposals may identify the waiting
- * learner by a different slot or by its observer master. */
+ * another reason. It is also not delayed if the range includes proposals from
+ * before the learner connected. The waiting learner of such a proposal may have
+ * been recorded under a different member index, or as its observer master. */
 static uint64_t select_delayed_learners(const struct zab *zab, zxid_t before)
 {
     uint64_t delayed = zab->leader.held;
@@ -543,8 +543,9 @@ static uint64_t select_delayed_learners(const struct zab *zab, zxid_t before)
                                              zab->leader.announced);
 }
 
-/* A lagging learner is not notified here. It is sent the COMMIT later, together
- * with the proposals that it is missing. */
+/* Notifies the learners that all proposals up to zxid are committed. A lagging
+ * learner is skipped, and is sent the COMMIT later together with the proposals
+ * that it is missing. */
 void leader_announce_committed(struct zab *zab, zxid_t zxid,
                                struct zab_effects *effects)
 {
@@ -578,14 +579,14 @@ void leader_allow_commit_delay(struct zab *zab, size_t peer, bool lazy,
     }
 }
 
-/* Truncates the log to remove a JOINT membership record that this leader
- * proposed but did not commit (rule TakenBack in docs/zab.md). If the record
- * stayed, an election might require the votes of two machines with the same
- * server ID and never finish.
+/* Truncates the log to remove the first record of a membership change (JOINT)
+ * that this leader proposed but did not commit (rule TakenBack in docs/zab.md).
+ * If the record stayed, an election might require the votes of two machines
+ * with the same server ID and never finish.
  *
- * This is safe because only this leader decides what its epoch commits, and
- * FINAL is proposed only after JOINT is committed. No other server can
- * therefore rely on the record or on our copy of it. */
+ * This is safe because only this leader decides what its epoch commits, and the
+ * second record (FINAL) is proposed only after the first is committed. No other
+ * server can therefore rely on the record or on our copy of it. */
 static void withdraw_membership_change(struct zab *zab,
                                        struct zab_effects *effects)
 {

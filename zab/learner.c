@@ -127,7 +127,8 @@ static const char *on_up_to_date(struct zab *zab, const struct peer_msg *msg,
     if (zab->phase == ZAB_PHASE_SYNCING) {
         zab_set_phase(zab, ZAB_PHASE_FOLLOWING);
         zab->link.up_to_date = true;
-        /* serve_from includes any COMMIT that arrived before UP_TO_DATE. */
+        /* Do not serve clients before the zxid in UP_TO_DATE is delivered.
+         * serve_from may already be higher because of an earlier COMMIT. */
         if (zab->link.serve_from < msg->zxid) {
             zab->link.serve_from = msg->zxid;
         }
@@ -240,7 +241,8 @@ static const char *on_new_epoch(struct zab *zab, const struct peer_msg *msg,
     bool asked = msg->new_epoch.members != 0 && !zab_is_recovering(zab) &&
                  zab->snap.state == SNAP_NONE;
     bool voting = zab_may_vote(zab) || asked, new_id;
-    /* Earlier promises remain binding even while the server is recovering. */
+    /* The leader's epoch must not be below the epoch that we have promised,
+     * even if this server has lost its data. */
     uint32_t floor = zab->requested.accepted;
 
     /* NEW_EPOCH cannot arrive during synchronization, because a leader

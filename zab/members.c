@@ -127,8 +127,9 @@ static size_t find_or_allocate_slot(struct zab *zab, uint64_t id,
     return index;
 }
 
-/* Assigns slots to the members of a list and adds them to *tally. Also adds
- * their voting weights to *votes, unless votes is NULL. */
+/* Assigns slots in the member table to the members of a list, and adds the
+ * members to *summary. Also adds their voting weights to *votes, unless votes
+ * is NULL. */
 static void add_list_to_summary(struct zab *zab, const struct member_list *list,
                                 struct quorum_votes *votes,
                                 struct membership_summary *summary,
@@ -140,7 +141,9 @@ static void add_list_to_summary(struct zab *zab, const struct member_list *list,
         const struct zab_peer *peer;
 
         if (slot == SIZE_MAX) {
-            /* The members of the last record always get slots. */
+            /* The member table is full. This can happen only for an older
+             * record, because the members of the last record get slots
+             * first. */
             CHECK(votes == NULL);
             continue;
         }
@@ -422,9 +425,11 @@ enum zab_role members_role(const struct zab *zab)
     return zab->peers[zab->self].voter ? ZAB_FOLLOWING : ZAB_OBSERVING;
 }
 
-/* Our former followers may still have proposals that we withdrew. Until a later
- * epoch is current, those proposals must not make their histories appear longer
- * than ours (rule TakenBack in docs/zab.md). */
+/* Returns the zxid by which other servers should rank our history. If we
+ * withdrew an uncommitted membership change, our former followers may still
+ * have its proposals. Until a later epoch is current, those proposals must not
+ * make their histories appear longer than ours (rule TakenBack in
+ * docs/zab.md). */
 zxid_t members_effective_last_zxid(const struct zab *zab)
 {
     return zab->withdrawn > zab->logged &&
@@ -433,11 +438,11 @@ zxid_t members_effective_last_zxid(const struct zab *zab)
                : zab->logged;
 }
 
-/* A peer that uses a different member list may need our vote, or may be
- * elected, regardless of what our own record says (rule WhoIsAsked in
- * docs/zab.md). Otherwise, a lagging server would reject the new members, and
- * an available quorum could fail to elect a leader. The promises of the
- * discovery phase keep this safe. */
+/* Returns true if the peer uses a different member list than we do. Such a peer
+ * may need our vote, or may be elected, regardless of what our own list says
+ * (rule WhoIsAsked in docs/zab.md). Otherwise, a lagging server would reject
+ * the new members, and an available quorum could fail to elect a leader. The
+ * epoch promises of the discovery phase keep this safe. */
 bool members_peer_record_differs(const struct zab *zab, size_t peer)
 {
     return zab->peers[peer].known &&
@@ -451,8 +456,9 @@ bool members_accept_vote(const struct zab *zab, size_t peer)
            (zab->peers[peer].voter || members_peer_record_differs(zab, peer));
 }
 
-/* The other voter becomes required again once it has received everything that
- * was committed in its absence. */
+/* Lets one of two voters form a quorum alone if the quorum oracle allows it and
+ * the other voter is unavailable. The other voter is required again once it has
+ * received everything that was committed in its absence. */
 void members_apply_oracle(struct zab *zab)
 {
     const struct quorum_votes *now = &zab->quorum.now;

@@ -77,8 +77,8 @@ bool quorum_reached(const struct quorum *quorum, uint64_t members)
             is_quorum_of_list(&quorum->old, members, false));
 }
 
-/* Uses a quadratic search, which is fast enough because there are few
- * voters. */
+/* Returns the highest zxid that a quorum has acknowledged. The quadratic search
+ * is fast enough because there are few voters. */
 zxid_t quorum_highest_acked(const struct quorum *quorum, const zxid_t *acked)
 {
     uint64_t voters = quorum_voters(quorum);

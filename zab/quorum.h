@@ -21,8 +21,8 @@ struct quorum_votes {
     /* Members with a nonzero weight. If no bit is set, the list is not in
      * use. */
     uint64_t voters;
-    /* Voters whose votes are ignored because their data ID differs from the one
-     * in the member list. */
+    /* Voters whose votes are ignored because they do not have the data
+     * directory (data ID) that the member list names. */
     uint64_t absent;
     uint32_t weights[MEMBERS_MAX];
     uint8_t groups[MEMBERS_MAX]; /* Group of each member, numbered from 0. */

@@ -138,8 +138,9 @@ uint64_t zab_synced_learners(const struct zab *zab)
     uint64_t synced = 0;
 
     for (size_t i = 0; i < zab->peers_count && zab->role == ZAB_LEADING; i++) {
-        /* Learners that were synchronized keep exchanging the messages of
-         * replica/ with the leader during an in-place epoch change. */
+        /* Include learners that were synchronized before an epoch change
+         * without an election, because they keep exchanging requests and
+         * replies with the leader during the change. */
         if ((zab->peers[i].sync.stage == LEARNER_SYNCED ||
              zab->peers[i].sync.in_place) &&
             zab->peers[i].up[PEER_LINK_LEARNER]) {
@@ -149,8 +150,9 @@ uint64_t zab_synced_learners(const struct zab *zab)
     return synced;
 }
 
-/* During a membership change, results must not be delayed, because the ACKs
- * already received may form a quorum. */
+/* Returns true if completed appends cannot commit anything until further ACKs
+ * arrive. This is not assumed during a membership change, when the ACKs already
+ * received may form a quorum. */
 bool zab_can_defer_append_results(const struct zab *zab)
 {
     if (zab->phase != ZAB_PHASE_LEADING || zab->records.count > 1 ||

@@ -23,11 +23,12 @@ struct proposal_batch {
     zxid_t last;
 };
 
-/* A voter that lost its disk may have acknowledged writes that a newer leader
- * committed. So may an observer, if that leader's membership record makes it a
- * voter (rule BlankWaits in docs/zab.md). Such a learner must not be sent
- * NEW_LEADER until a PING round that started after it connected proves that a
- * quorum still follows us. */
+/* Returns true if the learner must not be sent NEW_LEADER until a PING round
+ * that started after it connected proves that a quorum still follows us. This
+ * applies to a voter that lost its disk, because it may have acknowledged
+ * writes that a newer leader committed. It also applies to an observer without
+ * data, which that leader's membership record may have made a voter (rule
+ * BlankWaits in docs/zab.md). */
 bool sync_needs_ping_round(const struct zab *zab,
                            const struct zab_peer *learner)
 {
@@ -385,8 +386,8 @@ void sync_start(struct zab *zab, size_t peer, struct zab_effects *effects)
 /* Returns the last zxid that the leader's and the learner's histories have in
  * common. This is the smaller of their last zxids in the latest epoch that both
  * contain, or the learner's checkpoint if they share no epoch. If our history
- * has no record from the epoch of the log's base, that epoch is treated as
- * ending at the base. */
+ * has no record from the epoch of log.base (the zxid before our log's first
+ * record), that epoch is treated as ending at log.base. */
 static zxid_t last_common_zxid(const struct zab *zab,
                                const struct peer_msg *msg)
 {
@@ -435,8 +436,9 @@ static bool snapshot_is_cheaper(const struct zab *zab, zxid_t common)
                           zab->config.snap_record_cost;
 }
 
-/* After an in-place epoch change, a learner that was already synchronized
- * simply continues from the last proposal sent to it. */
+/* Chooses DIFF, TRUNC or SNAP synchronization for a learner. After an epoch
+ * change without an election, a learner that was already synchronized simply
+ * continues from the last proposal sent to it. */
 void sync_choose_method(struct zab *zab, size_t peer,
                         const struct peer_msg *ack_epoch,
                         struct zab_effects *effects)
@@ -510,10 +512,11 @@ static const char *send_records(struct zab *zab, size_t peer,
     return zxid > end || before == sent ? NULL : "the log has a gap";
 }
 
-/* Disconnects a learner that needs purged records, so that it gets a snapshot
- * when it reconnects. Advances the log's base only to the missing record,
- * because the actual start of the log is unknown. Other learners stay
- * connected, since they may be ahead of our checkpoint. */
+/* Disconnects a learner that needs records that were purged from the log, so
+ * that it gets a snapshot when it reconnects. Advances log.base, the recorded
+ * start of the log, only to the missing record, because the actual start is
+ * unknown. Other learners stay connected, since they may be ahead of our
+ * checkpoint. */
 static void drop_learner_behind_log(struct zab *zab, size_t peer,
                                     struct zab_effects *effects)
 {
@@ -694,7 +697,7 @@ void sync_reset_learner(struct zab *zab, size_t peer,
         zab->discovery.promises &= ~zab_bit(peer);
         zab->discovery.confirming &= ~zab_bit(peer);
     }
-    /* Clear the data ID, because the next connection may come from a different
-     * machine. */
+    /* Forget the ID of the learner's data directory, because the next
+     * connection may come from a different machine with the same server ID. */
     members_set_data_id(zab, peer, 0, effects);
 }

@@ -14,8 +14,8 @@ static void enter_syncing_phase(struct zab *zab, zxid_t common)
     /* The leader already knows that we have the common prefix, so it needs no
      * ACK. */
     zab->link.acked = common;
-    /* This leader's history is now authoritative, and may include the proposals
-     * that we withdrew. */
+    /* Forget any proposals that we withdrew while we were the leader. The new
+     * leader's history is authoritative, and may include them. */
     zab->withdrawn = 0;
 }
 

@@ -44,8 +44,9 @@ bool zab_get_learner_status(const struct zab *zab, size_t index,
         .fed = observes_through_follower(zab, peer),
         .stage = stages[peer->sync.stage],
         .data = peer->data,
-        /* After this timeout a quorum is evidently working without the old
-         * machine, or we would have stepped down. */
+        /* A new machine may take over this server's vote once the old machine
+         * has been gone for a leader timeout. A quorum must be working without
+         * the old machine, or we would have stepped down. */
         .may_replace =
             zab->ticks - peer->voted_tick > zab->config.ticks_leader_timeout,
         .sent = peer->sync.sent,
@@ -131,10 +132,10 @@ static void append_server_ids(const struct zab *zab, const char *what,
     }
 }
 
-/* Returns the bitmask of the voters that have lost their data if all remaining
- * voters together cannot form a quorum, and 0 otherwise. Also returns 0 in a
- * new ensemble, which has no data to lose, and on a server waiting to be added,
- * which does not know the voters. */
+/* Returns the bitmask of the voters that have lost their data, but only if so
+ * many have that the remaining voters cannot form a quorum. Otherwise returns
+ * 0. Also returns 0 in a new ensemble, which has no data to lose, and on a
+ * server waiting to be added, which does not know the voters. */
 static uint64_t voters_lost_beyond_quorum(const struct zab *zab)
 {
     bool votes = zab_may_vote(zab);

@@ -23,8 +23,9 @@ static void restore_log_state(struct zab *zab,
         zab->logged = checkpoint;
         zab_record_epoch_end(zab, checkpoint);
     } else {
-        /* If the log starts with the first record of an epoch, the preceding
-         * zxid is unknown, so that record serves as the base. */
+        /* The base is the zxid before the log's first record. If that record is
+         * the first of an epoch, the preceding zxid is unknown, so the record
+         * itself serves as the base. */
         zab->log.base = zxid_counter(first) > 1 ? first - 1 : first;
         if (first == zxid_make(zxid_epoch(first), 1) && checkpoint == 0) {
             /* The log starts with the very first transaction. */
@@ -292,9 +293,9 @@ static void on_log_op_durable(struct zab *zab, const struct zab_log_op *op,
     } else if (zab_is_leader(zab) && op->type == STORE_EPOCHS) {
         discovery_on_epochs_stored(zab, op, effects);
     }
-    /* Count the leader's own durable records as acknowledged, but only after it
-     * has made the epoch current. That step acknowledges the entire earlier
-     * log. */
+    /* Count the leader's own durable records as acknowledged, but only once the
+     * leader has stored the new epoch as its current epoch. Storing the epoch
+     * counts as acknowledging the entire earlier log. */
     if (zab_is_leader(zab) &&
         (zab->leader.epoch_acks & zab_bit(zab->self)) != 0 &&
         zab->leader.acked[zab->self] < zab->stored) {
@@ -488,8 +489,8 @@ void zab_step(struct zab *zab, const struct zab_input *input,
         return;
     }
     arena_reset(zab->arena);
-    /* Free unused slots now instead of at the end of the previous step, whose
-     * effects still referred to them. */
+    /* Free unused slots of the member table now. They could not be freed at the
+     * end of the previous step, because its effects still referred to them. */
     if (zab->non_members != 0) {
         members_free_unused_slots(zab, effects);
     }

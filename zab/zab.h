@@ -79,8 +79,8 @@ struct zab_config {
      * membership record makes it an observer. */
     bool observers_fed;
     /* True if the membership may change at runtime. If false, the server sends
-     * the same messages as before reconfiguration was implemented, which allows
-     * comparisons with that behavior. */
+     * the same messages as a release without dynamic reconfiguration, so that
+     * the two can be compared. */
     bool members_change;
 };
 
@@ -393,9 +393,9 @@ struct zab_learner_status {
     const char *stage;
     /* The random ID of the learner's data, or 0 if it is unknown. */
     uint64_t data;
-    /* True if this server ID's vote may be reassigned to a new data ID, because
-     * a quorum has operated without the previous holder for a leader
-     * timeout. */
+    /* True if a new machine with different data may take over this server ID's
+     * vote, because a quorum has operated without the previous machine for a
+     * leader timeout. */
     bool may_replace;
     zxid_t sent, acked;
     uint64_t ticks_silent; /* Ticks since the learner's last message. */

@@ -103,8 +103,9 @@ bool members_has_single_voter(const struct zab *zab);
  * yet. */
 bool members_is_joining(const struct zab *zab);
 /* Returns the zxid to use when comparing our history with that of other
- * servers. This is normally the last logged zxid. While other servers may still
- * have proposals that we withdrew, it is higher than those proposals. */
+ * servers. This is normally the last logged zxid. If we withdrew proposals as
+ * leader and other servers may still have them, the result is higher than their
+ * zxids. */
 zxid_t members_effective_last_zxid(const struct zab *zab);
 
 /* ---- common.c */
@@ -327,7 +328,8 @@ void leader_on_tick(struct zab *zab, struct zab_effects *effects);
 /* Starts transferring leadership to the server with the ID `successor`. */
 void leader_transfer_leadership(struct zab *zab, uint64_t successor,
                                 struct zab_effects *effects);
-/* Starts an in-place change to an epoch higher than the given one. */
+/* Starts changing to an epoch higher than the given one, without an
+ * election. */
 void leader_raise_epoch(struct zab *zab, uint32_t epoch,
                         struct zab_effects *effects);
 /* Sets whether COMMITs to a learner may be delayed. */

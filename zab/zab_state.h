@@ -20,7 +20,8 @@
 #define CHUNK_SIZE_MAX (256U * 1024)
 /* Time to wait for a better vote after a quorum has agreed. */
 #define ELECTION_WAIT_TICKS 5U
-/* Minimum interval between in-place epoch changes made to admit a voter. */
+/* Minimum interval between epoch changes without an election, which a leader
+ * makes to admit a voter that has promised a higher epoch. */
 #define EPOCH_IN_PLACE_TICKS 50U
 /* Time that a resigning leader waits for its successor to catch up. */
 #define SUCCESSOR_TICKS 25U
@@ -96,8 +97,8 @@ struct learner_sync {
     bool fresh;
     /* True if the learner reported that it still needs a membership record. */
     bool joining;
-    /* True if the learner was already synchronized when the current in-place
-     * epoch change began. */
+    /* True if the learner was already synchronized when the leader began its
+     * current epoch change without an election. */
     bool in_place;
     bool promised; /* True if ACK_EPOCH has been received. */
     /* The accepted epoch reported in the learner's FOLLOWER_INFO. */
@@ -145,9 +146,10 @@ struct zab_peer {
     /* True if the last membership record makes the server a voter. */
     bool voter;
     bool named; /* True if any active membership record lists the server. */
-    /* True if the server may be elected, because some active membership record
-     * lists it as a voter with the data ID in its VOTE. A voter from an older
-     * record may be needed to complete a membership change. */
+    /* True if the server may be elected. Some active membership record must
+     * list the server as a voter, and match the data ID that the server sent in
+     * its VOTE. Older records count too, because their voters may be needed to
+     * complete a membership change. */
     bool electable;
     bool up[PEER_LINKS_COUNT];
 
@@ -167,8 +169,8 @@ struct zab_peer {
      * that link goes down. */
     /* Tick at which the learner's last message arrived. */
     uint64_t received_tick;
-    /* Tick at which the machine that holds this server ID's vote was last
-     * connected. */
+    /* Tick at which the machine that is entitled to vote under this server ID
+     * was last connected. */
     uint64_t voted_tick;
     struct learner_ping ping;
     struct learner_sync sync;
@@ -183,10 +185,10 @@ struct zab_log_op {
     uint32_t epoch_accepted, epoch_current; /* Set for STORE_EPOCHS. */
 };
 
-/* A pending barrier, which covers all barrier requests up to `number`. It is
- * positioned at the last zxid that had been proposed when the barrier was
- * requested. A learner confirms the barrier by answering the PING round `round`
- * or by acknowledging a later zxid. */
+/* A pending barrier, which confirms our leadership for all barrier requests up
+ * to `number`. It is positioned at the last zxid that had been proposed when
+ * the barrier was requested. A learner confirms the barrier by answering the
+ * PING round `round` or by acknowledging a later zxid. */
 struct zab_barrier {
     uint64_t number;
     zxid_t zxid;
@@ -291,7 +293,8 @@ struct zab_leader {
     /* The highest zxid that each voter has acknowledged in this epoch. */
     zxid_t acked[MEMBERS_MAX];
     zxid_t initial; /* The last zxid in the log when the epoch began. */
-    /* The highest zxid passed to leader_announce_committed(). */
+    /* The highest zxid whose commit has been announced to the learners with
+     * leader_announce_committed(). */
     zxid_t announced;
     uint64_t lazy; /* Learners whose COMMIT or INFORM may be delayed briefly. */
     /* Learners for which the COMMIT or INFORM of `announced` is currently being
@@ -388,8 +391,9 @@ struct zab {
     struct quorum quorum;
     /* True if the quorum oracle allows one of two voters to continue alone. */
     bool oracle;
-    /* The last zxid that we proposed and then withdrew (rule TakenBack in
-     * docs/zab.md), or 0. Cleared when we synchronize with another leader. */
+    /* The last zxid that we proposed as leader and then removed from our log to
+     * withdraw a membership change (rule TakenBack in docs/zab.md), or 0.
+     * Cleared when we synchronize with another leader. */
     zxid_t withdrawn;
 
     enum zab_phase phase;
@@ -437,7 +441,7 @@ struct zab {
     uint32_t epoch;
     /* The next epoch chosen must be higher than this value. */
     uint32_t epoch_floor;
-    /* Tick at which the last in-place epoch change began. */
+    /* Tick at which the last epoch change without an election began. */
     uint64_t in_place_at;
     struct zab_discovery discovery;
     struct zab_leader leader;

@@ -140,7 +140,7 @@ static bool parse_with_legacy_provider(struct contents *contents,
     CHECK(library != NULL);
     usual = OSSL_PROVIDER_load(library, "default");
     legacy = OSSL_PROVIDER_load(library, "legacy");
-    /* This affects only the calling thread. */
+    /* Changing the default library context affects only the calling thread. */
     before = OSSL_LIB_CTX_set0_default(library);
     ok = parse_in_current_context(contents, attempt);
     (void)OSSL_LIB_CTX_set0_default(before);

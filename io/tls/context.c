@@ -203,9 +203,10 @@ static SSL_CTX *create_ssl_ctx(const struct tls_settings *settings)
     set_key_exchange_groups(
         ssl, settings->server && settings->cheap ? CHEAP_GROUPS : GROUPS);
     (void)SSL_CTX_sess_set_cache_size(ssl, SESSIONS_MAX);
-    /* Issue only one session ticket. Each ticket costs a sixth of a handshake,
-     * because OpenSSL parses the client's certificate again. A client gets a
-     * new ticket when it resumes. */
+    /* Issue only one session ticket per handshake. Creating a ticket takes a
+     * sixth of a handshake's time, because OpenSSL parses the client's
+     * certificate again. One is enough, because a client gets a new ticket when
+     * it resumes. */
     CHECK(SSL_CTX_set_num_tickets(ssl, 1) == 1);
     (void)SSL_CTX_set_options(ssl, SSL_OP_NO_RENEGOTIATION |
                                        SSL_OP_IGNORE_UNEXPECTED_EOF);

@@ -18,7 +18,8 @@
 static pthread_rwlock_t lock;
 static bool shut_down; /* protected by lock */
 static _Thread_local bool used;
-static _Thread_local volatile sig_atomic_t reading; /* holds the read lock */
+/* True while this thread holds the read lock. */
+static _Thread_local volatile sig_atomic_t reading;
 
 static void init_lock(void)
 {
@@ -68,8 +69,9 @@ static void on_openssl_cleanup(void)
     unblock_openssl_threads();
 }
 
-/* Disables OpenSSL's cleanup at exit. That has no effect if the program has
- * already initialized OpenSSL, so the cleanup must also be detected. */
+/* Installs the fork handlers and asks OpenSSL not to clean up at exit. OpenSSL
+ * ignores that request if the program has already initialized it, so also
+ * registers a callback that detects the cleanup. */
 static void install_fork_and_exit_hooks(void)
 {
     init_lock();

@@ -151,10 +151,10 @@ static void append_oid(struct buf *out, const ASN1_OBJECT *type)
     out->len--; /* Remove the terminating NUL. */
 }
 
-/* Appends a string value. Versions before Java 25 decode every string type as
- * UTF-8, so a crafted BMPString could read as a different name. A value whose
- * raw bytes are valid text is therefore always decoded according to its real
- * type. */
+/* Appends the string value of an attribute. Java versions before 25 decode
+ * every ASN.1 string type as UTF-8, so a crafted BMPString (UTF-16) could be
+ * read as a different name. To prevent that, a value whose raw bytes are valid
+ * text is always decoded according to its real type. */
 static void append_value(struct buf *out, const ASN1_STRING *value,
                          enum name_form form)
 {

@@ -23,7 +23,9 @@ struct tls_stream {
     int fd;
     bool hosted;
     bool established; /* application data has been received */
-    struct buf out;   /* encrypted output; unsent from out_at onward */
+    /* Encrypted output. The bytes from offset out_at onward are not sent
+     * yet. */
+    struct buf out;
     size_t out_at;
     bool ended;        /* the peer has closed its socket */
     bool drained;      /* the buffered input is not a complete record */
@@ -62,7 +64,8 @@ static int bio_read(BIO *bio, char *bytes, int size)
 
     BIO_clear_retry_flags(bio);
     stream->ended = got == 0;
-    /* OpenSSL reads only when its buffered input is insufficient. */
+    /* OpenSSL calls this function only when it lacks a complete record. If the
+     * socket has no data either, nothing is left to decrypt. */
     stream->drained = got <= 0;
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
         BIO_set_retry_read(bio);
@@ -145,7 +148,9 @@ static void create_ssl(struct tls_stream *stream,
     bio = BIO_new(method);
     stream->ssl = SSL_new(context->ssl);
     if (stream->ssl == NULL && OPENSSL_init_crypto(0, NULL) != 1) {
-        BIO_free(bio); /* OpenSSL's cleanup has just begun. */
+        /* SSL_new() failed because the process is exiting and OpenSSL is
+         * shutting down. */
+        BIO_free(bio);
         return;
     }
     CHECK(stream->ssl != NULL && bio != NULL);

@@ -36,7 +36,7 @@ enum tls_peer { TLS_PEER_ANY, TLS_PEER_MAY, TLS_PEER_MUST };
 struct tls_store {
     const char *file;           /* path, or NULL if there is no file */
     const char *password;       /* NULL if there is no password */
-    const char *other_password; /* fallback password, or NULL */
+    const char *other_password; /* A second password to try, or NULL. */
     /* The name of the setting for error messages, such as a zoo.cfg key. If
      * NULL, messages show only the path. */
     const char *name;
@@ -46,9 +46,13 @@ enum tls_versions { TLS_1_2_AND_1_3, TLS_1_2, TLS_1_3 };
 
 struct tls_settings {
     bool server; /* this end accepts connections */
-    bool hosted; /* runs in a program that may fork or exit at any time */
+    /* True if the context is used inside an application that may call fork() or
+     * exit() at any time. */
+    bool hosted;
     struct tls_store own; /* this endpoint's certificate, chain and key */
-    const char *own_key;  /* separate PEM key file, or NULL to use own */
+    /* A separate PEM file with the private key, or NULL if the key is in the
+     * `own` file. */
+    const char *own_key;
     /* The trusted CAs. If the file is NULL, the system's CAs are used. */
     struct tls_store trust;
     /* The CRLs of all CAs involved. If the file is NULL, revocation is not

@@ -17,10 +17,11 @@ struct tls_context {
 
 #define HOST_EXITING "OpenSSL has been shut down because the process is exiting"
 
-/* Enclose all use of OpenSSL in these two calls, which do nothing unless hosted
- * is true. The calls must not be nested. host_enter_openssl() returns false if
- * OpenSSL has been shut down; host_leave_openssl() is required in that case,
- * too. */
+/* Enclose all use of OpenSSL in these two calls, which protect it from a
+ * concurrent fork() or exit(). They do nothing unless hosted is true (see
+ * struct tls_settings), and must not be nested. host_enter_openssl() returns
+ * false if OpenSSL has been shut down; host_leave_openssl() is required in that
+ * case, too. */
 bool host_enter_openssl(bool hosted);
 void host_leave_openssl(bool hosted);
 
@@ -81,8 +82,8 @@ void id_from_certificate(const X509 *certificate,
 /* Selects which Java version name_print() imitates. From Java 25 on,
  * X500Principal.getName() decodes each string type correctly. Earlier versions
  * decode all types as UTF-8, including UTF-16 (BMPString) and Latin-1
- * (T61String). A value that would thereby turn into different valid text is
- * decoded correctly in both forms. */
+ * (T61String). If that mistake would turn a value into different valid text,
+ * name_print() decodes the value correctly even for NAME_BEFORE_JAVA_25. */
 enum name_form { NAME_EXACT, NAME_BEFORE_JAVA_25 };
 void name_print(const X509_NAME *name, enum name_form form, struct buf *out);
 

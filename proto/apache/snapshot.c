@@ -25,7 +25,9 @@ enum {
     HEADER_SIZE = 16,
     SESSION_SIZE = 12,
     STAT_SIZE = 60,
-    SEAL_SIZE = 13,    /* A seal consists of a checksum and the string "/". */
+    /* The size of a seal, which ends a section of the file and consists of a
+     * checksum and the string "/". */
+    SEAL_SIZE = 13,
     TRAILER_MAX = 512, /* Maximum size of everything after the last znode. */
     ACL_CHUNK = 4096,
 };
@@ -375,8 +377,8 @@ static int read_node(struct apache_snapshot *s, struct apache_item *item,
     return 0;
 }
 
-/* Checks whether the next len bytes are followed by a valid seal, whose
- * checksum covers all preceding input. If so, consumes those bytes and the
+/* Checks whether the next len bytes are followed by a valid seal (a checksum of
+ * all preceding input, and the string "/"). If so, consumes those bytes and the
  * seal, and returns true. */
 static bool consume_checksummed_block(struct apache_snapshot *s, size_t len)
 {

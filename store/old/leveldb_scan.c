@@ -200,9 +200,9 @@ int leveldb_scan(struct store_fs *fs, const char *dir,
         err = scan_logs(fs, dir, &version, &scan->log);
     }
     if (err == ERR_CORRUPT && scan->manifest.torn) {
-        /* The other files do not match the manifest without its last edit, so
-         * that edit must have been durable. Report the manifest as the root
-         * cause. */
+        /* The manifest's last edit looked like a torn write, but the other
+         * files do not match the manifest without that edit. The edit must
+         * therefore have been durable, so report the manifest as corrupt. */
         fs->err = 0;
         (void)store_fs_report_corruption(
             fs, scan->manifest.path, scan->manifest.offset,
@@ -231,7 +231,9 @@ static int truncate_torn_tail(struct store_fs *fs,
     if (err == 0) {
         err = file_sync_all(fs, fd, tail->path);
     }
-    (void)close(fd); /* The file is synced or has already failed. */
+    /* Ignore errors, because the file has been synced or an error has already
+     * been recorded. */
+    (void)close(fd);
     return err;
 }
 
